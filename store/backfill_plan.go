@@ -15,6 +15,9 @@ import (
 func PlanBackfill(
 	jobs []*Definition, request *orrerypb.StartBackfillRequest, now time.Time,
 ) (*orrerypb.StartBackfill, error) {
+	if err := checkBackfillRepairs(request.Repairs); err != nil {
+		return nil, err
+	}
 	command, total := &orrerypb.StartBackfill{Request: request}, 0
 	for i, def := range jobs {
 		name := request.Names[i]
@@ -57,6 +60,10 @@ func PlanBackfill(
 // backfillDues returns the due times of a job that a request asks for, in order. Before the day of the job's creation,
 // an @every continues backwards.
 func backfillDues(def *Definition, request *orrerypb.StartBackfillRequest, now time.Time) ([]time.Time, error) {
+	repairs := len(request.Repairs) > 0
+	if repairs && len(request.Dates) == 0 {
+		return nil, nil
+	}
 	s, from := def.Schedule, orrery.Date(request.FromDate)
 	if from < s.DateOf(wire.Time(def.Record.CreatedNs)) {
 		s = s.Reaching((from - 1).Start(s.Zone()))
@@ -68,7 +75,7 @@ func backfillDues(def *Definition, request *orrerypb.StartBackfillRequest, now t
 	dues = slices.DeleteFunc(dues, func(due time.Time) bool {
 		return !slices.Contains(request.Dates, int32(s.DateOf(due)))
 	})
-	if len(dues) == 0 {
+	if len(dues) == 0 && !repairs {
 		return nil, orrery.Invalidf("none of the %d dates has a due time", len(request.Dates))
 	}
 	return dues, nil

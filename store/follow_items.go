@@ -211,6 +211,7 @@ func (c *transaction) followUp(ended *execution) {
 		} else {
 			rerunRows(x, old.ExecutionRecord, nil)
 		}
+		c.followInBackfill(x, old, ended)
 		c.admit(c.job(x.Uid), x, nil)
 	}
 }

@@ -165,6 +165,7 @@ func (c *transaction) failsOnSameDate(x *execution) bool {
 			return false
 		}
 		other := c.execution(id)
-		return other.Backfill == x.Backfill && other.Date == x.Date && leavesDateUndone(other)
+		return other.Backfill == x.Backfill && other.Date == x.Date && leavesDateUndone(other) &&
+			!c.continuesInBackfill(other)
 	})
 }

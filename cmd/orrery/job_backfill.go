@@ -179,7 +179,7 @@ func backfillTable(all []api.BackfillJob) printer.Table {
 	t := printer.Table{
 		Columns: []string{
 			"JOB", "RUNS", "FROM", "TO", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING",
-			"SUCCEEDED", "FAILED", "CANCELLED", "DATES TO REPEAT",
+			"SUCCEEDED", "FAILED", "CANCELLED", "DATES TO REPEAT", "REPAIRS",
 		},
 		Optional: []string{"FIRST DUE", "LAST DUE"},
 	}
@@ -187,6 +187,7 @@ func backfillTable(all []api.BackfillJob) printer.Table {
 		t.Add(
 			b.Job, b.Total, orDash(b.From), orDash(b.To), b.First, b.Last, orDash(b.Waiting), orDash(b.Running),
 			orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled), usersCell(b.FailedDates, len(b.FailedDates)),
+			orDash(b.Repairs),
 		)
 	}
 	return t.WithoutEmpty(t.Columns[4:]...)

@@ -11,7 +11,7 @@ type Backfill struct {
 	LatestFirst bool     `json:"latest_first,omitempty"`
 
 	Dates         []string `json:"dates,omitempty" doc:"only these dates between from and to"`
-	Failed        bool     `json:"failed,omitempty" doc:"instead of from, to and dates: the dates that did not succeed in the latest backfill of the first job, by default with its values"`
+	Failed        bool     `json:"failed,omitempty" doc:"instead of from, to and dates: the dates that did not succeed in the latest backfill of the first job, by default with its values. Where a job has fanned out, only what did not succeed is repaired"`
 	StopOnFailure bool     `json:"stop_on_failure,omitempty" doc:"the first run that fails cancels those that have not started"`
 
 	Params map[string]Scalar `json:"params,omitempty" doc:"values; each job gets those that it declares"`
@@ -23,7 +23,7 @@ type BackfillJob struct {
 	ID        string    `json:"id,omitempty" doc:"the same for all jobs of a backfill; absent in a dry run"`
 	From      string    `json:"from,omitempty" doc:"first date"`
 	To        string    `json:"to,omitempty" doc:"last date"`
-	Total     int       `json:"total" doc:"0 if the job has no backfill"`
+	Total     int       `json:"total" doc:"0 if the job has no backfill, or no run in it"`
 	First     time.Time `json:"first,omitzero" doc:"earliest due time; only in the response to a start"`
 	Last      time.Time `json:"last,omitzero" doc:"latest due time, likewise"`
 	Waiting   int       `json:"waiting"`
@@ -35,4 +35,5 @@ type BackfillJob struct {
 	FailedDates []string `json:"failed_dates,omitempty" doc:"dates on which a run failed, or was lost, cancelled or skipped"`
 	Jobs        []string `json:"jobs,omitempty" doc:"all jobs of the backfill, with those that run after the named ones"`
 	Open        bool     `json:"open,omitempty" doc:"runs of any of those jobs are still to end"`
+	Repairs     int      `json:"repairs,omitempty" doc:"of total, the repairs of earlier executions; only in the response to a start"`
 }

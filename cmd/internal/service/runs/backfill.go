@@ -21,39 +21,62 @@ const DefaultParallel = 1
 
 // StartBackfill runs the due times of past dates or, with dryRun, only counts them.
 func StartBackfill(c *gateway.Client, b api.Backfill, dryRun bool) (jobs []api.BackfillJob, err error) {
-	request, planned, err := planBackfill(c, b)
+	plan, err := planBackfill(c, b)
 	var done gateway.Written
 	if !dryRun {
-		done, err = c.Unless(err).StartBackfill(request)
+		done, err = c.Unless(err).StartBackfill(plan.command.GetRequest())
 	}
 	if err != nil {
 		return nil, err
 	}
-	id := api.FormatID(done.GetExecution())
-	if b.Failed && planned != nil {
+	if request := plan.command.GetRequest(); b.Failed && request != nil {
 		b.From, b.To = orrery.Date(request.FromDate).String(), orrery.Date(request.ToDate).String()
 	}
-	for _, j := range planned.GetJobs() {
-		jobs = append(jobs, api.BackfillJob{
-			Job: j.GetJob(), ID: id, From: b.From, To: b.To, Total: len(j.DueNs), Waiting: len(j.DueNs),
-			First: wire.Time(slices.Min(j.DueNs)), Last: wire.Time(slices.Max(j.DueNs)),
-		})
-	}
-	if planned == nil { // a retry whose jobs no longer allow it
-		for _, name := range b.Jobs {
-			jobs = append(jobs, api.BackfillJob{Job: name, ID: id, From: b.From, To: b.To})
-		}
+	jobs = plan.count(b.Jobs)
+	for i := range jobs {
+		jobs[i].ID = api.FormatID(done.GetExecution())
+		jobs[i].From, jobs[i].To = b.From, b.To
+		jobs[i].Waiting = jobs[i].Total
 	}
 	return jobs, nil
 }
 
-// planBackfill checks a backfill against its jobs, and returns its request and what it would run.
-func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillRequest, *orrerypb.StartBackfill, error) {
+// backfillPlan is what a backfill would run. It is empty for a repeated request whose jobs no longer allow it.
+type backfillPlan struct {
+	command *orrerypb.StartBackfill
+	broken  []*orrerypb.ExecutionRecord // those that it repairs
+}
+
+// count returns the runs of the named jobs, and then those of the other jobs that are repaired.
+func (p backfillPlan) count(names []string) (jobs []api.BackfillJob) {
+	for _, name := range names {
+		jobs = append(jobs, api.BackfillJob{Job: name})
+	}
+	for i, part := range p.command.GetJobs() {
+		if dues := part.GetDueNs(); len(dues) > 0 {
+			jobs[i].Total = len(dues)
+			jobs[i].First, jobs[i].Last = wire.Time(slices.Min(dues)), wire.Time(slices.Max(dues))
+		}
+	}
+	for _, x := range p.broken {
+		i := slices.IndexFunc(jobs, func(j api.BackfillJob) bool { return j.Job == x.GetJobName() })
+		if i < 0 {
+			i = len(jobs)
+			jobs = append(jobs, api.BackfillJob{Job: x.GetJobName()})
+		}
+		jobs[i].Total++
+		jobs[i].Repairs++
+	}
+	return jobs
+}
+
+// planBackfill checks a backfill against its jobs, and returns what it would run.
+func planBackfill(c *gateway.Client, b api.Backfill) (plan backfillPlan, err error) {
 	switch {
 	case len(b.Jobs) == 0 || len(b.Jobs) > orrery.MaxFires:
-		return nil, nil, orrery.Invalidf("jobs: %d names: expected 1 to %d", len(b.Jobs), orrery.MaxFires)
+		return backfillPlan{}, orrery.Invalidf("jobs: %d names: expected 1 to %d", len(b.Jobs), orrery.MaxFires)
 	case b.Parallel < 0 || b.Parallel > orrery.MaxFires:
-		return nil, nil, orrery.Invalidf("parallel %d: expected 1 to %d", b.Parallel, orrery.MaxFires)
+		return backfillPlan{}, orrery.Invalidf("parallel %d: expected 1 to %d", b.Parallel, orrery.MaxFires)
 	}
 	request := &orrerypb.StartBackfillRequest{
 		Names:         b.Jobs,
@@ -67,12 +90,12 @@ func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillReq
 	case !k.Has(feature.Holds) && (b.Failed || b.StopOnFailure || b.Dates != nil): // an older leader would ignore them
 		err = gateway.ErrOlderRelease
 	case b.Failed:
-		err = chooseFailedDates(c, b, request)
+		plan.broken, err = chooseFailedDates(c, b, request)
 	default:
 		err = chooseDates(b, request)
 	}
 	if err != nil {
-		return nil, nil, err
+		return backfillPlan{}, err
 	}
 	former := request.Values
 	var definitions []*store.Definition
@@ -83,16 +106,16 @@ func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillReq
 	for _, name := range b.Jobs {
 		view, err := c.Job(name)
 		if err != nil {
-			return nil, nil, err
+			return backfillPlan{}, err
 		}
 		def, own := store.Define(view.GetRecord(), k.Config), maps.Clone(values)
 		if err := checkRoot(c, def); err != nil {
-			return nil, nil, err
+			return backfillPlan{}, err
 		}
 		maps.DeleteFunc(own, func(name, _ string) bool { _, declared := def.Job.Params[name]; return !declared })
 		if err := def.Job.Params.Check(orrery.Given{Values: own}); err != nil && former == nil {
 			// Once sealed, they cannot be checked.
-			return nil, nil, orrery.Invalidf("job %q: %v", name, err)
+			return backfillPlan{}, orrery.Invalidf("job %q: %v", name, err)
 		}
 		for name, p := range def.Job.Params {
 			all[name] = orrery.Param{Secret: p.Secret || all[name].Secret, Default: new("")}
@@ -107,11 +130,11 @@ func planBackfill(c *gateway.Client, b api.Backfill) (*orrerypb.StartBackfillReq
 	} else {
 		request.Values, err = c.Seal(all, values)
 		if err != nil {
-			return nil, nil, err
+			return backfillPlan{}, err
 		}
 	}
-	plan, err := store.PlanBackfill(definitions, request, time.Now())
-	return request, plan, err
+	plan.command, err = store.PlanBackfill(definitions, request, time.Now())
+	return plan, err
 }
 
 // chooseDates sets the dates that a backfill names.
@@ -141,24 +164,26 @@ func chooseDates(b api.Backfill, request *orrerypb.StartBackfillRequest) (err er
 }
 
 // chooseFailedDates sets the dates that did not succeed in the latest backfill of the first job and, unless b has
-// values, those of that backfill.
-func chooseFailedDates(c *gateway.Client, b api.Backfill, request *orrerypb.StartBackfillRequest) error {
+// values, those of that backfill. It returns the executions that are repaired instead; see [chooseRepairs].
+func chooseFailedDates(
+	c *gateway.Client, b api.Backfill, request *orrerypb.StartBackfillRequest,
+) ([]*orrerypb.ExecutionRecord, error) {
 	if b.From != "" || b.To != "" || b.Dates != nil {
-		return orrery.Invalidf("failed chooses the dates itself: expected no from, to or dates")
+		return nil, orrery.Invalidf("failed chooses the dates itself: expected no from, to or dates")
 	}
 	if _, err := c.Job(b.Jobs[0]); err != nil {
-		return err
+		return nil, err
 	}
 	all, err := c.AsMember().Linearizable().Backfills(b.Jobs[0]) // a team's view lacks the values
 	switch {
 	case err != nil:
-		return err
+		return nil, err
 	case len(all) == 0:
-		return orrery.Errorf(orrery.Conflict, "job %q has had no backfill, or it is no longer kept", b.Jobs[0])
+		return nil, orrery.Errorf(orrery.Conflict, "job %q has had no backfill, or it is no longer kept", b.Jobs[0])
 	case slices.ContainsFunc(all[0].GetJobs(), func(part *orrerypb.BackfillJob) bool {
 		return isOpen(part) && c.SeesJob(part.GetName())
 	}):
-		return orrery.Errorf(orrery.Conflict, "backfill %d has not ended: wait for it, or cancel it", all[0].GetId())
+		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has not ended: wait for it, or cancel it", all[0].GetId())
 	}
 	for _, part := range all[0].GetJobs() {
 		if c.SeesJob(part.GetName()) {
@@ -167,7 +192,7 @@ func chooseFailedDates(c *gateway.Client, b api.Backfill, request *orrerypb.Star
 	}
 	request.Dates = ascending(request.Dates)
 	if len(request.Dates) == 0 {
-		return orrery.Errorf(orrery.Conflict, "backfill %d has no dates that did not succeed", all[0].GetId())
+		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has no dates that did not succeed", all[0].GetId())
 	}
 	request.FromDate = slices.Min(request.Dates)
 	request.ToDate = slices.Max(request.Dates)
@@ -177,13 +202,13 @@ func chooseFailedDates(c *gateway.Client, b api.Backfill, request *orrerypb.Star
 	for _, part := range all[0].GetJobs()[:len(all[0].GetRequest().GetNames())] { // the values were given to these
 		err := c.Caller().Rights.Check(orrery.RoleRun, part.GetScope())
 		if err != nil && len(wire.ToGiven(request.Values).List()) > 0 {
-			return orrery.Errorf(
+			return nil, orrery.Errorf(
 				orrery.Forbidden, "backfill %d has the values of another scope: give your own; to repeat those, %v",
 				all[0].GetId(), err,
 			)
 		}
 	}
-	return nil
+	return chooseRepairs(c, b, all[0], request)
 }
 
 // isOpen reports whether some runs of a job in a backfill have not ended.

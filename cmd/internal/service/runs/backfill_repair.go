@@ -1,0 +1,234 @@
+package runs
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A failed date of a backfill normally runs again from its first job. If a job has fanned out on that date, this would
+// repeat the items that have succeeded, so the executions that did not succeed are repaired instead.
+
+// obstacle says why a date must run from the start, although it may have items that have succeeded.
+type obstacle string
+
+const (
+	notUpgraded obstacle = "some servers run an older release"
+	newValues   obstacle = "values are given"
+	newJobs     obstacle = "a job was not named in the latest backfill"
+	notKept     obstacle = "an execution that did not succeed is no longer kept"
+	notAllowed  obstacle = "a repair needs the role run in another scope"
+	unmetWait   obstacle = "a job has waited for another in vain"
+)
+
+// pastDate is what the history knows about one date of a backfill.
+type pastDate struct {
+	fannedOut bool                        // in that backfill, or in one that it has repaired
+	broken    []*orrerypb.ExecutionRecord // they did not succeed, and have no repair
+	open      uint64                      // an execution that continues the date outside the backfill; 0: none
+	obstacle  obstacle                    // "": none
+}
+
+// chooseRepairs replaces the dates of a request on which a job of the former backfill has fanned out by repairs, and
+// returns the executions to repair. Such a date that was repaired since is left out.
+func chooseRepairs(
+	c *gateway.Client, b api.Backfill, former *orrerypb.BackfillRecord, request *orrerypb.StartBackfillRequest,
+) (broken []*orrerypb.ExecutionRecord, err error) {
+	parts, fansOut, err := partsFrom(c, former, b.Jobs)
+	if err != nil || !fansOut {
+		return nil, err
+	}
+	general, err := obstacleToAll(c, b, former)
+	if err != nil {
+		return nil, err
+	}
+	past, err := readPastDates(c, former.GetId(), parts, request.Dates)
+	if err != nil {
+		return nil, err
+	}
+	var whole []int32
+	hindered := map[obstacle][]int32{}
+	for _, date := range request.Dates {
+		d := past[date]
+		switch why := cmp.Or(general, d.obstacle); {
+		case !d.fannedOut && d.obstacle != notKept:
+			whole = append(whole, date)
+		case why != "":
+			whole = append(whole, date)
+			hindered[why] = append(hindered[why], date)
+		case d.open != 0:
+			return nil, orrery.Errorf(orrery.Conflict, "execution %d is still repairing %v: wait for it, or cancel it",
+				d.open, orrery.Date(date))
+		default:
+			broken = append(broken, d.broken...)
+		}
+	}
+	if len(whole)+len(broken) == 0 {
+		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has nothing left to repair in these jobs", former.GetId())
+	}
+	warnOfWholeDates(c, hindered)
+	if b.LatestFirst {
+		slices.SortStableFunc(broken, func(x, y *orrerypb.ExecutionRecord) int { return cmp.Compare(y.Date, x.Date) })
+	}
+	request.Dates = whole
+	for _, x := range broken {
+		request.Repairs = append(request.Repairs, x.GetId())
+	}
+	return broken, nil
+}
+
+// partsFrom returns the parts of a backfill that belong to the named jobs or to jobs after them, and whether one of
+// those jobs fans out.
+func partsFrom(
+	c *gateway.Client, b *orrerypb.BackfillRecord, names []string,
+) (parts []*orrerypb.BackfillJob, fansOut bool, err error) {
+	jobs := map[*orrerypb.BackfillJob]orrery.Job{}
+	for _, part := range b.GetJobs() {
+		view, err := c.AsMember().PeekJob(part.GetName()) // a chain may pass through another team
+		if err == nil {
+			jobs[part] = gateway.DefinitionOf(view)
+		} else if orrery.CodeOf(err) != orrery.NotFound {
+			return nil, false, err
+		}
+	}
+	for queue := slices.Clone(names); len(queue) > 0; queue = queue[1:] {
+		for _, part := range b.GetJobs() {
+			job := jobs[part]
+			follows := slices.ContainsFunc(job.Needs, func(need orrery.Need) bool { return need.Job == queue[0] })
+			if job.Name == queue[0] || follows {
+				delete(jobs, part)
+				queue = append(queue, job.Name)
+				parts = append(parts, part)
+				fansOut = fansOut || job.FansOut()
+			}
+		}
+	}
+	return parts, fansOut, nil
+}
+
+// obstacleToAll returns why a request cannot repair any date of the former backfill, or "".
+func obstacleToAll(c *gateway.Client, b api.Backfill, former *orrerypb.BackfillRecord) (obstacle, error) {
+	isNew := func(name string) bool { return !slices.Contains(former.GetRequest().GetNames(), name) }
+	k, err := c.LatestCatalog()
+	switch {
+	case err != nil:
+		return "", err
+	case !k.Has(feature.ItemRows):
+		return notUpgraded, nil
+	case len(b.Params) > 0:
+		return newValues, nil
+	case slices.ContainsFunc(b.Jobs, isNew):
+		return newJobs, nil
+	}
+	return "", nil
+}
+
+// readPastDates reads the history of some dates, in those parts of a backfill that the caller sees.
+func readPastDates(
+	c *gateway.Client, backfill uint64, parts []*orrerypb.BackfillJob, dates []int32,
+) (map[int32]*pastDate, error) {
+	past := map[int32]*pastDate{}
+	for _, date := range dates {
+		past[date] = &pastDate{}
+	}
+	var all []*orrerypb.ExecutionRecord
+	for _, part := range parts {
+		if !c.SeesJob(part.GetName()) {
+			continue
+		}
+		kept, _, err := c.Linearizable().Executions(&orrerypb.ListExecutionsRequest{Job: part.GetName()}, gateway.All)
+		if err != nil {
+			return nil, err
+		}
+		for _, date := range forgottenDates(backfill, part, kept) {
+			if d := past[date]; d != nil {
+				d.obstacle = notKept
+			}
+		}
+		all = append(all, kept...)
+	}
+	slices.SortFunc(all, func(x, y *orrerypb.ExecutionRecord) int { return cmp.Compare(x.Id, y.Id) })
+	trees := treesOf(backfill, all)
+	for _, x := range all {
+		if d := past[x.Date]; d != nil && trees[x.Root] {
+			d.add(x, c.Caller().Rights)
+		}
+	}
+	for _, d := range past {
+		if d.onlyWaited() {
+			d.obstacle = cmp.Or(d.obstacle, unmetWait)
+		}
+	}
+	return past, nil
+}
+
+// treesOf returns the roots of a backfill's executions. Their trees also have the repairs that people have made since,
+// and the jobs that ran after those.
+func treesOf(backfill uint64, all []*orrerypb.ExecutionRecord) map[uint64]bool {
+	roots := map[uint64]bool{}
+	for _, x := range all {
+		if x.Backfill == backfill {
+			roots[x.Root] = true
+		}
+	}
+	return roots
+}
+
+// forgottenDates returns the failed dates of a job in a backfill for which the history may lack an execution.
+func forgottenDates(backfill uint64, part *orrerypb.BackfillJob, kept []*orrerypb.ExecutionRecord) []int32 {
+	found := 0
+	known := map[int32]bool{}
+	for _, x := range kept {
+		if x.Backfill == backfill && orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded {
+			found++
+			known[x.Date] = true
+		}
+	}
+	unsuccessful := int(part.Failed + part.Cancelled + part.Skipped)
+	if found < unsuccessful && unsuccessful > len(part.FailedDates) { // one of several on any date may be missing
+		return part.FailedDates
+	}
+	return slices.DeleteFunc(slices.Clone(part.FailedDates), func(date int32) bool { return known[date] })
+}
+
+// add takes account of an execution in one of the date's trees.
+func (d *pastDate) add(x *orrerypb.ExecutionRecord, rights orrery.Rights) {
+	d.fannedOut = d.fannedOut || x.Progress != nil || (x.Repairs != 0 && x.Backfill != 0)
+	notMeant := []orrery.Reason{orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonOver, orrery.ReasonResumed}
+	switch {
+	case orrery.Outcome(x.Outcome) == orrery.OutcomeNone:
+		d.open = x.Id
+	case !needsRepair(x), slices.Contains(notMeant, orrery.Reason(x.Reason)):
+	case orrery.Reason(x.Reason) == orrery.ReasonIncomplete && items.OnlyAwaits(x.Progress): // it follows by itself
+	case !rights.May(orrery.RoleRun, x.Scope):
+		d.obstacle = cmp.Or(d.obstacle, notAllowed)
+	default:
+		d.broken = append(d.broken, x)
+	}
+}
+
+// onlyWaited reports whether all that is broken are repairs that were skipped for their wait_for. More would be too.
+func (d *pastDate) onlyWaited() bool {
+	return len(d.broken) > 0 && !slices.ContainsFunc(d.broken, func(x *orrerypb.ExecutionRecord) bool {
+		return x.Repairs == 0 || orrery.Reason(x.Reason) != orrery.ReasonUnmet
+	})
+}
+
+func warnOfWholeDates(c *gateway.Client, hindered map[obstacle][]int32) {
+	for _, why := range slices.Sorted(maps.Keys(hindered)) {
+		dates := hindered[why]
+		which := orrery.Date(dates[0]).String()
+		if n := len(dates); n > 1 {
+			which = fmt.Sprintf("%d dates from %s to %v", n, which, orrery.Date(dates[n-1]))
+		}
+		c.Warn("", fmt.Sprintf("all items of %s run again, because %s", which, why))
+	}
+}
