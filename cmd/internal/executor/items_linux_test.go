@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
@@ -17,8 +15,7 @@ import (
 
 // fannedOut returns a parent with a table.
 func fannedOut(job string, rows ...*orrerypb.ItemRow) *orrerypb.Parent {
-	table, _ := proto.Marshal(&orrerypb.ItemTable{Rows: rows})
-	return &orrerypb.Parent{Job: job, FannedOut: true, Table: table}
+	return &orrerypb.Parent{Job: job, FannedOut: true, Table: &orrerypb.ItemTable{Rows: rows}}
 }
 
 // largestParent returns a parent with 1,024 rows, and a table of 2 MB.

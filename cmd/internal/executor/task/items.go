@@ -98,8 +98,7 @@ func itemLines(parents []*orrerypb.Parent) ([]byte, error) {
 		if problem := parent.GetTableProblem(); problem != "" {
 			return nil, errors.New(problem)
 		}
-		table := parent.GetTable()
-		for _, row := range table.Rows {
+		for _, row := range parent.GetTable().GetRows() {
 			if row.GetResultsCut() {
 				return nil, fmt.Errorf("there was no room for the results of item %d of %s", row.Index, parent.GetJob())
 			}
