@@ -168,12 +168,11 @@ func (c *transaction) dropQuestions(j *job) {
 
 // reviewAfterRepair asks again for the executions in the tree of x that its end has changed, if that end has replaced
 // another. The tree must be saved.
-func (c *transaction) reviewAfterRepair(j *job, x *execution) {
+func (c *transaction) reviewAfterRepair(x *execution) {
 	if !c.Has(feature.Approvals) || (x.Repairs == 0 && !isReopened(x.ExecutionRecord)) {
 		return
 	}
-	c.auditBypass(j, x)
-	for _, uid := range loadTree(c.Tx, x.Root).GetDecided() {
+	for _, uid := range loadBriefTree(c.Tx, x.Root).GetDecided() {
 		child := c.job(uid)
 		if child == nil || child.Deleted || !child.def.Job.Approval.Required {
 			continue

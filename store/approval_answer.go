@@ -106,7 +106,7 @@ func (c *transaction) barredFrom(j *job, x *execution) []*orrerypb.Author {
 	if !x.Approval.Rule.SecondPerson {
 		return nil
 	}
-	barred := gate.AddPeople(x.Approval.Barred, loadTree(c.Tx, x.Root).GetStarters()...)
+	barred := gate.AddPeople(x.Approval.Barred, loadBriefTree(c.Tx, x.Root).GetStarters()...)
 	return gate.AddPeople(barred, identityOf(x.Author), editorOf(x.def.Record), editorOf(j.def.Record))
 }
 
@@ -141,13 +141,16 @@ func weakenings(former, next *orrerypb.ApprovalRule) (changes []string) {
 	return changes
 }
 
-// auditBypass writes a row if a repair has marked an execution as done that needed an approval, and never had one.
-func (c *transaction) auditBypass(j *job, repair *execution) {
-	old := c.executions[repair.Repairs] // nil: that of a booking, which has left the history
-	if !repair.Marked || repair.CarriedOver || c.approvalRule(j, repair) == nil {
+// auditBypass writes a row if a repair has marked work as done that needed an approval, and is not known to have had one.
+func (c *transaction) auditBypass(repair *execution) {
+	j, old := c.jobs[repair.Uid], c.executions[repair.Repairs] // either may be gone already
+	if !j.def.Job.Approval.Required {
 		return
 	}
-	if old != nil && (old.Marked || hasSlots(old.ExecutionRecord) || isApproved(old)) {
+	for old != nil && old.Approval == nil && !hasStarted(old.ExecutionRecord) { // such as the mark of another item
+		old = c.execution(old.Repairs)
+	}
+	if old != nil && (old.Approval == nil || isApproved(old)) {
 		return
 	}
 	c.auditLog().Add(&orrerypb.AuditRecord{

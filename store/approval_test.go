@@ -103,6 +103,19 @@ func (s approvals) questionsSent() (n int) {
 	return n
 }
 
+// audited returns the rows of the audit log, without edits and marks.
+func (s approvals) audited() (got []string) {
+	s.state.kv.View(func(t *tx) {
+		for _, r := range recordsOf(t, records.Audit.Prefix) {
+			row := records.Load[orrerypb.AuditRecord](t, r.key)
+			if row.Action != ActionUpdateJob && row.Action != ActionMarkDone {
+				got = append(got, fmt.Sprintf("%s %d %s", row.Action, row.Execution, row.About))
+			}
+		}
+	})
+	return got
+}
+
 func personNamed(name string) *orrerypb.Author { return &orrerypb.Author{Who: name} }
 
 func demandSecondPerson(j *orrerypb.Job) { j.Approval.SecondPerson = true }
@@ -259,15 +272,7 @@ func TestWhatGetsAroundAnApprovalIsAudited(t *testing.T) {
 	s.edit(user, func(j *orrerypb.Job) { j.Approval = &orrerypb.ApprovalRule{} })
 	s.expect(3, "approval")
 
-	var got []string
-	s.state.kv.View(func(t *tx) {
-		for _, r := range recordsOf(t, records.Audit.Prefix) {
-			row := records.Load[orrerypb.AuditRecord](t, r.key)
-			if row.Action != ActionUpdateJob && row.Action != ActionMarkDone {
-				got = append(got, fmt.Sprintf("%s %d %s", row.Action, row.Execution, row.About))
-			}
-		}
-	})
+	got := s.audited()
 	want := []string{
 		"approve_execution 1 tested",
 		"reject_execution 2 ",
@@ -277,6 +282,28 @@ func TestWhatGetsAroundAnApprovalIsAudited(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAMarkOfAnItemIsABypassOnlyWithoutAnApproval(t *testing.T) {
+	s := newApprovals(t, "put deploy shards=4 parallel=1 stop_after=1")
+	mark := func(item string) {
+		repair := &orrerypb.Repair{Execution: 1, Done: true, Items: []string{item}}
+		begins(t, s.send(personNamed("user"), &orrerypb.Command{Body: &orrerypb.Command_Repair{Repair: repair}}), "done")
+	}
+	s.do("run deploy")
+	s.approve(1)
+	s.do("work 1 fail")
+	mark("0")
+	mark("1")
+	s.do("retry 3")
+	if asked := s.record(4).Approval.GetItems(); !slices.Equal(asked, []string{"2", "3"}) {
+		t.Errorf("the retry asks for %q", asked)
+	}
+	s.answer(nil, &orrerypb.Approve{Execution: 4, Reject: true})
+	mark("2")
+	if got := s.audited(); !slices.Equal(got, []string{"bypass_approval 4 marked as done"}) {
+		t.Errorf("got %q", got)
 	}
 }
 

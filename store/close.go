@@ -113,7 +113,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	c.countInBackfill(j, x)
 	if x.SkippedToNs == 0 { // a gap of due times is not an end
 		c.chain(x, handed)
-		c.reviewAfterRepair(j, x)
+		c.reviewAfterRepair(x)
 	}
 	if outcome != orrery.OutcomeSkipped && x.Outcome != x.FormerOutcome {
 		c.notifyEnd(x, end)

@@ -33,6 +33,9 @@ var repairCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Repair]{
 	Permit: (*transaction).permitRepair,
 	Apply:  (*transaction).repair,
 	Audit: func(c *transaction, command *orrerypb.Repair, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		if command.Done {
+			c.auditBypass(c.executions[answer.Execution])
+		}
 		if command.Booking != "" {
 			repaired := c.executions[answer.Execution].Repairs
 			return &orrerypb.AuditRecord{
