@@ -226,8 +226,9 @@ func toNeeds(w []*orrerypb.Need) (needs []orrery.Need) {
 	return needs
 }
 
+// fromApproval returns nil for the zero value. Any setting requires the approval, so that none is lost by mistake.
 func fromApproval(a orrery.Approval) *orrerypb.ApprovalRule {
-	if !a.Required {
+	if a == (orrery.Approval{}) {
 		return nil
 	}
 	return &orrerypb.ApprovalRule{Role: uint32(a.Role), SecondPerson: a.SecondPerson, WithinNs: int64(a.Within)}

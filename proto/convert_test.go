@@ -158,6 +158,7 @@ func anyWord[T any]() *rapid.Generator[T] {
 		},
 		Fields: map[reflect.Type]map[string]*rapid.Generator[any]{
 			reflect.TypeFor[orrery.AttemptID](): {"Slot": anySlot.AsAny(), "N": anySlot.AsAny()},
+			reflect.TypeFor[orrery.Approval]():  {"Required": rapid.Just(true).AsAny()}, // the wire has no other with settings
 		},
 	})
 }

@@ -18,9 +18,9 @@
 //	assign.go   it gets members, and its slots their attempts; fan_out.go starts many slots one by one
 //	finish.go   an attempt ends, and retry.go decides whether another follows
 //	close.go    the execution ends, and notify.go and alerts.go report that
-//	chain.go    the jobs after it run
+//	chain.go    the jobs after it run; follow_items.go hands them its items, and member_of.go its member
 //	undone.go   or its work stays undone; owed.go says what can make up for it, and attention*.go list it
-//	repair.go   it runs again, if a user asks for that
+//	repair.go   it runs again, if a user asks for that; item_*.go handle single items
 //	resume.go   or it continues, if a member comes back with a lost attempt; reopen.go takes its end back
 //	history.go  it is kept, until retention.go drops it
 //

@@ -147,11 +147,15 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 			"raise-version 6\n put a pause_after=1 next=10s\n fire a fires=10s\n work 1 fail", script,
 		},
 
-		"too-many-items":     {"raise-version 7\n put a shards=3 parallel=1\n run a\n assign 1 on=m1", invariants},
-		"item-twice":         {"raise-version 7\n put a shards=2\n run a\n work 1 ok", invariants},
-		"close-before-items": {"raise-version 7\n put a shards=2 parallel=1\n run a\n work 1 ok", script},
-		"chain-per-item":     {"raise-version 7\n put a shards=2\n put b needs=a\n run a\n work 1 ok", script},
-		"ignore-stop-after":  {"raise-version 7\n put a shards=3 stop_after=1\n run a\n work 1 fail", invariants},
+		"too-many-items":        {"raise-version 7\n put a shards=3 parallel=1\n run a\n assign 1 on=m1", invariants},
+		"item-twice":            {"raise-version 7\n put a shards=2\n run a\n work 1 ok", invariants},
+		"close-before-items":    {"raise-version 7\n put a shards=2 parallel=1\n run a\n work 1 ok", script},
+		"chain-per-item":        {"raise-version 7\n put a shards=2\n put b needs=a\n run a\n work 1 ok", script},
+		"ignore-stop-after":     {"raise-version 7\n put a shards=3 stop_after=1\n run a\n work 1 fail", invariants},
+		"ignore-canary-failure": {"raise-version 8\n put a shards=3 canary=1 parallel=2\n run a\n work 1 fail", invariants},
+		"ignore-other-items":    {repairedItem, script},
+		"forget-follow-up":      {repairedItem, script},
+		"follow-up-runs-all":    {repairedItem, script},
 		"items-in-pause": {
 			"raise-version 7\n put a shards=2 next=10s\n fire a fires=10s on=m1\n pause", invariants,
 		},
@@ -245,3 +249,7 @@ func TestMutateRejectsUnknownKnob(t *testing.T) {
 	}()
 	new(State).Mutate("be-nice")
 }
+
+// repairedItem has b follow the items of a, of which one fails at first.
+const repairedItem = "raise-version 8\n put a each=x,y\n put b needs=a each_from=a\n run a\n work 1 ok\n" +
+	" assign 1 on=m1 slot=1\n done 1 fail slot=1\n chain 1 b\n work 2 ok\n retry 1\n work 3 ok\n work 4 ok"
