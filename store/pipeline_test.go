@@ -90,14 +90,9 @@ func (p *pipeline) step() bool {
 func (p *pipeline) chainNext() bool {
 	rows := p.state.Outbox(1)
 	for _, row := range rows {
-		p.send(trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Chain{Chain: row.Key}}))
+		p.send(nil, trigger(&orrerypb.Trigger{Cause: &orrerypb.Trigger_Chain{Chain: row.Key}}))
 	}
 	return len(rows) > 0
-}
-
-func (p *pipeline) send(command *orrerypb.Command) {
-	command.AtNs = ns(p.now)
-	p.propose(&orrerypb.Entry{Term: p.term, Commands: []*orrerypb.Command{command}})
 }
 
 // advance starts or ends one attempt of an execution.
@@ -198,8 +193,7 @@ func TestAMarkedItemContinuesAndASkippedOneDoesNot(t *testing.T) {
 func TestAFollowUpWaitsForItsJobAndFollowsARename(t *testing.T) {
 	p := brokenETL(t)
 	p.run("disable load")
-	rename := &orrerypb.RenameJob{Job: "extract", To: "fetch", Base: &orrerypb.JobBase{Uid: 1, Version: 1}}
-	p.send(&orrerypb.Command{Body: &orrerypb.Command_RenameJob{RenameJob: rename}})
+	p.rename(t, nil, "extract", "fetch")
 	p.expect("retry 1", "fetch:b fetch:c")
 	p.expect("enable load", "load:b(fb) load:c(fc) report/la/lb/lc")
 }
