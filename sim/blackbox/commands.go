@@ -84,26 +84,39 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 		} else if !j.recall.on {
 			j.breach("execution %d was released, but did not wait", body.Release.GetExecution())
 		}
+	case *orrerypb.Command_Cancel:
+		if r := j.runs[body.Cancel.GetExecution()]; r != nil && body.Cancel.GetItems() != nil {
+			j.ref.CancelItems(r, body.Cancel.GetItems())
+			return
+		}
 	case *orrerypb.Command_CancelBackfill:
 		j.ref.CancelBackfill(j.backfills[body.CancelBackfill.GetId()], body.CancelBackfill.GetRunning())
 	}
 	if j.recall.on {
 		return // the events say what became of the others
 	}
-	id := cmp.Or(c.GetRepair().GetExecution(), c.GetCancel().GetExecution(), c.GetSlow().GetExecution())
+	id := cmp.Or(c.GetRepair().GetExecution(), c.GetCancel().GetExecution(), c.GetSlow().GetExecution(),
+		c.GetApprove().GetExecution())
 	if id != 0 && j.runs[id] == nil {
 		j.breach("the log names execution %d, which was never created", id)
 	} else if manual := c.GetTrigger().GetManual(); manual != nil {
-		j.ref.RunByHand(j.jobs[a.GetUid()], j.askedDate[c.GetRequestId()], manual.GetValues().GetPlain())
+		j.ref.RunByHand(j.jobs[a.GetUid()], j.askedDate[c.GetRequestId()], manual.GetValues().GetPlain(),
+			manual.GetItems()...)
 	} else if repair := c.GetRepair(); repair != nil {
-		values := repair.GetValues().GetPlain()
-		if repair.GetDone() {
-			values = repair.GetResults()
-		}
-		j.ref.Repair(j.runs[repair.GetExecution()], repair.GetDone(), values)
+		j.ref.Repair(j.runs[id], repairOf(repair))
+	} else if answer := c.GetApprove(); answer != nil && a.GetChanged() {
+		j.check(j.ref.Answer(j.runs[id], !answer.GetReject()), "%s was answered", j.name(j.runs[id]))
 	} else if c.GetCancel().GetReason() == "user" && a.GetChanged() {
 		j.ref.Cancel(j.runs[c.GetCancel().GetExecution()])
 	}
+}
+
+func repairOf(w *orrerypb.Repair) reference.Repair {
+	how := reference.Repair{Done: w.GetDone(), Values: w.GetValues().GetPlain(), Items: w.GetItems(), Skip: w.GetSkip()}
+	if how.Done {
+		how.Values = w.GetResults()
+	}
+	return how
 }
 
 // decision takes the steps that the cluster has taken by itself. Their consequences are up to the reference.
@@ -250,7 +263,7 @@ func (j *judge) boot(job *reference.Job, place *orrerypb.Place, e *effects) {
 	j.ref.Boot(job, place.GetMember())
 	r := j.ref.Runs[len(j.ref.Runs)-1]
 	j.matchRuns(e)
-	if j.going() {
+	if j.going() && r.Phase == reference.Started {
 		j.retry(r.Parts[0], &orrerypb.SlotAssignment{N: 1, Place: place}, e)
 	}
 }
@@ -307,18 +320,18 @@ func (e *effects) waitsAgain(id uint64) bool {
 
 // start takes the first attempts of a run.
 func (j *judge) start(r *reference.Run, e *effects) {
-	var members []string
-	var fences []uint64
-	for !r.FansOut() || len(fences) < r.StartsWith(len(members)) {
+	var members, away []string
+	var attempts []*orrerypb.AttemptRef
+	for !r.FansOut() || len(attempts) < r.StartsWith(len(members)) {
 		event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
-			return e.GetExecution() == j.ids[r] && int(e.GetAttempt().GetSlot()) >= len(fences)
+			return e.GetExecution() == j.ids[r] && int(e.GetAttempt().GetSlot()) >= len(attempts)
 		})
 		if event == nil {
 			break
 		}
-		fences = append(fences, event.GetAttempt().GetFence())
+		attempts = append(attempts, event.GetAttempt())
 		if r.FansOut() {
-			members = e.commit.MembersOf(event)
+			members, away = e.commit.MembersOf(event), e.commit.AwayOf(event)
 		} else {
 			members = append(members, event.GetMember())
 		}
@@ -333,8 +346,13 @@ func (j *judge) start(r *reference.Run, e *effects) {
 	j.spent[r] += j.lateness(step)
 	prompt := j.mustBePrompt(step, members...)
 	j.check(j.ref.Assign(r, members), "%s was given to %v", j.name(r), members)
-	for i := 0; i < len(fences) && j.going(); i++ {
-		j.expectProcess(r.Parts[i], fences[i], prompt(members[i]))
+	j.check(j.ref.NoteAway(r, away), "%s has listed %v as away", j.name(r), away)
+	for i := 0; i < len(attempts) && j.going(); i++ {
+		if slot := int(attempts[i].GetSlot()); slot < len(r.Parts) && r.Parts[slot].State == reference.Assigned {
+			j.expectProcess(r.Parts[slot], attempts[i].GetFence(), prompt(members[i]))
+		} else {
+			j.breach("%s began with part %d, whose turn it was not", j.name(r), slot)
+		}
 	}
 }
 

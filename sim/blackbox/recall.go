@@ -122,12 +122,11 @@ func (j *judge) recallRun(c *promise.Commit, e *orrerypb.Event, cause reference.
 		i := slices.IndexFunc(c.Answers, func(a *orrerypb.Answer) bool { return a.GetExecution() == e.GetExecution() })
 		if i >= 0 {
 			request := c.Entry.GetCommands()[i]
-			m.Done = request.GetRepair().GetDone()
+			m.Repair = repairOf(request.GetRepair())
 			m.Values = request.GetTrigger().GetManual().GetValues().GetPlain()
-			if m.Done {
-				m.Values = request.GetRepair().GetResults()
-			}
+			m.Items = request.GetTrigger().GetManual().GetItems()
 		}
+		m.Repair.FollowUp = c.FollowsUp(e)
 		r = j.ref.RecallRun(m)
 		j.runs[e.GetExecution()] = r
 		j.ids[r] = e.GetExecution()
@@ -142,6 +141,7 @@ func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Ev
 	attempt := e.GetAttempt()
 	if attempt != nil && r.Parts == nil && r.FansOut() {
 		j.ref.RecallParts(r, c.MembersOf(e))
+		_ = j.ref.NoteAway(r, c.AwayOf(e)) // a run that is recalled is not judged
 	}
 	part := j.attempts.parts[attempt.GetFence()]
 	switch e.GetKind() {
@@ -179,7 +179,11 @@ func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Ev
 	case "backoff_set":
 		j.ref.RecallBackoff(r.Parts[attempt.GetSlot()], int(attempt.GetN()), time.Duration(e.GetForNs()))
 	case "cancelling":
-		j.ref.RecallStop(r, e.GetReason())
+		if attempt == nil { // otherwise it is about one item
+			j.ref.RecallStop(r, e.GetReason())
+		}
+	case "approval_asked", "approved":
+		j.ref.RecallQuestion(r, e.GetKind() == "approved")
 	case "slow":
 		j.ref.Take(reference.Subject{Kind: reference.Slow, Run: r})
 	case "execution_closed", "skipped":

@@ -41,11 +41,11 @@ func walkChains(t *checker) *chainWalk {
 			w.written(f.written)
 		case f.deleted != nil:
 			w.deleted(f.deleted)
-		case f.closed != nil:
+		case f.closed != nil && !f.closed.completes:
 			w.closed(f.closed)
 		case f.chained != nil:
 			w.chained(f.chained, f.point)
-		case f.repair != nil:
+		case f.repair != nil && !f.repair.completes:
 			tr := cmp.Or(w.trees[f.repair.root], &tree{root: f.repair.root})
 			w.trees[tr.root] = tr
 			tr.open = tr.open + 1
@@ -148,14 +148,22 @@ func (w *chainWalk) closed(x *execution) {
 			continue
 		}
 		needs := child.def.Needs
-		if len(needs) == 1 && satisfies(needs[0].On, x.outcome) && !(needs[0].On == orrery.NeedSuccess && x.partial()) {
+		met := satisfies(needs[0].On, x.outcome) && !(needs[0].On == orrery.NeedSuccess && x.partial())
+		if len(needs) == 1 && (met || x.handsItemsTo(child.def)) {
 			w.require(tr, child, x.id, []*execution{x})
 		}
 	}
 	tr.open--
-	if tr.open == 0 {
+	if tr.open == 0 && !w.followedUp(x) {
 		w.joins(tr)
 	}
+}
+
+// followedUp reports whether a follow-up was created with the end of an execution, so that its tree stays open.
+func (w *chainWalk) followedUp(x *execution) bool {
+	return slices.ContainsFunc(w.ledger().followUps, func(y *execution) bool {
+		return y.root == x.root && x.closed.before(y.created) && x.closed.stamp == y.created.stamp
+	})
 }
 
 // joins adds the decisions for jobs with several needs once a tree has nothing open.
@@ -178,7 +186,7 @@ func joined(def orrery.Job, ended []*execution) (parents []*execution, ok bool) 
 	met := 0
 	for _, need := range def.Needs {
 		if slices.ContainsFunc(ended, func(x *execution) bool {
-			return x.job.name == need.Job && satisfies(need.On, x.outcome)
+			return x.job.name == need.Job && (satisfies(need.On, x.outcome) || x.handsItemsTo(def))
 		}) {
 			met++
 		}

@@ -284,7 +284,7 @@ var reaches = map[string]reach{
 	"states-agree": eachCluster, "one-leader-per-term": eachCluster, "log-matching": eachCluster,
 
 	"timely": firstEpoch, "booked": firstEpoch, "handed": firstEpoch, "foretold": firstEpoch,
-	"each-item-once": firstEpoch, "jobs-linearizable": firstEpoch,
+	"each-item-once": firstEpoch, "items-go-on": firstEpoch, "jobs-linearizable": firstEpoch,
 }
 
 // alsoLeftOut has what else a checker leaves out in the epochs after the first.

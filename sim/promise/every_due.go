@@ -459,7 +459,7 @@ func (t *checker) checkSkip(x *execution) {
 		case orrery.ReasonOverlap:
 			allowed = v.def.Overlap == orrery.OverlapSkip
 		case orrery.ReasonReplaced:
-			allowed = v.def.Overlap == orrery.OverlapReplace ||
+			allowed = v.def.Overlap == orrery.OverlapReplace || (x.cause == orrery.CauseBoot && x.heldAt(x.closed)) ||
 				(x.waitsAt(x.closed) && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
 					return y.date == x.date && y.id > x.id && y.created.at == x.closed.at && y.waiting.happened() &&
 						x.rivals(y)
@@ -475,7 +475,9 @@ func (t *checker) checkSkip(x *execution) {
 		case orrery.ReasonPiledUp:
 			allowed = x.missed.happened() &&
 				((x.cause == orrery.CauseScheduled && x.others >= cmp.Or(v.def.ResourceQueue, 10)) ||
-					(x.cause == orrery.CauseChain && x.others >= 100))
+					((x.cause == orrery.CauseChain || v.def.Approval.Required) && x.others >= 100))
+		case orrery.ReasonUnapproved:
+			allowed = t.unansweredTooLong(x)
 		case orrery.ReasonUnplaced:
 			allowed = mayGiveUp(x)
 		case orrery.ReasonStartDeadline:
@@ -487,7 +489,8 @@ func (t *checker) checkSkip(x *execution) {
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, which its policies do not allow",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	case x.others == 0 && x.reason != orrery.ReasonUnplaced && x.reason != orrery.ReasonStartDeadline &&
-		x.reason != orrery.ReasonUnmet && x.reason != orrery.ReasonOver && x.reason != orrery.ReasonPaused:
+		x.reason != orrery.ReasonUnmet && x.reason != orrery.ReasonOver && x.reason != orrery.ReasonPaused &&
+		x.reason != orrery.ReasonUnapproved:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, but no other was open",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
 	}

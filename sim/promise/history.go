@@ -127,6 +127,31 @@ type Commit struct {
 // MembersOf returns the members that the entry chose for the execution of an event, when it gave it its first attempt.
 // Those that become due later have no event yet.
 func (c *Commit) MembersOf(e *orrerypb.Event) (members []string) {
+	for _, place := range c.placesOf(e) {
+		members = append(members, place.GetMember())
+	}
+	return members
+}
+
+// AwayOf is like [Commit.MembersOf], for the members that a roll has left out because they were absent.
+func (c *Commit) AwayOf(e *orrerypb.Event) []string {
+	if places := c.placesOf(e); len(places) > 0 {
+		return places[0].GetAway()
+	}
+	return nil
+}
+
+// FollowsUp reports whether an event creates a repair that nobody has asked for. Those that a retry creates are the
+// first things that happen in their tree, and a follow-up comes after an end.
+func (c *Commit) FollowsUp(e *orrerypb.Event) bool {
+	asked := slices.ContainsFunc(c.Answers, func(a *orrerypb.Answer) bool { return a.GetExecution() == e.GetExecution() })
+	return e.GetRepairs() != 0 && !asked && slices.ContainsFunc(c.Events, func(end *orrerypb.Event) bool {
+		ends := end.GetKind() == store.EventExecutionClosed || end.GetKind() == store.EventSkipped
+		return ends && end.GetRoot() == e.GetRoot() && end.GetAtNs() == e.GetAtNs() && end.GetNth() < e.GetNth()
+	})
+}
+
+func (c *Commit) placesOf(e *orrerypb.Event) []*orrerypb.Place {
 	for i, command := range c.Entry.GetCommands() {
 		var places []*orrerypb.Place
 		for _, item := range command.GetFire().GetItems() {
@@ -145,13 +170,9 @@ func (c *Commit) MembersOf(e *orrerypb.Event) (members []string) {
 				}
 			}
 		}
-		for _, place := range places {
-			members = append(members, place.GetMember())
+		if places != nil && effective(c, i) {
+			return places
 		}
-		if members != nil && effective(c, i) {
-			return members
-		}
-		members = nil
 	}
 	return nil
 }

@@ -1,20 +1,10 @@
 package promise
 
 import (
-	"encoding/json"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 )
-
-// item is what one slot of an execution is for: an element of its list, or a member.
-type item struct {
-	index, total int
-	text         string
-	key          string // of its results
-}
 
 // fansOut reports whether the slots of an execution become due in order, instead of starting together.
 func (x *execution) fansOut() bool { return x.version != nil && x.version.def.FansOut() }
@@ -24,44 +14,8 @@ func (x *execution) hasItems() bool { return x.version != nil && !x.version.def.
 // itemsOf returns the items of an execution by slot, or false if its list is none. A repair has those that
 // had not succeeded.
 func (t *checker) itemsOf(x *execution) (all []item, ok bool) {
-	if old := x.continues(); old != nil && old.hasItems() {
-		former, _ := t.itemsOf(old)
-		last := old.lastAttempts()
-		for slot, one := range former {
-			if a := last[slot]; a == nil || (a.outcome != orrery.OutcomeSucceeded && !t.leavesOut(x, a)) {
-				all = append(all, one)
-			}
-		}
-		return all, true
-	}
-	each := x.version.def.Each
-	texts := slices.Clone(each.List)
-	for i := range each.Shards {
-		texts = append(texts, strconv.Itoa(i))
-	}
-	if each.From != "" {
-		param, isParam := x.version.def.Params[each.From]
-		name := each.From
-		if !isParam {
-			name, param = "", orrery.Param{From: each.From}
-		}
-		text, _ := t.valueOf(x, name, param)
-		var list []json.RawMessage
-		if json.Unmarshal([]byte(text), &list) != nil || list == nil || len(list) > orrery.MaxItems {
-			return nil, false
-		}
-		for _, element := range list {
-			texts = append(texts, strings.Trim(string(element), `"`))
-		}
-	}
-	distinct := len(slices.Compact(slices.Sorted(slices.Values(texts)))) == len(texts)
-	for i, text := range texts {
-		all = append(all, item{i, len(texts), text, text})
-		if !distinct {
-			all[i].key = strconv.Itoa(i)
-		}
-	}
-	return all, true
+	plan := t.planOf(x)
+	return plan.slots, plan.isList
 }
 
 // leavesOut reports whether a lost attempt of the execution that x continues has reported a success while x, or a
@@ -95,10 +49,11 @@ func eachItemOnce(t *checker) {
 		return // earlier lists are not known
 	}
 	for _, x := range t.ledger().executions {
-		if !x.fansOut() || x.marked != nil || !t.covers(x.job.name) {
+		if !x.fansOut() || x.markedWhole() || !t.covers(x.job.name) {
 			continue
 		}
 		t.checks++
+		t.checkOthers(x)
 		slots, isList := len(x.chosen), true
 		if x.hasItems() {
 			var items []item
@@ -110,6 +65,19 @@ func eachItemOnce(t *checker) {
 		if !isList && x.outcome == orrery.OutcomeSucceeded {
 			t.violation(x.closed.at, "execution %d of %s succeeded at %s, although its list was none",
 				x.id, x.job.name, moment(x.closed.at))
+		}
+	}
+}
+
+// markedWhole reports whether a person has marked an execution as done, and not only some of its items.
+func (x *execution) markedWhole() bool { return x.marked != nil && x.named == nil }
+
+// checkOthers checks that an execution has not succeeded while an item that it did not run was still to do.
+func (t *checker) checkOthers(x *execution) {
+	for _, one := range t.planOf(x).others {
+		if x.outcome == orrery.OutcomeSucceeded && !one.settled() && one.state != itemAway {
+			t.violation(x.closed.at, "execution %d of %s succeeded at %s, although its item %s had not",
+				x.id, x.job.name, moment(x.closed.at), one.text)
 		}
 	}
 }
@@ -159,69 +127,95 @@ func (t *checker) checkSuccesses(x *execution, slots int) {
 }
 
 // parallelRespected checks that no more slots of an execution have processes at once than parallel allows, and that
-// none begins after stop_after have failed. A lost attempt that may finish no longer counts.
+// none begins after stop_after, or a canary, have failed. A lost attempt that may finish no longer counts.
 func parallelRespected(t *checker) {
 	l := t.ledger()
 	for _, x := range l.executions {
 		if !x.fansOut() || !t.covers(x.job.name) {
 			continue
 		}
-		limit, stopped := t.parallelOf(x), x.stoppedAt()
+		stopped := t.stoppedAt(x)
 		var running []*Process
 		for _, p := range l.processes[x.id] {
 			t.checks++
 			running = append(slices.DeleteFunc(running, func(o *Process) bool {
 				return o.until() <= p.Started || t.mayOverlap(o, p.Started)
 			}), p)
-			if limit > 0 && len(running) > limit {
+			if limit, _ := t.parallelAt(x, t.pointAt(p.Started)); limit > 0 && len(running) > limit {
 				t.violation(p.Started,
 					"when attempt %v of %s started at %s, %d processes of its execution ran; parallel allows %d",
 					p.Attempt, p.Job, moment(p.Started), len(running), limit)
 			}
 			if a := l.assignmentOf(p); a != nil && a.id.N == 1 && stopped.before(a.assigned) {
 				t.violation(p.Started,
-					"attempt %v of %s was assigned at %s and started, although stop_after %d was reached at %s",
-					p.Attempt, p.Job, moment(a.assigned.at), x.version.def.StopAfter, moment(stopped.at))
+					"attempt %v of %s was assigned at %s and started, although too many had failed at %s",
+					p.Attempt, p.Job, moment(a.assigned.at), moment(stopped.at))
 			}
 		}
 	}
 }
 
-// parallelOf returns how many slots of an execution may run at once; 0: all, or it is not known.
-func (t *checker) parallelOf(x *execution) int {
-	p := x.version.def.Parallel
-	if !p.Percent {
-		return p.N
-	}
-	total := len(x.chosen)
-	if !x.hasItems() {
-		for old := x.continues(); old != nil && !old.hasItems(); old = old.continues() {
-			total = max(total, len(old.chosen))
+// totalOf returns the number of items or members that the percentages of an execution refer to; 0: it is not known.
+func (t *checker) totalOf(x *execution) int {
+	if x.hasItems() {
+		if items, _ := t.itemsOf(x); len(items) > 0 {
+			return items[0].total
 		}
-	} else if items, _ := t.itemsOf(x); len(items) > 0 {
-		total = items[0].total
-	} else {
 		return 0
 	}
-	return max(1, total*p.N/100)
+	total := max(len(x.chosen), len(x.original().named))
+	for old := x.continues(); old != nil && !old.hasItems(); old = old.continues() {
+		total = max(total, len(old.chosen))
+	}
+	return total
 }
 
-// stoppedAt returns when stop_after slots of an execution had failed or were lost, without a retry left.
-func (x *execution) stoppedAt() point {
+// shareOf returns how many slots a step of parallel stands for; 0: all, or it is not known.
+func shareOf(p orrery.Parallel, total int) int {
+	if p.Percent {
+		return min(total, max(1, total*p.N/100))
+	}
+	return p.N
+}
+
+// parallelAt returns how many slots of an execution could run at a point, as [shareOf] does, and whether they were
+// the rest of a canary.
+func (t *checker) parallelAt(x *execution, p point) (n int, canary bool) {
+	def, total := x.version.def, t.totalOf(x)
+	for i := 0; i < len(x.attempts) && len(def.Canary) > 0; i++ {
+		if a := x.attempts[i]; a.outcome == orrery.OutcomeSucceeded && a.ended.before(p) {
+			n--
+		}
+	}
+	for _, batch := range def.Canary {
+		n += shareOf(batch, total)
+		if n > 0 {
+			return n, true
+		}
+	}
+	return shareOf(def.Parallel, total), false
+}
+
+// stoppedAt returns when stop_after slots of an execution, or one of a canary, had failed or were lost without a retry
+// left.
+func (t *checker) stoppedAt(x *execution) point {
 	def := x.version.def
 	var ends []point
 	for _, a := range x.attempts {
 		retried := def.Retry.Again(a.id.N, a.outcome) &&
 			!(a.outcome == orrery.OutcomeLost && def.OnLost == orrery.OnLostFail)
-		if (a.outcome == orrery.OutcomeFailed || a.outcome == orrery.OutcomeLost) && !retried {
+		if isFailure(a.outcome) && !retried && !a.cancelled {
 			ends = append(ends, a.over())
 		}
 	}
-	if def.StopAfter == 0 || len(ends) < def.StopAfter {
-		return point{}
-	}
 	slices.SortFunc(ends, func(a, b point) int { return a.seq - b.seq })
-	return ends[def.StopAfter-1]
+	limit := max(def.StopAfter, (t.totalOf(x)*def.StopAfterPercent+99)/100)
+	for i, end := range ends {
+		if _, canary := t.parallelAt(x, end); canary || i+1 == limit {
+			return end
+		}
+	}
+	return point{}
 }
 
 // mostItems returns the largest number of items that open executions had together.

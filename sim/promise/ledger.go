@@ -21,6 +21,7 @@ type ledger struct {
 	facts       []fact  // for checkers that walk the log
 	pauses      []pause // of the scheduler
 	backfills   []*backfill
+	followUps   []*execution
 	commits     []point    // after the last event of each
 	catalogs    []*catalog // in order; the first one is empty
 	fencedTwice []*attempt // with a fence that another attempt has
@@ -236,6 +237,16 @@ type execution struct {
 	// The member of the first attempt of each slot, also if that was withdrawn; "": none yet.
 	chosen []string
 
+	away      []string  // the members that its roll has left out
+	named     []string  // the items or members that a person has started it for; nil: all
+	followsUp bool      // it is a repair that nobody has asked for
+	completes bool      // it repairs a roll that has succeeded, so it is outside its tree
+	plan      *itemPlan // see planOf
+
+	author   string   // who has asked for it; "": nobody known
+	asked    point    // when it last asked for an approval
+	approval approval // its last
+
 	notifications []requiredNotification // required notifications
 	outboxFull    bool                   // the outbox was full, so a notification may be missing
 
@@ -273,6 +284,7 @@ type attempt struct {
 	outcome   orrery.Outcome
 	result    *orrerypb.Result // as recorded
 
+	cancelled  bool  // a person has cancelled its item alone
 	pingedExit int64 // the exit code of a run elsewhere
 }
 

@@ -96,7 +96,7 @@ func (r *reader) endOf(x *execution) orrery.Occasion {
 	case x.outdated():
 	case isFailure(x.outcome):
 		o.News = orrery.NewsFailure
-		if len(x.attempts) == 0 && !x.missed.happened() &&
+		if len(x.attempts) == 0 && !x.missed.happened() && x.reason != orrery.ReasonIncomplete &&
 			x.reason != orrery.ReasonParameters && !(x.fansOut() && (x.assigned || x.pinned)) {
 			o.News |= orrery.NewsMissed
 		}

@@ -17,9 +17,10 @@ const owedFrom = 8
 // work is what an execution is for.
 type work struct {
 	task
-	owed    bool // no run for other work makes it needless
-	ownDate bool // a person or a backfill chose its date
-	unknown bool // it continues something from before the history, so the other fields may be wrong
+	owed      bool // no run for other work makes it needless
+	ownDate   bool // a person or a backfill chose its date
+	someItems bool // a person chose the items of its root
+	unknown   bool // it continues something from before the history, so the other fields may be wrong
 }
 
 // task identifies a piece of work among those of a job.
@@ -55,6 +56,7 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 		w.subject = " the booking " + birth.GetName()
 	default:
 		w.subject = x.ownValues(x.version)
+		w.someItems = x.named != nil
 		w.ownDate = r.isForAnotherDay(x)
 	}
 	if x.date != 0 {
@@ -62,12 +64,12 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 	}
 	if r.raised >= owedFrom {
 		w.ownDate = w.ownDate || birth.GetBackfill() != 0
-		w.owed = w.owed || w.ownDate || w.subject != "" || (w.day != 0 && r.isDated(x.job))
+		w.owed = w.owed || w.ownDate || w.subject != "" || (w.day != 0 && r.isDated(x.job)) || r.inPipeline(x.job)
 	}
 	return w
 }
 
-// ownValues describes the given values of an execution that are not the defaults of a version.
+// ownValues describes the given values of an execution that are not the defaults of a version, and its chosen items.
 func (x *execution) ownValues(v *version) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(x.given)) {
 		param, declared := v.def.Params[name]
@@ -75,6 +77,9 @@ func (x *execution) ownValues(v *version) (text string) {
 		if !ofOtherJob && (param.Default == nil || *param.Default != x.given[name]) {
 			text += fmt.Sprintf(" %s=%q", name, x.given[name])
 		}
+	}
+	for _, name := range slices.Sorted(slices.Values(x.original().named)) {
+		text += " the item " + name
 	}
 	return text
 }

@@ -24,6 +24,7 @@ type reader struct {
 	latest   int64  // of all stamps since the cluster's time was set
 
 	dated     map[string]bool   // see datedJobs; nil: a job has changed since
+	piped     map[*job]bool     // see inPipeline; likewise
 	endedOwed bool              // the execution that ended last was
 	afterOwed map[chainKey]bool // the decisions that followed such an end
 
@@ -250,6 +251,10 @@ func (r *reader) event(e *orrerypb.Event) {
 		if x := r.execution(e); x.holds != nil {
 			x.holds[len(x.holds)-1].to = r.point
 		}
+	case eventAsked:
+		r.execution(e).asked = r.point
+	case eventApproved:
+		r.approves(r.execution(e))
 	case store.EventForced:
 		r.execution(e).forced = r.point
 	case store.EventExecutionUpdated:
@@ -295,7 +300,9 @@ func (r *reader) event(e *orrerypb.Event) {
 	case notificationStuck: // the event has the name of its notification
 		r.require(r.execution(e), notificationStuck, false, true)
 	case store.EventCancelling:
-		if x := r.execution(e); !x.cancelled.happened() {
+		if a := r.attempt(wire.ToAttempt(e.GetAttempt())); a != nil {
+			a.cancelled = true
+		} else if x := r.execution(e); e.GetAttempt() == nil && !x.cancelled.happened() {
 			x.cancelled = r.point
 		}
 	case store.EventAttemptAssigned, store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
@@ -417,6 +424,7 @@ func (r *reader) job(e *orrerypb.Event) *job {
 
 func (r *reader) deleted(e *orrerypb.Event) {
 	r.dated = nil
+	r.piped = nil
 	j := r.job(e)
 	if !j.deleted.happened() {
 		r.alive--
@@ -487,6 +495,7 @@ func (r *reader) fulfilled(x *execution) bool {
 // written makes a version of a job the current one.
 func (r *reader) written(e *orrerypb.Event) {
 	r.dated = nil
+	r.piped = nil
 	j := r.job(e)
 	j.over = point{}
 	j.updated = r.stamp
@@ -546,9 +555,11 @@ func (r *reader) created(e *orrerypb.Event) {
 		x.backfill.executions = append(x.backfill.executions, x)
 	}
 	command := r.requested[x.id]
+	x.author = command.GetAuthor().GetWho()
 	switch x.cause {
 	case orrery.CauseManual:
 		x.given = command.GetTrigger().GetManual().GetValues().GetPlain()
+		x.named = command.GetTrigger().GetManual().GetItems()
 	case orrery.CauseBackfill:
 		if x.backfill != nil {
 			x.given = x.backfill.request.GetValues().GetPlain()
@@ -561,6 +572,12 @@ func (r *reader) created(e *orrerypb.Event) {
 	case orrery.CauseRepair:
 		x.repairs = r.byID[orrery.ExecutionID(e.GetRepairs())]
 		x.given = command.GetRepair().GetValues().GetPlain()
+		x.named = command.GetRepair().GetItems()
+		x.followsUp = r.commit.FollowsUp(e)
+		if x.followsUp {
+			r.followUps = append(r.followUps, x)
+		}
+		x.completes = x.repairs != nil && (x.repairs.completes || x.repairs.outcome == orrery.OutcomeSucceeded)
 		if command.GetRepair().GetDone() {
 			x.marked = command.GetRepair()
 		}
@@ -665,6 +682,7 @@ func (r *reader) attempted(e *orrerypb.Event) {
 		r.permit(x)
 		if !x.assigned && x.fansOut() && !x.hasItems() && !x.pinned {
 			x.chosen = r.commit.MembersOf(e)
+			x.away = r.commit.AwayOf(e)
 		}
 		r.assigned(&attempt{id: id, fence: fence, member: e.GetMember(), x: x, assigned: r.point})
 		return

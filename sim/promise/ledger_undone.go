@@ -122,6 +122,9 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 		b.remove(func(u *undone) bool { return !u.owed || u.day == orrery.Date(end.GetDate()) })
 	case x.outcome == orrery.OutcomeSucceeded:
 		x.settled = !left.former && b.settle(x, orrery.CauseKind(end.GetCause()))
+		if x.lacksMembers() {
+			b.leave(left)
+		}
 	case i >= 0:
 		left.missed = left.missed && b.undone[i].missed
 		b.undone = slices.Delete(b.undone, i, i+1)
@@ -131,7 +134,7 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 		b.leave(left)
 	}
 	b.count(r.commit.Index)
-	if ran {
+	if ran && x.standsForDate() {
 		b.noteEnd(orrery.Date(end.GetDate()), x.outcome)
 	}
 }
@@ -161,7 +164,8 @@ func (r *reader) wasDropped(x *execution) bool {
 		return false
 	}
 	switch x.reason {
-	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp, orrery.ReasonUnmet:
+	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp, orrery.ReasonUnmet,
+		orrery.ReasonUnapproved:
 		return true
 	case orrery.ReasonUser:
 		return len(x.attempts) > 0 && !x.ofBackfill()

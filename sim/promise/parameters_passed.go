@@ -29,27 +29,43 @@ func parametersPassed(t *checker) {
 			return !declared
 		})
 		for name, param := range x.version.def.Params {
-			want, found := t.valueOf(x, name, param)
-			found = found && len(name)+len(want) <= orrery.MaxValueBytes
+			found := t.checkParameter(x, name, param)
 			missing = missing || !found || param.Type != orrery.ParamText || param.Choices != nil // it may not fit
-			for _, p := range l.processes[x.id] {
-				got, has := p.Params[name]
-				if !param.Secret && !strings.Contains(cmp.Or(param.From, name), "output") &&
-					(got != want || !has || !found) {
-					t.violation(p.Started, "attempt %v of %s got %s=%q instead of %q",
-						p.Attempt, p.Job, name, got, want)
-				}
-			}
 		}
 		if x.hasItems() {
 			_, isList := t.itemsOf(x)
 			missing = missing || !isList || x.version.def.Each.Params != nil
 		}
-		if x.reason == orrery.ReasonParameters && !missing && x.source().GetSource() == "" {
+		if x.reason == orrery.ReasonParameters && !missing && x.source().GetSource() == "" && !t.lacksHome(x) {
 			t.violation(x.closed.at, "execution %d of %s failed at %s for its parameters, although each had a value",
 				x.id, x.job.name, moment(x.closed.at))
 		}
 	}
+}
+
+// checkParameter checks one parameter in all processes of an execution. It reports whether each slot had a value.
+func (t *checker) checkParameter(x *execution, name string, param orrery.Param) (always bool) {
+	sources := []*item{nil}
+	if t.followedBy(x) != nil && x.assigned {
+		sources = nil
+		for _, one := range t.planOf(x).slots {
+			sources = append(sources, one.source)
+		}
+	}
+	known := !param.Secret && !strings.Contains(cmp.Or(param.From, name), "output")
+	always = true
+	for _, source := range sources {
+		want, found := t.valueOf(x, source, name, param)
+		found = found && len(name)+len(want) <= orrery.MaxValueBytes
+		always = always && found
+		for _, p := range t.ledger().processes[x.id] {
+			got, has := p.Params[name]
+			if known && t.sourceOf(x, p.Attempt.Slot) == source && (got != want || !has || !found) {
+				t.violation(p.Started, "attempt %v of %s got %s=%q instead of %q", p.Attempt, p.Job, name, got, want)
+			}
+		}
+	}
+	return always
 }
 
 // original returns the execution that x repairs, directly or not, or else x.
@@ -60,9 +76,10 @@ func (x *execution) original() *execution {
 	return x
 }
 
-func (t *checker) valueOf(x *execution, name string, param orrery.Param) (value string, found bool) {
+// valueOf returns the value of a parameter: for the item that follows source, or for all if that is nil.
+func (t *checker) valueOf(x *execution, source *item, name string, param orrery.Param) (value string, found bool) {
 	def, h := x.version.def, t.heritageOf(x)
-	if value, found := x.givenValues()[name]; found {
+	if value, found := x.givenValues()[name]; found && !x.dropsValue(source, name, param) {
 		return value, true
 	}
 	isExact := func(parent *execution) bool { return parent.closed.at >= t.raised(currentValuesFrom) }
@@ -85,17 +102,34 @@ func (t *checker) valueOf(x *execution, name string, param orrery.Param) (value 
 		}
 	}
 	for _, parent := range parents {
-		if value, found := t.results(parent)[strings.TrimPrefix(cmp.Or(param.From, name), parent.job.name+".")]; found {
+		results := t.results(parent)
+		if source != nil && parent == t.followedBy(x) {
+			results = source.results
+		}
+		if value, found := results[strings.TrimPrefix(cmp.Or(param.From, name), parent.job.name+".")]; found {
 			return value, true
 		}
 	}
 	if value, found := h.values[name]; found {
 		return value, true
 	}
-	if param.Default == nil {
-		return "", false
+	if param.Default != nil {
+		return *param.Default, true
 	}
-	return *param.Default, true
+	for _, parent := range parents {
+		meant := strings.HasPrefix(param.From, parent.job.name+".") ||
+			(len(parents) == 1 && !strings.Contains(param.From, "."))
+		if meant && isExact(parent) && t.hadNoItems(parent) {
+			return "{}", true
+		}
+	}
+	return "", false
+}
+
+// hadNoItems reports whether the list of an execution was empty, or all its items were let go.
+func (t *checker) hadNoItems(x *execution) bool {
+	return x.hasItems() && x.hasRows() &&
+		!slices.ContainsFunc(t.rowsOf(x), func(one item) bool { return one.state != itemLetGo })
 }
 
 // lastAttempts returns the last attempt of each slot.
@@ -119,11 +153,11 @@ func (t *checker) resultsByPart(x *execution) map[string]map[string]string {
 	if x.hasItems() {
 		items, _ = t.itemsOf(x)
 	}
-	if old := x.continues(); old != nil && old.hasItems() && x.hasItems() {
-		former, _ := t.itemsOf(old)
-		for slot, a := range old.lastAttempts() {
-			if slot < len(former) && t.leavesOut(x, a) && len(a.result.GetResults()) > 0 {
-				all[former[slot].key] = a.result.GetResults()
+	if x.fansOut() && !x.markedWhole() {
+		for _, one := range t.planOf(x).others {
+			delete(all, one.key)
+			if one.state == itemDone {
+				all[one.key] = one.results
 			}
 		}
 	}
@@ -180,6 +214,8 @@ func (t *checker) results(x *execution) map[string]string {
 	}
 	all["outcome"] = x.outcome.String()
 	all["exit_code"] = strconv.FormatInt(exit, 10)
-	maps.Copy(all, x.marked.GetResults())
+	if x.markedWhole() {
+		maps.Copy(all, x.marked.GetResults())
+	}
 	return all
 }

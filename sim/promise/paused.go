@@ -185,6 +185,7 @@ func (t *checker) checkPauseAfter(j *job) {
 		t.checks++
 		limit := j.versionAt(x.closed).def.PauseAfter
 		counts := (x.outcome == orrery.OutcomeFailed || x.outcome == orrery.OutcomeLost) && limit > 0 &&
+			x.reason != orrery.ReasonIncomplete &&
 			x.cause != orrery.CauseManual && x.cause != orrery.CauseRepair && x.backfill == nil && x.formerEnds == nil
 		if i == 0 || ends[i-1].closed.at < x.closed.at {
 			want = pausedAt(t.pointAt(x.closed.at - 1)) // a user may have resumed it

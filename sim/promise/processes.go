@@ -282,6 +282,9 @@ func targetsRespected(t *checker) {
 			continue
 		}
 		t.checks++
+		if x.version.def.MemberOf != "" {
+			t.checkHome(x, p)
+		}
 		if where := x.placement; !where.Matches(tags[p.Member]) {
 			t.violation(p.Started, "attempt %v of %s ran on %s at %s, which does not match %v",
 				p.Attempt, p.Job, p.Member, moment(p.Started), where.Tags)

@@ -20,11 +20,11 @@ func repairsOnlyFailures(t *checker) {
 		fault, end := "", old.asOf(x.created)
 		switch {
 		case (repaired[old] != nil && !repaired[old].gaveWay()) || !end.closed.before(x.created) ||
-			end.outcome == orrery.OutcomeSucceeded:
+			(end.outcome == orrery.OutcomeSucceeded && !old.lacksMembers()):
 			fault = "which was open, had succeeded or was repaired before"
 		case x.job != old.job || x.root != old.root || x.due != old.due:
 			fault = "but has another job, root or due time"
-		case x.marked != nil && (x.attempts != nil || x.outcome != orrery.OutcomeSucceeded):
+		case x.marked != nil && x.attempts != nil, x.markedWhole() && x.outcome != orrery.OutcomeSucceeded:
 			fault = "as done, but ran or did not succeed"
 		case x.reason == orrery.ReasonOverlap || x.reason == orrery.ReasonQueueFull:
 			fault = "but was skipped instead of waiting for its turn"

@@ -130,8 +130,8 @@ func (x *execution) hadTurnAt(p point) bool {
 // got the retry or the repair, and must not have run it for long in a calm cluster. The promise timely judges results.
 func (t *checker) checkReturn(x *execution, a *attempt) {
 	p := t.ledger().processOf(a.id, a.fence)
-	if p == nil || !a.lost.happened() || a.lostFor != orrery.ReasonSilent || t.hasLied(a.member, t.End) ||
-		t.wasReplaced(a.member) || a.lost.at < t.raised(resumedFrom) {
+	if p == nil || a.cancelled || !a.lost.happened() || a.lostFor != orrery.ReasonSilent ||
+		t.hasLied(a.member, t.End) || t.wasReplaced(a.member) || a.lost.at < t.raised(resumedFrom) {
 		return
 	}
 	if p.Exclusive && p.Abandoned == 0 && !x.cancelled.happened() {

@@ -53,6 +53,8 @@ func (t *checker) checkRetry(x *execution, a *attempt) {
 		fail("after the execution had closed")
 	case x.cancelled.before(a.assigned):
 		fail("after the execution was cancelled at %s", moment(x.cancelled.at))
+	case former.cancelled:
+		fail("after its item was cancelled")
 	case x.job.deleted.before(a.assigned):
 		fail("after the job was deleted at %s", moment(x.job.deleted.at))
 	default:

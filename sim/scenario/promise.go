@@ -82,6 +82,8 @@ const (
 	InTurn              PromiseName = "in-turn"
 	EachItemOnce        PromiseName = "each-item-once"
 	ParallelRespected   PromiseName = "parallel-respected"
+	ItemsGoOn           PromiseName = "items-go-on"
+	Approved            PromiseName = "approved"
 	Heard               PromiseName = "heard"
 	Apart               PromiseName = "apart"
 	Contained           PromiseName = "contained"
@@ -110,8 +112,8 @@ var promiseNames = []PromiseName{
 	EveryDueDecidedOnce, OneAttemptAtATime, NoOverlap, RetriesBounded, ChainOnce, ResultKept, Timely, TargetsRespected,
 	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
-	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce,
-	ParallelRespected, Heard, Apart, Contained, Archived, NeverTwice, OwedVisible, Calm, OwnPromises,
+	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce, ParallelRespected, ItemsGoOn, Approved,
+	Heard, Apart, Contained, Archived, NeverTwice, OwedVisible, Calm, OwnPromises,
 }
 
 // promises has the titles, in the order of promiseNames.

@@ -51,6 +51,13 @@ func (s *Scenario) UsesScopes() bool {
 		slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Verb == StepPutScope })
 }
 
+// UsesPeople reports whether a step answers an approval, names who asks, or chooses items.
+func (s *Scenario) UsesPeople() bool {
+	return slices.ContainsFunc(s.Steps, func(st Step) bool {
+		return st.Verb == StepApprove || st.Verb == StepReject || st.By != "" || len(st.Items) > 0
+	})
+}
+
 // Numbered returns the step as it is taken the nth time, with n for each * in its key, path and values.
 func (s Step) Numbered(n int) Step {
 	number := strings.NewReplacer("*", strconv.Itoa(n)).Replace

@@ -36,6 +36,10 @@ func TestJobLikeRoundTrips(t *testing.T) {
 			def.Notify = orrery.Notify{} // a scenario has its own receivers
 			def.Params = nil
 			def.Triggers = nil
+			def.Approval = orrery.Approval{}
+			if def.MemberOf == def.Each.From {
+				def.MemberOf = ""
+			}
 			if def.Each.Name != "" {
 				def.Each = orrery.Each{Shards: max(1, len(def.Each.List))}
 			}

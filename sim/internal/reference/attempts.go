@@ -30,7 +30,22 @@ type Part struct {
 	result                     Result
 	outcome                    Outcome
 	reason                     string
+
+	standing  standing
+	source    *Part         // its row in the run that its own follows; nil: that follows none
+	cancelled time.Duration // when a person cancelled it alone; 0: nobody has
 }
+
+// stopping returns why a part gets no further attempts, or "".
+func (p *Part) stopping() string {
+	if p.Run.stopping == "" && p.cancelled != 0 {
+		return "user"
+	}
+	return p.Run.stopping
+}
+
+// stopped returns since when a part is stopping.
+func (p *Part) stopped() time.Duration { return cmp.Or(p.cancelled, p.Run.stopped) }
 
 // State is the state of the latest attempt of a part.
 type State int
@@ -80,13 +95,14 @@ func (s *Scheduler) start(r *Run, members []string) {
 	r.unplaced = false
 	r.starved = false
 	r.addParts(members)
-	s.makePartsDue(r)
-	for i, p := range r.Parts[:min(len(members), r.StartsWith(len(members)))] {
+	first := r.Parts[r.firstAtHome(members[0]):]
+	for i, p := range first[:min(len(members), r.StartsWith(len(members)))] {
 		p.Member = members[i]
 		p.N = 1
 		p.State = Assigned
 		p.assigned = s.Now
 	}
+	s.makePartsDue(r)
 	s.keepResources(r)
 	s.notifyStart(r)
 }
@@ -124,7 +140,7 @@ func (s *Scheduler) Retry(p *Part, member string) error {
 func (s *Scheduler) processStep(p *Part) Step {
 	r := p.Run
 	of := Subject{Job: r.Job, Run: r, Part: p}
-	_, err := r.Values()
+	_, err := p.Values()
 	switch {
 	case r.Def.Elsewhere || p.State >= Idle:
 		return step(of, Never)
@@ -137,9 +153,9 @@ func (s *Scheduler) processStep(p *Part) Step {
 		of.Kind = Kill
 		at = min(at, Never-1)
 		return Step{of, at, min(at+r.Def.KillGrace, Never)}
-	case r.stopping != "":
+	case p.stopping() != "":
 		of.Kind = Report
-		return step(of, r.stopped)
+		return step(of, p.stopped())
 	case s.memberIsFull(p):
 		return step(of, Never)
 	case err != nil && !r.Recalled:
@@ -171,8 +187,8 @@ func (p *Part) Limit() (at time.Duration, reason string) {
 	if p.Run.Def.Timeout > 0 {
 		at, reason = p.launched+p.Run.Def.Timeout, "timeout"
 	}
-	if p.Run.stopping != "" && p.Run.stopped < at {
-		at, reason = max(p.Run.stopped, p.launched), p.Run.stopping
+	if p.stopping() != "" && p.stopped() < at {
+		at, reason = max(p.stopped(), p.launched), p.stopping()
 	}
 	return at, reason
 }
@@ -214,8 +230,8 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 	p.retried = true
 	p.outcome = outcome
 	switch {
-	case r.stopping != "":
-		s.endPart(p, stopOutcome(r.stopping), r.stopping)
+	case p.stopping() != "":
+		s.endPart(p, stopOutcome(p.stopping()), p.stopping())
 	case r.retries(p, outcome) && p.resumed: // the back-off after its loss continues
 		p.State = Idle
 		p.retryBy = max(p.retryBy, s.Now)
@@ -234,7 +250,7 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 // explains returns an error if an attempt cannot have ended for a reason.
 func (p *Part) explains(reason string) error {
 	r := p.Run
-	_, unfit := r.Values()
+	_, unfit := p.Values()
 	switch reason {
 	case "", "exit", "timeout":
 		if p.State == Assigned {
@@ -244,7 +260,7 @@ func (p *Part) explains(reason string) error {
 			return errors.New("it has no timeout")
 		}
 	case "user", "deadline", "replaced", "deleted":
-		if r.stopping == "" {
+		if p.stopping() == "" {
 			return errors.New("nothing had stopped it")
 		}
 	case "parameters":
@@ -260,7 +276,7 @@ func (p *Part) explains(reason string) error {
 			return errors.New("its delivery is at least once")
 		}
 	case "silent":
-		if r.Def.OnLost == scenario.LostWaits && r.stopping == "" {
+		if r.Def.OnLost == scenario.LostWaits && p.stopping() == "" {
 			return fmt.Errorf("it waits for %s", p.Member)
 		}
 	}
@@ -297,8 +313,8 @@ func (s *Scheduler) Withdraw(p *Part) {
 	p.retryBy = s.Now
 	p.Member = cmp.Or(p.former, p.Member)
 	switch {
-	case r.stopping != "":
-		s.endPart(p, stopOutcome(r.stopping), r.stopping)
+	case p.stopping() != "":
+		s.endPart(p, stopOutcome(p.stopping()), p.stopping())
 	case r.Job.deleted:
 		s.endPart(p, Cancelled, "deleted")
 	case r.FansOut():

@@ -133,8 +133,13 @@ func (bs *bookings) see(b Booking) {
 	}
 }
 
-// seenBy returns the members that have seen the file of a run, or nil if it has none.
-func (r *Run) seenBy() []string { return r.Job.bookings.seenBy[r.file] }
+// seenBy returns the members that have seen the file of a run, or that its member_of stands for, or nil.
+func (r *Run) seenBy() []string {
+	if members := r.parentMembers(); len(members) == 1 || r.followsMembers() {
+		return members
+	}
+	return r.Job.bookings.seenBy[r.file]
+}
 
 // take removes a booking, and remembers its key.
 func (bs *bookings) take(key string) (b Booking) {

@@ -39,6 +39,9 @@ func (s *Scheduler) Follows() []*Follow { return s.follows }
 // continueChain notes the end of a run in its tree. It counts only if a job needs it by then. The jobs that need only
 // it follow at once. Jobs with several needs follow when nothing else in the tree is open.
 func (s *Scheduler) continueChain(r *Run) {
+	if r.completes {
+		return
+	}
 	t := r.tree
 	r.counts = r.counts && !r.withdrawn() &&
 		slices.ContainsFunc(s.dependents, func(j *Job) bool { return names(j.Schedule.Needs, r.Job) })
@@ -49,6 +52,9 @@ func (s *Scheduler) continueChain(r *Run) {
 	}
 	if r.counts {
 		s.decide(r, func(needs int) bool { return needs == 1 })
+	}
+	if !s.recalling {
+		s.followUp(r)
 	}
 	if t.open == 0 {
 		s.decide(r, func(needs int) bool { return needs > 1 })
@@ -63,7 +69,7 @@ func (s *Scheduler) decide(last *Run, among func(needs int) bool) {
 			continue
 		}
 		parents := t.parents(needs)
-		if len(needs) == 1 && needs[0].On == scenario.OnSuccess && !last.fullSuccess() {
+		if len(needs) == 1 && needs[0].On == scenario.OnSuccess && !last.fullSuccess() && !last.handsItemsTo(j.Version) {
 			continue
 		}
 		if j.satisfiedBy(parents) {
@@ -79,7 +85,9 @@ func (s *Scheduler) decide(last *Run, among func(needs int) bool) {
 // satisfiedBy reports whether a version has needs, and some ends satisfy them.
 func (v *Version) satisfiedBy(parents []*Run) bool {
 	met := len(where(v.Schedule.Needs, func(n scenario.Need) bool {
-		return slices.ContainsFunc(parents, func(r *Run) bool { return r.Job.Name == n.Job && r.endedAs(n.On) })
+		return slices.ContainsFunc(parents, func(r *Run) bool {
+			return r.Job.Name == n.Job && (r.endedAs(n.On) || r.handsItemsTo(v))
+		})
 	}))
 	return met > 0 && (met == len(v.Schedule.Needs) || v.Schedule.Join == scenario.JoinAny)
 }

@@ -72,7 +72,7 @@ func ExamplePlay_items() {
 				s.Put(job)
 			}
 		}},
-		{At: 30 * time.Minute, Do: func(s *reference.Scheduler) { s.Repair(s.Runs[0], false, nil) }},
+		{At: 30 * time.Minute, Do: func(s *reference.Scheduler) { s.Repair(s.Runs[0], reference.Repair{}) }},
 	}
 	s := reference.Play(cluster, actions, func(p *reference.Part) (time.Duration, reference.Result) {
 		if p.Run.Cause == reference.Scheduled && (p.Text == "b" || p.Text == "c") {

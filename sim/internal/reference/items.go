@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // Item is what one part of a run is for: an element of its list, or one of its members. A repair keeps it.
@@ -25,22 +27,43 @@ const maxItems = 1024
 func (r *Run) hasItems() bool { return r.Def.Each.Given() }
 
 // FansOut reports whether the parts of a run start one after the other, as far as parallel and stop_after say.
-func (r *Run) FansOut() bool { return r.hasItems() || r.Def.Parallel.N > 0 || r.Def.StopAfter > 0 }
+func (r *Run) FansOut() bool { return r.Def.fansOut() }
 
-// items returns the items of a run. A repair has those that did not succeed, whatever the list would be now.
-func (r *Run) items() (all []Item, err error) {
+func (v *Version) fansOut() bool {
+	return v.Each.Given() || v.Parallel.N > 0 || v.StopAfter > 0 || v.StopAfterPercent > 0
+}
+
+// items returns the items that a run would start with, and the rows that it would leave aside. A repair has those of
+// its original, whatever the list would be now.
+func (r *Run) items() (all []Item, aside []*Part, err error) {
 	values, err := r.Values()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if r.repairsItems() {
-		return r.again, nil
+	switch parent := r.followed(); {
+	case r.repairsItems() && r.repair.Items != nil:
+		all, aside = r.again, r.aside
+	case r.repairsItems():
+		all, aside = takeAvailable(r.aside, parent)
+		all = append(all, r.again...)
+		slices.SortFunc(all, func(a, b Item) int { return a.Index - b.Index })
+	case parent != nil:
+		all, aside = takeAvailable(parent.awaitedRows(), parent)
+	default:
+		all, err = r.list(values)
 	}
+	return all, aside, err
+}
+
+// list returns the items that the definition of a run names, as far as a person has chosen them.
+func (r *Run) list(values map[string]string) (all []Item, err error) {
 	texts := slices.Clone(r.Def.Each.Items)
 	for i := range r.Def.Each.Shards {
 		texts = append(texts, strconv.Itoa(i))
 	}
-	if from := r.Def.Each.From; from != "" {
+	if from := r.Def.Each.From; from != "" && r.only != nil {
+		texts = r.only
+	} else if from != "" {
 		list, isParam := values[from]
 		if !isParam {
 			list = r.handed(from)
@@ -50,16 +73,25 @@ func (r *Run) items() (all []Item, err error) {
 		}
 	}
 	distinct := len(slices.Compact(slices.Sorted(slices.Values(texts)))) == len(texts)
+	var rows []*Part
 	for i, text := range texts {
-		all = append(all, Item{i, len(texts), text, text})
+		rows = append(rows, &Part{Item: Item{i, len(texts), text, text}})
 		if !distinct {
-			all[i].key = strconv.Itoa(i)
+			rows[i].key = strconv.Itoa(i)
+		}
+	}
+	chosen := pick(rows, r.only)
+	for _, p := range rows {
+		if r.only == nil || slices.Contains(chosen, p) {
+			all = append(all, p.Item)
 		}
 	}
 	return all, nil
 }
 
-func (r *Run) repairsItems() bool { return len(r.again) > 0 && r.again[0].key != "" }
+func (r *Run) repairsItems() bool {
+	return (len(r.again) > 0 && r.again[0].key != "") || (len(r.aside) > 0 && r.aside[0].key != "")
+}
 
 // readList reads a JSON list of strings and numbers.
 func readList(text string) (texts []string, err error) {
@@ -79,16 +111,19 @@ func (r *Run) LacksItems() bool {
 	if !r.hasItems() {
 		return false
 	}
-	items, _ := r.items()
+	items, _, _ := r.items()
 	return len(items) == 0
 }
 
 func (s *Scheduler) endWithoutItems(r *Run) {
-	if _, err := r.items(); err != nil {
+	_, aside, err := r.items()
+	if err != nil {
+		r.halted = true
 		s.close(r, Failed, "parameters")
-	} else {
-		s.close(r, Succeeded, "")
+		return
 	}
+	r.aside = aside
+	s.closeByRows(r)
 }
 
 // addParts gives a run a part for each item, or else for each of some members. All wait for their turn.
@@ -97,9 +132,11 @@ func (r *Run) addParts(members []string) {
 	if r.hasItems() != r.repairsItems() { // its job has gained or lost each since the run that it repairs
 		items = nil
 		r.carried = nil
+		r.aside = nil
 	}
 	if r.hasItems() {
-		items, _ = r.items() // see LacksItems
+		all, aside, _ := r.items() // see LacksItems
+		items, r.aside = all, aside
 		members = make([]string, len(items))
 	}
 	for i, m := range members {
@@ -108,12 +145,45 @@ func (r *Run) addParts(members []string) {
 		if i < len(items) {
 			p.Item = items[i]
 		}
+		if parent := r.followed(); parent != nil {
+			p.source = parent.rowOf(p.Item)
+		}
 	}
 }
 
-// width returns how many of a total of parts may be due or running at once.
-func (v *Version) width(total int) int {
-	switch p := v.Parallel; {
+// width returns how many of a total of parts may be due or running at once, and whether those are a canary: a batch
+// that must succeed before more start.
+func (r *Run) width(total int) (n int, canary bool) {
+	succeeded := len(where(r.Parts, (*Part).succeeded))
+	for _, batch := range r.Def.Canary {
+		n += share(batch, total)
+		if succeeded < n {
+			return n - succeeded, true
+		}
+	}
+	return share(r.Def.Parallel, total), false
+}
+
+// freeTurns returns how many more parts of a started run may be due or running. It is negative if too many are.
+func (r *Run) freeTurns() int {
+	width, _ := r.width(r.Parts[0].Total)
+	return width - len(where(r.Parts, func(p *Part) bool { return p.State <= Idle }))
+}
+
+// hasFailedEnough reports whether stop_after or a canary lets no more parts of a run start.
+func (r *Run) hasFailedEnough() bool {
+	total := r.Parts[0].Total
+	limit := cmp.Or(r.Def.StopAfter, (total*r.Def.StopAfterPercent+99)/100)
+	if _, canary := r.width(total); canary {
+		limit = 1
+	}
+	failed := where(r.Parts, func(p *Part) bool { return p.State == Ended && (p.outcome == Failed || p.outcome == Lost) })
+	return limit > 0 && len(failed) >= limit
+}
+
+// share returns how many of a total a step of parallel stands for.
+func share(p scenario.Parallel, total int) int {
+	switch {
 	case p.Percent:
 		return max(1, total*p.N/100)
 	case p.N > 0:
@@ -127,7 +197,8 @@ func (r *Run) StartsWith(members int) int {
 	if r.hasItems() {
 		return 1
 	}
-	return max(1, r.Def.width(members))
+	width, _ := r.width(members)
+	return max(1, width)
 }
 
 // makePartsDue lets the next parts of a run look for members. A part counts until it ends, also in a back-off.
@@ -137,13 +208,11 @@ func (s *Scheduler) makePartsDue(r *Run) {
 	if r.stopping != "" || r.Job.deleted || len(r.Parts) == 0 {
 		return
 	}
-	failed := len(where(r.Parts, func(p *Part) bool {
-		return p.State == Ended && (p.outcome == Failed || p.outcome == Lost)
-	}))
-	free := r.Def.width(r.Parts[0].Total) - len(where(r.Parts, func(p *Part) bool { return p.State <= Idle }))
+	enough, free := r.hasFailedEnough(), r.freeTurns()
 	for _, p := range r.Parts {
 		switch {
-		case r.Def.StopAfter > 0 && failed >= r.Def.StopAfter && p.unstarted():
+		case enough && p.unstarted():
+			r.halted = true
 			p.State = Ended
 			p.outcome = Skipped
 		case p.State == Pending && free > 0:
@@ -185,7 +254,7 @@ func (s *Scheduler) holdDeadline(r *Run) {
 // keepResources makes a starting run hold the cluster's resources until it ends, if it rolls through its members.
 func (s *Scheduler) keepResources(r *Run) {
 	cluster, _ := s.uses(r)
-	rolls := r.FansOut() && !r.hasItems() && len(r.Parts) > r.Def.width(r.Parts[0].Total)
+	rolls := r.FansOut() && !r.hasItems() && len(r.Parts) > r.StartsWith(r.Parts[0].Total)
 	r.keeps = rolls && len(cluster) > 0 && !s.Former
 }
 

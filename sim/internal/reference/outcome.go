@@ -17,17 +17,28 @@ func (s *Scheduler) endPart(p *Part, outcome Outcome, reason string) {
 // moveOn passes turns on. With its last part a run ends, as badly as the worst one.
 func (s *Scheduler) moveOn(r *Run) {
 	s.makePartsDue(r)
-	if !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
-		worst := slices.MaxFunc(r.Parts, func(a, b *Part) int { return int(a.outcome - b.outcome) })
-		if r.stopping != "" && worst.outcome == stopOutcome(r.stopping) {
-			worst.reason = r.stopping
-		}
-		if worst.outcome == Succeeded && slices.ContainsFunc(r.Parts, (*Part).stoppedBefore) {
-			s.close(r, Lost, "silent") // the loss that stop_after counted was taken back
-			return
-		}
-		s.close(r, worst.outcome, worst.reason)
+	if slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
+		return
 	}
+	worst := slices.MaxFunc(r.Parts, func(a, b *Part) int { return int(a.weight() - b.weight()) })
+	switch {
+	case r.stopping != "" && worst.outcome == stopOutcome(r.stopping):
+		s.close(r, worst.outcome, r.stopping)
+	case worst.weight() != Succeeded:
+		s.close(r, worst.outcome, worst.reason)
+	case slices.ContainsFunc(r.Parts, (*Part).stoppedBefore):
+		s.close(r, Lost, "silent") // the loss that stop_after counted was taken back
+	default:
+		s.closeByRows(r)
+	}
+}
+
+// weight returns what a part means for the outcome of its run. One that was cancelled alone only leaves it incomplete.
+func (p *Part) weight() Outcome {
+	if p.cancelled != 0 && p.Run.stopping == "" {
+		return Succeeded
+	}
+	return p.outcome
 }
 
 // close ends a run, and draws the consequences.
@@ -54,7 +65,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	s.toSettle = append(s.toSettle, j)
 	cancelledBackfill := r.backfill != nil && r.backfill.cancelled && outcome == Cancelled
 	dropped := reason == "over" || (cancelledBackfill && neverStarted)
-	if outcome != Skipped && !dropped {
+	if outcome != Skipped && !dropped && r.standsForDate() {
 		j.ends[r.Date] = r
 		if r.backfill != nil {
 			r.backfill.ends[dated{j, r.Date}] = r

@@ -62,11 +62,12 @@ func (s *Scheduler) enqueue(r *Run) {
 		queue = where(queue, isRival)
 	}
 	switch {
-	case r.hasRoom(), r.ignoresOverlap():
+	case r.hasRoom(), r.ignoresOverlap(), r.Cause == Booted:
 		s.makeReady(r)
 	case r.hasDueTime() && j.Overlap != scenario.OverlapReplace && j.onlyLacksMembers():
 		s.applyMisfire(r)
 	case r.serial(), r.Cause == Booked && r.wasHeld:
+	case r.question.approved && j.Overlap != scenario.OverlapReplace:
 	case j.Overlap == scenario.OverlapSkip && len(others) == 0: // it is behind a backfill
 	case j.Overlap == scenario.OverlapSkip && r.irreplaceable():
 	case j.Overlap == scenario.OverlapSkip:

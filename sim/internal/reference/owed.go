@@ -32,11 +32,11 @@ func (s *Scheduler) workOf(r *Run) work {
 	}
 	otherDay := r.Cause == Manual && r.Date != s.dateAt(r.Job, s.Now)
 	w.ownDate = w.ownDate || r.backfill != nil || otherDay
-	w.owed = w.owed || w.subject != "" || w.ownDate || (r.Date != "" && s.isDated(r.Job))
+	w.owed = w.owed || w.subject != "" || w.ownDate || (r.Date != "" && s.isDated(r.Job)) || s.inPipeline(r.Job)
 	return w
 }
 
-// ownSubject describes the booking of a run, or else the given values that are not the defaults.
+// ownSubject describes the booking of a run, or else its chosen items and the given values that are not the defaults.
 func (r *Run) ownSubject() string {
 	if r.file != "" {
 		return "booking " + r.file
@@ -47,10 +47,10 @@ func (r *Run) ownSubject() string {
 			delete(own, p.Name)
 		}
 	}
-	if len(own) == 0 {
+	if len(own) == 0 && r.only == nil {
 		return ""
 	}
-	return fmt.Sprintf("%q", own)
+	return fmt.Sprintf("%q %q", own, slices.Sorted(slices.Values(r.only)))
 }
 
 // isDated reports whether each date of a job counts, for itself or for a job that runs after it.

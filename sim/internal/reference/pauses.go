@@ -194,7 +194,7 @@ func (s *Scheduler) countFailure(r *Run) {
 			s.deletePause(name)
 		}
 	case r.failed() && j.PauseAfter > 0 && r.Cause != Manual && r.Cause != Repaired && r.backfill == nil &&
-		r.former == Open:
+		r.former == Open && r.Reason != "incomplete":
 		j.failures++
 		if j.failures >= j.PauseAfter && (p == nil || p.resumed != 0) {
 			j.failures = 0

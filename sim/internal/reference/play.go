@@ -59,7 +59,7 @@ func (s *Scheduler) play(st Subject, behave Behavior, results map[*Part]Result) 
 		s.Exit(p)
 	case Report:
 		if p.State == Assigned {
-			results[p] = Result{Reason: cmp.Or(st.Run.stopping, "parameters")}
+			results[p] = Result{Reason: cmp.Or(p.stopping(), "parameters")}
 		}
 		_ = s.Report(p, results[p])
 	default:

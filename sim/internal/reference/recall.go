@@ -25,8 +25,9 @@ type Memory struct {
 	Booking      string // its key
 	Parent       *Run   // that ended last
 	Repairs      *Run
-	Done         bool              // the repair marks it as done
-	Values       map[string]string // of a run by hand, or the results that it is marked as done with
+	Repair       Repair
+	Values       map[string]string // of a run by hand
+	Items        []string          // likewise
 }
 
 // RecallRun adds a run that is queued. The caller keeps its Cause current.
@@ -34,12 +35,7 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 	var r *Run
 	switch {
 	case m.Repairs != nil:
-		r = s.replace(m.Repairs)
-		if m.Done {
-			r.marks = m.Repairs
-			r.results = m.Values
-			r.carried = nil
-		}
+		r = s.replace(m.Repairs, m.Repair)
 	case m.Parent != nil && m.Cause == Chained:
 		t, parents := m.Parent.tree, []*Run{m.Parent}
 		if needs := m.Job.Schedule.Needs; len(needs) > 1 {
@@ -48,7 +44,9 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 		r = s.create(m.Job, Run{Cause: m.Cause, parents: parents, tree: t})
 		t.decided = append(t.decided, m.Job)
 	default:
-		r = s.create(m.Job, Run{Cause: m.Cause, Due: m.Due, Through: m.Through, given: m.Values})
+		r = s.create(m.Job, Run{
+			Cause: m.Cause, Due: m.Due, Through: m.Through, given: m.Values, only: m.Items, pinned: m.Items,
+		})
 	}
 	if m.Cause == Booked {
 		b := m.Job.bookings.take(m.Booking)
@@ -87,6 +85,11 @@ func (s *Scheduler) RecallPhase(r *Run, phase Phase) {
 	} else if phase == Ready || r.backfill == nil {
 		r.began = min(r.began, s.Now)
 	}
+}
+
+// RecallQuestion notes that a run has asked for an approval, or has got one.
+func (s *Scheduler) RecallQuestion(r *Run, approved bool) {
+	r.question = question{about: r.proposal(), since: s.Now, approved: approved}
 }
 
 // RecallEdit notes that a run has followed an edit of its job.
@@ -149,7 +152,7 @@ func (s *Scheduler) RecallAttempt(r *Run, part, n int, member string) *Part {
 // RecallAttemptEnd notes the end of an attempt, which ends its part unless [Scheduler.RecallBackoff] follows.
 func (s *Scheduler) RecallAttemptEnd(p *Part, outcome Outcome, result Result) {
 	reason := result.Reason
-	if stopping := p.Run.stopping; stopping != "" && outcome != Succeeded {
+	if stopping := p.stopping(); stopping != "" && outcome != Succeeded {
 		outcome, reason = stopOutcome(stopping), stopping
 	}
 	p.State = Ended
@@ -180,6 +183,11 @@ func (s *Scheduler) RecallStop(r *Run, reason string) {
 
 // RecallEnd notes the end of a run.
 func (s *Scheduler) RecallEnd(r *Run, outcome Outcome, reason string) {
+	ranOut := r.Phase == Ready && (outcome == Succeeded || reason == "incomplete")
+	if ranOut && r.LacksItems() {
+		_, aside, _ := r.items()
+		r.aside = aside
+	}
 	s.close(r, outcome, reason)
 	for _, f := range s.follows {
 		f.Parents[0].tree.open--
@@ -197,9 +205,11 @@ func (s *Scheduler) RecallDue(j *Job, next time.Duration) {
 // RecallStep notes a step of the time. Open runs keep their elapsed times, and what has fired stays decided.
 func (s *Scheduler) RecallStep(by time.Duration) {
 	for _, r := range s.open {
-		times := []*time.Duration{&r.shift, &r.Created, &r.began, &r.ready, &r.started, &r.stopped, &r.heldSince}
+		times := []*time.Duration{
+			&r.shift, &r.Created, &r.began, &r.ready, &r.started, &r.stopped, &r.heldSince, &r.question.since,
+		}
 		for _, p := range r.Parts {
-			times = append(times, &p.assigned, &p.launched, &p.exited, &p.retryAt, &p.retryBy)
+			times = append(times, &p.assigned, &p.launched, &p.exited, &p.retryAt, &p.retryBy, &p.cancelled)
 		}
 		for i, t := range times {
 			if i == 0 || (*t != 0 && *t != Never) {

@@ -8,9 +8,12 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// RunByHand runs a job now, even if it is disabled or paused. The date is today's if it is "".
-func (s *Scheduler) RunByHand(j *Job, date string, values map[string]string) {
-	s.admit(s.create(j, Run{Cause: Manual, Date: cmp.Or(date, s.dateAt(j, s.Now)), given: values}))
+// RunByHand runs a job now, even if it is disabled or paused. The date is today's if it is "". If items or members are
+// named, it runs only those.
+func (s *Scheduler) RunByHand(j *Job, date string, values map[string]string, items ...string) {
+	s.admit(s.create(j, Run{
+		Cause: Manual, Date: cmp.Or(date, s.dateAt(j, s.Now)), given: values, only: items, pinned: items,
+	}))
 	s.settle(j)
 }
 
@@ -21,9 +24,14 @@ func (s *Scheduler) Boot(j *Job, member string) {
 		if earlier != r && earlier.Cause == Booted && slices.Equal(earlier.pinned, r.pinned) {
 			earlier.superseded = true
 			s.giveUpParts(earlier)
+			if earlier.asks() {
+				s.close(earlier, Skipped, "replaced")
+			}
 		}
 	}
-	s.makeReady(r)
+	if !s.hold(r) {
+		s.makeReady(r)
+	}
 	s.settle(j)
 }
 
@@ -35,74 +43,6 @@ func (s *Scheduler) Cancel(r *Run) {
 	}
 	s.stop(r, "user")
 	s.settle(r.Job)
-}
-
-// Repair runs again what did not succeed: the run itself, or else the runs after it. With done, it succeeds without
-// running, and hands on the values as results. Otherwise they replace the given ones, unless they are nil. A repair
-// takes the place of the original in its chain, and uses today's definition.
-func (s *Scheduler) Repair(r *Run, done bool, values map[string]string) {
-	broken := []*Run{r}
-	if r.Outcome == Succeeded {
-		broken = where(r.tree.ended, func(o *Run) bool {
-			return o.Outcome != Succeeded && o.Job != r.Job && s.runsAfter(o.Job, r.Job) &&
-				!o.Job.Disabled && !o.Job.deleted && !o.Job.over
-		})
-		slices.SortFunc(broken, func(a, b *Run) int { return a.number - b.number })
-	}
-	var repairs []*Run
-	var jobs []*Job
-	for _, old := range broken {
-		repairs, jobs = append(repairs, s.replace(old)), append(jobs, old.Job)
-	}
-	for i, repair := range repairs {
-		if done {
-			repair.marks = broken[i]
-			repair.results = values
-			repair.carried = nil
-			s.close(repair, Succeeded, "")
-		} else {
-			if values != nil {
-				repair.given = values
-			}
-			s.admit(repair)
-		}
-	}
-	s.settle(jobs...) // no sooner: a repair that is not admitted yet would pass for one that waits
-}
-
-// replace creates the repair of a run. Of several members or items, only those that did not succeed run again.
-func (s *Scheduler) replace(old *Run) *Run {
-	r := s.create(old.Job, Run{
-		Cause:    Repaired,
-		Due:      old.Due,
-		Date:     old.Date,
-		work:     old.work,
-		given:    old.given,
-		file:     old.file,
-		parents:  old.parents,
-		tree:     old.tree,
-		carried:  slices.Clone(old.carried),
-		Recalled: old.Recalled,
-	})
-	r.inherited = old.inherited
-	s.refreshValues(r)
-	old.repairedBy, old.tree.ended = r, without(old.tree.ended, old)
-	if len(old.Parts) == 0 {
-		r.pinned = old.pinned
-		r.again = old.again
-	} else if len(old.Parts) > 1 || old.pinned != nil || r.byMember() || old.hasItems() {
-		for _, p := range old.Parts {
-			if p.outcome == Succeeded {
-				r.carried = append(r.carried, p)
-			} else {
-				r.again = append(r.again, p.Item)
-				if !old.hasItems() {
-					r.pinned = append(r.pinned, p.Member)
-				}
-			}
-		}
-	}
-	return r
 }
 
 // Backfill is a request to run past due times, with the runs that follow them.

@@ -22,7 +22,7 @@ func (s *Scheduler) Lose(p *Part, reason string) error {
 // an attempt that has failed is no reason for.
 func (p *Part) Provisional(n int, failed bool) bool {
 	r := p.Run
-	return p.provisional && p.N == n && p.State >= Idle && r.stopping == "" && !r.Job.deleted &&
+	return p.provisional && p.N == n && p.State >= Idle && p.stopping() == "" && !r.Job.deleted &&
 		(r.backfill == nil || !r.backfill.stopped) && (r.repairedBy == nil || (!failed && p.withdrawsRepair()))
 }
 
@@ -53,9 +53,9 @@ func (s *Scheduler) StaysLost(p *Part, n int, result Result) {
 		return
 	}
 	repair.again = slices.DeleteFunc(slices.Clone(repair.again), func(item Item) bool { return item == p.Item })
-	repair.carried = append(repair.carried, &Part{Item: p.Item, Run: p.Run, result: result, outcome: Succeeded})
+	repair.carried = append(repair.carried, p.markedDone(result.Results))
 	if len(repair.again) == 0 {
-		s.close(repair, Succeeded, "")
+		s.closeByRows(repair)
 		s.settle()
 	}
 }
@@ -102,7 +102,9 @@ func (s *Scheduler) reopen(r *Run) {
 	r.former = r.Outcome
 	r.Outcome = Open
 	r.Reason = ""
-	r.tree.open++
+	if !r.completes {
+		r.tree.open++
+	}
 	r.tree.ended = without(r.tree.ended, r)
 	s.open = append(s.open, r)
 	r.Job.open = append(r.Job.open, r)
@@ -131,7 +133,7 @@ func (s *Scheduler) outdated(r *Run) bool {
 // ReclaimTurn follows the resumption of an attempt that still runs. The parts and runs that got their turn by its loss
 // wait again, unless they have a member.
 func (s *Scheduler) ReclaimTurn(r *Run) {
-	excess := len(where(r.Parts, func(p *Part) bool { return p.State <= Idle })) - r.Def.width(r.Parts[0].Total)
+	excess := -r.freeTurns()
 	for _, p := range slices.Backward(r.Parts) {
 		if r.FansOut() && excess > 0 && p.State == Idle && p.N == 0 {
 			p.State = Pending

@@ -136,6 +136,14 @@ type Run struct {
 	heldFor   time.Duration     // how long earlier holds have
 	keeps     bool              // it is a roll that holds the cluster's resources until it ends
 
+	question  question
+	only      []string // the items or members that a person has started it for; none: all
+	aside     []*Part  // the rows that it does not run, and that have not succeeded
+	repair    Repair   // that has created it
+	completes bool     // it repairs a roll that has succeeded, for members that were away; nothing follows it
+	halted    bool     // stop_after or a canary lets no more parts start
+	source    *Part    // only in the copy that finds the values of a part: see there
+
 	number     int           // its index in Runs
 	began      time.Duration // its deadline counts from here; Never while it waits for other jobs or for its backfill
 	ready      time.Duration // when it became Ready
@@ -143,7 +151,7 @@ type Run struct {
 	ended      time.Duration
 	itemEnded  time.Duration // when an attempt of one of its items last ended
 	rejoined   time.Duration // when it last went to the back of the queue; 0: it has the place of its creation
-	stopping   string // the reason why it gets no further attempts
+	stopping   string        // the reason why it gets no further attempts
 	stopped    time.Duration
 	superseded bool          // it is for a start of a machine that has started again
 	unplaced   bool          // it found no member in time
@@ -164,7 +172,7 @@ type Run struct {
 	results    map[string]string // that it was marked as done with
 	marks      *Run              // the run that it marks as done
 	carried    []*Part           // of a repair: the parts that had succeeded
-	again      []Item            // of a repair: what the others were for
+	again      []Item            // of a repair: what it runs again
 	repairedBy *Run
 	parents    []*Run
 	tree       *tree

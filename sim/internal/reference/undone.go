@@ -57,7 +57,10 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 		t.undone = nil
 	case r.withdrawn():
 	case r.Outcome == Succeeded:
-		return t.settle(r)
+		settled = t.settle(r)
+		if r.lacksMembers() {
+			t.leave(left)
+		}
 	case i >= 0 && r.Through == 0:
 		left.missed = left.missed && t.undone[i].missed
 		t.undone = slices.Delete(t.undone, i, i+1)
@@ -66,7 +69,7 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 	case r.failed(), r.missed && r.Outcome == Skipped, s.wasDropped(r):
 		t.leave(left)
 	}
-	return false
+	return settled
 }
 
 // wasDropped reports whether a run has ended early, and its work is still owed.
@@ -81,7 +84,7 @@ func (s *Scheduler) wasDropped(r *Run) bool {
 	case r.Reason == "early", r.Reason == "over":
 		return r.subject != "" && !r.Job.Ephemeral
 	}
-	return slices.Contains([]string{"overlap", "queue_full", "replaced", "piled_up", "unmet"}, r.Reason)
+	return slices.Contains([]string{"overlap", "queue_full", "replaced", "piled_up", "unmet", "unapproved"}, r.Reason)
 }
 
 // hasDone reports whether a job has succeeded on a date, and not only by runs with values of their own.

@@ -119,7 +119,7 @@ func (s *Scheduler) expiry(r *Run) time.Duration {
 	if r.Phase >= Started {
 		return Never
 	}
-	return s.StartsBy(r)
+	return min(s.StartsBy(r), r.answeredBy())
 }
 
 // AwaitsFirstPart reports whether a run that fans out has parts, and none has an attempt yet. If it is too late, it is
@@ -152,6 +152,8 @@ func (s *Scheduler) StartsBy(r *Run) time.Duration {
 func (s *Scheduler) expire(r *Run) {
 	reason := "start_deadline"
 	switch {
+	case r.asks():
+		reason = "unapproved"
 	case r.Def.Elsewhere:
 		reason = "no_ping"
 	case r.Phase == Waiting && !s.awaited(r):

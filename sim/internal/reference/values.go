@@ -23,7 +23,13 @@ func (r *Run) Values() (values map[string]string, err error) {
 	if len(r.Def.declared(r.given)) < len(r.given) {
 		return nil, errors.New("a value has no parameter")
 	}
+	if !r.followsMembers() && len(r.parentMembers()) > 1 {
+		return nil, errors.New("the job in member_of has run on several members")
+	}
 	for _, p := range r.Def.Params {
+		if r.source == nil && r.perItem(p) {
+			continue
+		}
 		value := r.value(p)
 		if r.given[p.Name] == "" && r.lacksSource(p) {
 			return nil, fmt.Errorf("parameter %s names a job that the run has not followed", p.Name)
@@ -58,7 +64,27 @@ func (r *Run) value(p scenario.Param) string {
 	if inherited == nil && r.parents != nil { // it was recalled
 		inherited = r.tree.values
 	}
-	return cmp.Or(r.given[p.Name], r.handed(cmp.Or(p.From, p.Name)), inherited[p.Name], p.Default)
+	return cmp.Or(r.given[p.Name], r.handed(cmp.Or(p.From, p.Name)), inherited[p.Name], p.Default, r.emptyResult(p))
+}
+
+// emptyResult returns an object without items if a parameter takes its value from a run that had none, or else "".
+func (r *Run) emptyResult(p scenario.Param) string {
+	for _, parent := range r.parents {
+		meant := strings.HasPrefix(p.From, parent.Def.Name+".") || (len(r.parents) == 1 && !strings.Contains(p.From, "."))
+		if meant && parent.hasList() &&
+			!slices.ContainsFunc(parent.rows(), func(p *Part) bool { return p.standing != letGo }) {
+			return "{}"
+		}
+	}
+	return ""
+}
+
+// merged returns a new map with the entries of both. Those of the second count.
+func merged(first, second map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, first)
+	maps.Copy(all, second)
+	return all
 }
 
 // lacksSource reports whether a parameter names a job that was added to needs too late for a chained run.
@@ -86,7 +112,12 @@ func (r *Run) handed(path string) (value string) {
 		parents = append(parents, r.parentsNamed(need.Job)...)
 	}
 	for _, parent := range append(parents, r.formerParents()...) {
-		value = cmp.Or(value, parent.result(strings.TrimPrefix(path, parent.Def.Name+".")))
+		name := strings.TrimPrefix(path, parent.Def.Name+".")
+		if r.source != nil && parent == r.followed() {
+			value = cmp.Or(value, r.source.ownResult(name))
+		} else {
+			value = cmp.Or(value, parent.result(name))
+		}
 	}
 	return value
 }
@@ -118,6 +149,10 @@ func (s *Scheduler) handDown(r *Run) {
 	if replaces {
 		for _, waiting := range where(s.open, func(o *Run) bool { return o.tree == t && o.Phase < Started }) {
 			s.refreshValues(waiting)
+			if waiting.Job.Approval.Required && waiting.Phase != Waiting && !s.recalling {
+				s.hold(waiting)
+				s.toSettle = append(s.toSettle, waiting.Job)
+			}
 		}
 	}
 }
@@ -155,15 +190,27 @@ func (s *Scheduler) refreshValues(r *Run) {
 	}
 }
 
-// Values returns the parameters of a part: those of its run, and its item.
+// Values returns the parameters of a part: those of its run, with its own results if it follows an item, and its item.
 func (p *Part) Values() (map[string]string, error) {
-	values, err := p.Run.Values()
+	r := p.Run
+	if p.source != nil {
+		own := *r
+		own.source = p.source
+		r = &own
+	}
+	values, err := r.Values()
 	if name := p.Run.Def.Each.Name; name != "" && err == nil {
-		all := map[string]string{name: p.Text}
-		maps.Copy(all, values)
-		return all, nil
+		return merged(map[string]string{name: p.Text}, values), nil
 	}
 	return values, err
+}
+
+// ownResult returns a result of a row, or "".
+func (p *Part) ownResult(name string) string {
+	if name == "exit_code" {
+		return strconv.Itoa(p.result.Exit)
+	}
+	return p.result.Results[name]
 }
 
 // byMember reports whether a run is one of several members, even if only one has matched.

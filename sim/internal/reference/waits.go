@@ -57,7 +57,7 @@ func (v *Version) lineLimit() int {
 func (s *Scheduler) skipExcess(r *Run) bool {
 	others := func(phase Phase) []*Run {
 		return where(r.Job.open, func(o *Run) bool {
-			return o.Phase == phase && o.Cause == r.Cause && o.backfill == nil && rivals(r, o)
+			return o.Phase == phase && o.Cause == r.Cause && o.backfill == nil && rivals(r, o) && !o.asks()
 		})
 	}
 	follows := func(missed scenario.Misfire) bool {
@@ -67,7 +67,7 @@ func (s *Scheduler) skipExcess(r *Run) bool {
 	switch {
 	case r.Cause == Scheduled && r.Def.Uses != nil && len(others(Ready)) >= r.Def.lineLimit():
 		skipped = []*Run{r}
-	case r.keepsTurn() && r.Job.owedWaiting() > max(maxOwed, r.Job.QueueLimit):
+	case r.keepsTurn() && r.Job.owedWaiting() > max(maxOwed, r.Job.QueueLimit), r.asksTooMuch():
 		skipped = []*Run{r}
 	case r.Cause != Chained || r.backfill != nil || s.holdsOf(r) == nil:
 	case follows(scenario.MisfireSkip):
@@ -161,7 +161,7 @@ func (s *Scheduler) WaitsAgain(r *Run) bool {
 // endHold takes on a run that nothing holds any more.
 func (s *Scheduler) endHold(r *Run) {
 	if !s.WaitsAgain(r) {
-		s.enqueue(r)
+		s.pass(r)
 	}
 }
 
@@ -242,7 +242,8 @@ func (s *Scheduler) holdsOf(r *Run) []*hold {
 
 // hold holds a run that has no members, if it must be, and reports whether it is held.
 func (s *Scheduler) hold(r *Run) bool {
-	if !s.mustHold(r) {
+	asks := s.ask(r)
+	if !asks && !s.mustHold(r) {
 		return false
 	}
 	r.Phase = Held
@@ -258,7 +259,8 @@ func (s *Scheduler) mustHold(r *Run) bool {
 
 // obstacles names what holds a run unless a user has released it from that.
 func (s *Scheduler) obstacles(r *Run) (names []string) {
-	if r.forced || r.Def.Elsewhere || r.Cause == Manual || r.Cause == Repaired || r.Cause == Booted {
+	byPerson := r.Cause == Manual || (r.Cause == Repaired && !r.repair.FollowUp)
+	if r.forced || r.Def.Elsewhere || byPerson || r.Cause == Booted {
 		return nil
 	}
 	for _, h := range s.holdsOf(r) {

@@ -117,6 +117,10 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have pings, scopes or users: only the model can",
 			s.Name))
 	}
+	if s.UsesPeople() {
+		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have approve, reject, by or item: only the model can",
+			s.Name))
+	}
 	if s.UsesArchive() {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have an archive: only the model can", s.Name))
 	}

@@ -54,6 +54,10 @@ func Check(s *scenario.Scenario) error {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have pings, scopes or users: only the model can",
 			s.Name))
 	}
+	if s.UsesPeople() {
+		errs = append(errs, fmt.Errorf("%s: the live engine cannot have approve, reject, by or item: only the model can",
+			s.Name))
+	}
 	if s.UsesArchive() {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have an archive: only the model can", s.Name))
 	}

@@ -1,0 +1,115 @@
+package reference
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
+)
+
+// follows reports whether a version asks for the items of a job.
+func (v *Version) follows(job string) bool {
+	return v.Each.From == job &&
+		!slices.ContainsFunc(v.Params, func(p scenario.Param) bool { return p.Name == job }) &&
+		slices.ContainsFunc(v.Schedule.Needs, func(n scenario.Need) bool {
+			return n.Job == job && (n.On == scenario.OnSuccess || n.On == scenario.OnAlways)
+		})
+}
+
+// followedAmong returns the end whose items a version takes, or nil.
+func (v *Version) followedAmong(ends []*Run) *Run {
+	for _, end := range ends {
+		if v.follows(end.Def.Name) && end.hasList() {
+			return end
+		}
+	}
+	return nil
+}
+
+func (r *Run) followed() *Run { return r.Def.followedAmong(r.parents) }
+
+// handsItemsTo reports whether a run that has failed has items for a job all the same.
+func (r *Run) handsItemsTo(v *Version) bool {
+	return r.failed() && r.FansOut() && v.follows(r.Def.Name) && slices.ContainsFunc(r.rows(), (*Part).succeeded)
+}
+
+// inPipeline reports whether a job takes the items of another, or hands on its own.
+func (s *Scheduler) inPipeline(j *Job) bool {
+	return slices.ContainsFunc(s.dependents, func(next *Job) bool {
+		first := s.named[next.Each.From]
+		return first != nil && first.fansOut() && next.follows(first.Name) && (j == first || j == next)
+	})
+}
+
+// awaitedRows returns the rows with which a run begins that follows r.
+func (r *Run) awaitedRows() (all []*Part) {
+	for _, p := range where(r.rows(), func(p *Part) bool { return p.standing != away }) {
+		item := Item{Index: p.Index, Total: p.Total, Text: p.name(), key: cmp.Or(p.key, p.Member)}
+		all = append(all, &Part{Item: item, standing: awaited})
+	}
+	return all
+}
+
+// rowOf returns the row of an item in a run, which may be nil. If there is none, it returns one that has not succeeded.
+func (r *Run) rowOf(item Item) *Part {
+	if r != nil {
+		for _, p := range r.rows() {
+			if p.Index == item.Index {
+				return p
+			}
+		}
+	}
+	return &Part{}
+}
+
+// takeAvailable returns the items among some awaited rows that have succeeded in a parent, and the other rows.
+func takeAvailable(rows []*Part, parent *Run) (items []Item, rest []*Part) {
+	for _, p := range rows {
+		switch source := parent.rowOf(p.Item); {
+		case p.standing != awaited || !source.settled():
+			rest = append(rest, p)
+		case source.succeeded():
+			items = append(items, p.Item)
+		default:
+			rest = append(rest, &Part{Item: p.Item, standing: letGo})
+		}
+	}
+	return items, rest
+}
+
+// followUp repairs the runs of a tree that await items which have been settled since: first that of the job which has
+// just ended, then those that follow it.
+func (s *Scheduler) followUp(last *Run) {
+	followers := where(s.dependents, func(j *Job) bool { return j.follows(last.Job.Name) })
+	for _, j := range append([]*Job{last.Job}, followers...) {
+		for _, old := range where(last.tree.ended, func(o *Run) bool { return o.Job == j && o.needsFollowUp() }) {
+			s.promote(j) // what is queued comes first
+			s.admit(s.replace(old, Repair{FollowUp: true}))
+		}
+	}
+}
+
+func (r *Run) needsFollowUp() bool {
+	parent := r.Job.followedAmong(r.tree.handing)
+	return r.failed() && !r.halted && !r.Job.deleted &&
+		slices.ContainsFunc(r.aside, func(p *Part) bool { return p.standing == awaited && parent.rowOf(p.Item).settled() })
+}
+
+// perItem reports whether each item of a run has its own value for a parameter.
+func (r *Run) perItem(p scenario.Param) bool {
+	parent := r.followed()
+	return parent != nil && r.given[p.Name] == "" &&
+		(strings.HasPrefix(p.From, parent.Def.Name+".") || parent.result(cmp.Or(p.From, p.Name)) != "")
+}
+
+// dropItemValues drops the given values that stood for the results of other items.
+func (r *Run) dropItemValues() {
+	kept := maps.Clone(r.given)
+	r.given = nil
+	for _, p := range where(r.Def.Params, r.perItem) {
+		delete(kept, p.Name)
+	}
+	r.given = kept
+}

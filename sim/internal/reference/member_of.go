@@ -1,0 +1,49 @@
+package reference
+
+import "slices"
+
+// followsMembers reports whether each item of a run goes to the member that has run it before.
+func (r *Run) followsMembers() bool {
+	return r.Def.MemberOf != "" && r.Def.MemberOf == r.Def.Each.From && r.followed() != nil
+}
+
+// parentMembers returns where the job in member_of has run, or the items that a run takes from it; nil: nowhere.
+func (r *Run) parentMembers() []string {
+	var rows []*Part
+	if r.followsMembers() {
+		items, _, _ := r.items()
+		for _, item := range items {
+			rows = append(rows, r.followed().rowOf(item))
+		}
+	} else if parents := r.parentsNamed(r.Def.MemberOf); parents != nil {
+		rows = parents[0].rows()
+	}
+	return ranOn(rows...)
+}
+
+// ranOn returns the members of the last attempts of some rows, by name.
+func ranOn(rows ...*Part) (members []string) {
+	for _, p := range rows {
+		if p.N > 0 {
+			members = append(members, p.Member)
+		}
+	}
+	slices.Sort(members)
+	return slices.Compact(members)
+}
+
+// homes returns the only members that may get the next attempt of a part, or the first of a run if p is nil. It
+// returns nil if any may.
+func (r *Run) homes(p *Part) []string {
+	if p != nil && p.source != nil && r.followsMembers() {
+		return ranOn(p.source)
+	}
+	return r.seenBy()
+}
+
+// firstAtHome returns the position of the first part of a run that may start on a member, or else 0.
+func (r *Run) firstAtHome(member string) int {
+	return max(0, slices.IndexFunc(r.Parts, func(p *Part) bool {
+		return r.homes(p) == nil || slices.Contains(r.homes(p), member)
+	}))
+}

@@ -1,0 +1,122 @@
+package reference
+
+import "slices"
+
+// Repair says what is to become of a run that did not succeed.
+type Repair struct {
+	Done     bool              // it succeeds without running
+	Values   map[string]string // with Done, its results; otherwise they replace the given ones, unless nil
+	Items    []string          // only these items or members; none: all
+	Skip     bool              // with Done and Items: they are let go
+	FollowUp bool              // nobody has asked: it is for the items that have succeeded late in the job before
+}
+
+// Repair runs again what did not succeed: the run itself, or else the runs after it, or else the members that were
+// away. A repair takes the place of the original in its chain, and uses today's definition.
+func (s *Scheduler) Repair(r *Run, how Repair) {
+	for how.Items != nil && r.repairedBy != nil {
+		r = r.repairedBy
+	}
+	broken := []*Run{r}
+	if after := s.brokenAfter(r); r.Outcome == Succeeded && how.Items == nil && (after != nil || !r.lacksMembers()) {
+		broken = after
+	}
+	var repairs []*Run
+	var jobs []*Job
+	for _, old := range broken {
+		repairs, jobs = append(repairs, s.replace(old, how)), append(jobs, old.Job)
+	}
+	for _, repair := range repairs {
+		if how.Done {
+			s.closeByRows(repair)
+		} else {
+			s.admit(repair)
+		}
+	}
+	s.settle(jobs...) // no sooner: a repair that is not admitted yet would pass for one that waits
+}
+
+// brokenAfter returns the runs after r that a retry could mend, oldest first.
+func (s *Scheduler) brokenAfter(r *Run) []*Run {
+	broken := where(r.tree.ended, func(o *Run) bool {
+		return o.Outcome != Succeeded && o.Job != r.Job && s.runsAfter(o.Job, r.Job) &&
+			!o.Job.Disabled && !o.Job.deleted && !o.Job.over && !o.onlyAwaits()
+	})
+	slices.SortFunc(broken, func(a, b *Run) int { return a.number - b.number })
+	return broken
+}
+
+// onlyAwaits reports whether all that a run lacks is still to be done in the job that it follows.
+func (r *Run) onlyAwaits() bool {
+	parent := r.Job.followedAmong(r.tree.handing)
+	return r.incomplete() && !slices.ContainsFunc(r.rows(), func(p *Part) bool {
+		return !p.settled() && (p.standing != awaited || parent.rowOf(p.Item).settled())
+	})
+}
+
+// replace creates the repair of a run.
+func (s *Scheduler) replace(old *Run, how Repair) *Run {
+	r := s.create(old.Job, Run{
+		Cause:     Repaired,
+		Due:       old.Due,
+		Date:      old.Date,
+		work:      old.work,
+		given:     old.given,
+		file:      old.file,
+		only:      old.only,
+		parents:   old.parents,
+		tree:      old.tree,
+		inherited: old.inherited,
+		repair:    how,
+		completes: old.completes || old.Outcome == Succeeded,
+		Recalled:  old.Recalled,
+	})
+	s.refreshValues(r)
+	old.repairedBy = r
+	if r.completes {
+		r.tree.open--
+	} else {
+		r.tree.ended = without(r.tree.ended, old)
+	}
+	if !how.Done && how.Values != nil {
+		r.given = how.Values
+	} else if how.FollowUp {
+		r.dropItemValues()
+	}
+	switch {
+	case how.Done && how.Items == nil:
+		r.marks = old
+		r.results = how.Values
+	case len(old.rows()) == 0:
+		r.pinned = old.pinned
+	case len(old.Parts) != 1 || old.pinned != nil || r.byMember() || old.hasItems():
+		r.takeRows(old.rows())
+	}
+	return r
+}
+
+// takeRows divides the rows of a run among what its repair keeps, runs again and leaves aside.
+func (r *Run) takeRows(rows []*Part) {
+	how := r.repair
+	chosen := pick(rows, how.Items)
+	if how.Items == nil && !how.FollowUp {
+		chosen = where(rows, func(p *Part) bool { return p.standing == ordinary || (p.standing == away && r.completes) })
+	}
+	for _, p := range rows {
+		switch {
+		case p.succeeded():
+			r.carried = append(r.carried, p)
+		case !slices.Contains(chosen, p):
+			r.aside = append(r.aside, p)
+		case how.Skip:
+			r.aside = append(r.aside, &Part{Item: p.Item, Member: p.Member, standing: letGo})
+		case how.Done:
+			r.carried = append(r.carried, p.markedDone(how.Values))
+		default:
+			r.again = append(r.again, p.Item)
+			if p.key == "" {
+				r.pinned = append(r.pinned, p.Member)
+			}
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package promise
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// The events of approvals.
+const (
+	eventAsked    = "approval_asked"
+	eventApproved = "approved"
+)
+
+// approval is a person's yes to an execution.
+type approval struct {
+	point
+	by      string
+	version *version // that the execution had then
+}
+
+// approves enters an approval, if a command of the commit has given it.
+func (r *reader) approves(x *execution) {
+	for i, command := range r.commit.Entry.GetCommands() {
+		if yes := command.GetApprove(); yes.GetExecution() == uint64(x.id) && !yes.GetReject() && effective(r.commit, i) {
+			x.approval = approval{r.point, command.GetAuthor().GetWho(), x.version}
+		}
+	}
+}
+
+// approved checks that no process starts without a valid approval of what it runs, if its job asked for one when its
+// execution got members.
+func approved(t *checker) {
+	l := t.ledger()
+	for _, x := range l.executions {
+		if len(l.processes[x.id]) == 0 || x.version == nil || !t.covers(x.job.name) {
+			continue
+		}
+		v := x.job.versionAt(x.gotMembers())
+		if v == nil || !v.def.Approval.Required {
+			continue
+		}
+		t.checks++
+		if fault := t.approvalFault(x, v.def.Approval); fault != "" {
+			p := l.processes[x.id][0]
+			t.violation(p.Started, "attempt %v of %s started at %s, but %s", p.Attempt, p.Job, moment(p.Started), fault)
+		}
+	}
+}
+
+// gotMembers returns from when on nothing could hold or edit an execution.
+func (x *execution) gotMembers() point {
+	switch {
+	case x.pinned:
+		return x.released
+	case x.fansOut(), len(x.attempts) == 0:
+		return x.firstAssigned()
+	}
+	return x.attempts[0].assigned
+}
+
+// approvalFault says why the last approval of an execution does not allow it to start, or returns "".
+func (t *checker) approvalFault(x *execution, rule orrery.Approval) string {
+	yes, parents := x.approval, t.heritageOf(x).parents
+	switch {
+	case !yes.before(x.gotMembers()):
+		return "nobody had approved it"
+	case t.proposal(x, yes.version) != t.proposal(x, x.version):
+		return fmt.Sprintf("version %d was approved, and it ran version %d", yes.version.number, x.version.number)
+	case slices.ContainsFunc(parents, func(parent *execution) bool { return yes.before(parent.created) }):
+		return "a repair had replaced its parent since the approval"
+	case rule.SecondPerson && (yes.by == "" || t.hasStarted(yes.by, x)):
+		return fmt.Sprintf("%q, who approved it, was no second person", yes.by)
+	}
+	return ""
+}
+
+// proposal describes what an execution would run under a version.
+func (t *checker) proposal(x *execution, v *version) string {
+	under, def := *x, v.def
+	under.version = v
+	text := fmt.Sprintln(def.Executor, def.ExecutorConfig, def.Scope(), def.Tags, def.Targets, def.MemberOf,
+		def.Canary, def.Parallel, def.StopAfter, def.StopAfterPercent)
+	if t.Opening != nil {
+		return text // earlier values are not known
+	}
+	for _, name := range slices.Sorted(maps.Keys(def.Params)) {
+		value, _ := t.valueOf(&under, nil, name, def.Params[name])
+		text += fmt.Sprintln(name, value)
+	}
+	if x.continues() == nil && x.original().named == nil {
+		text += fmt.Sprintln(t.listOf(&under))
+	}
+	return text
+}
+
+// hasStarted reports whether a person has asked for an execution, the one that it repeats, or one before it.
+func (t *checker) hasStarted(person string, x *execution) bool {
+	return x.author == person || (x.repairs != nil && x.repairs.author == person) ||
+		slices.ContainsFunc(t.heritageOf(x).parents, func(parent *execution) bool { return parent.author == person })
+}
+
+// unansweredTooLong reports whether an execution had waited for an approval as long as it may when it was skipped.
+func (t *checker) unansweredTooLong(x *execution) bool {
+	waited := max(t.wall(x.closed.stamp)-t.wall(x.asked.stamp), x.closed.at-x.asked.wrote)
+	limit := x.skippedBy.def.Approval.Limit() - t.Config.WithDefaults().MaxClockSkew
+	return x.asked.seq > x.approval.seq && (waited >= limit || t.tooLate(x, x.closed, x.version.def.StartDeadline))
+}
