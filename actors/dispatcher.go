@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -97,6 +98,9 @@ type Dispatcher struct {
 	reading      []orrery.ExecutionID         // being read
 	readRef      uint64
 
+	mustReadLined bool // some runs have waited for resources since before this leadership, and have not been read
+	readingLined  bool // those are being read, or have been
+
 	// To be proposed at the end of this Receive.
 	assigns  []assignment
 	losses   []loss
@@ -109,14 +113,14 @@ type Dispatcher struct {
 	forecast      forecast
 	offers        offers
 	resends       resends // of orders
-	ready         readySweep
+	queue         *queue.Queue[work]
+	backlogRef    uint64 // of the pending query for a page of its backlog
 	unplaced      unplaced
-	retries       []*retry // by execution and slot
-	capacityFreed bool     // capacity may have become free in this Receive
-	awaitsRelease bool     // a retry would rather have a member on which capacity is reserved
+	capacityFreed bool // capacity may have become free in this Receive
+	awaitsRelease bool // a retry would rather have a member on which capacity is reserved
 	edits         edits
 	holds         holds
-	lines         lines
+	holders       holders
 	watches       watches
 }
 
@@ -201,8 +205,8 @@ func (d *Dispatcher) Receive(msg any) {
 		if m.Ref == d.unplaced.ref {
 			d.unplacedPage(m)
 		} else {
-			d.readyRead(m)
-			if d.ready.backlogged {
+			d.backlogRead(m.Executions)
+			if d.queue.Backlog.Blocked() {
 				d.proposeFinish(len(d.assigns) > 0)
 			}
 		}
@@ -288,7 +292,7 @@ func (d *Dispatcher) stale(msg any) bool {
 	case ExecutionsRead:
 		return m.Ref != d.readRef
 	case ReadyRead:
-		return m.Ref != d.ready.ref && m.Ref != d.unplaced.ref
+		return m.Ref != d.backlogRef && m.Ref != d.unplaced.ref
 	case WatchesRead:
 		return m.Ref != d.watches.ref
 	case StartsRead:
@@ -326,7 +330,7 @@ func (d *Dispatcher) lead(m LeadershipGained) {
 		d.oldLeasesEnd = m.Boot + m.Silence
 	}
 	d.env.Send(Address{Actor: RosterName}, RosterWanted{ReplyTo: DispatcherName})
-	d.lines.mustRead = m.Lined
+	d.mustReadLined = m.Lined
 	d.watches.stale = m.Watches
 	d.holds.stored = m.Holds
 	for _, h := range m.Tests.GetTestHolds() {
@@ -360,18 +364,16 @@ func (d *Dispatcher) reset() {
 		strays:      make(map[orrery.ExecutionID][]*stray),
 		running:     make(map[orrery.UID]int),
 		offers:      offers{unanswered: make(map[orrery.ExecutionID]int)},
-		ready:       readySweep{placed: make(map[orrery.ExecutionID]bool)},
+		queue:       queue.New[work](),
 		unplaced: unplaced{
 			checkAt: make(map[orrery.ExecutionID]time.Duration),
 			expired: make(map[orrery.ExecutionID]bool),
 			calls:   make(map[orrery.ExecutionID]bool),
 		},
 		edits: edits{jobs: make(map[string]bool)},
-		lines: lines{
-			rolls:   map[orrery.ExecutionID]*orrery.Job{},
-			byShape: make(map[string]*line),
-			waiting: make(map[orrery.ExecutionID]inLine),
-			grants:  make(map[orrery.ExecutionID][]*grant),
+		holders: holders{
+			rolls:  make(map[orrery.ExecutionID]*orrery.Job),
+			grants: make(map[orrery.ExecutionID][]*grant),
 		},
 	}
 }
@@ -393,8 +395,8 @@ func (d *Dispatcher) advance() {
 		d.stopCollect = nil
 	}
 	d.phase = dispatcherPlacing
-	d.readUnplaced(0)
-	d.sweep(1)
+	d.unplaced.ref = d.readReady(queue.Turn{}, pageSize)
+	d.sweep(queue.Front())
 	d.capacityFreed = true
 }
 
@@ -422,7 +424,9 @@ func (d *Dispatcher) tick() {
 		return
 	}
 	for stamp := range d.inDoubt {
-		d.endDoubt(stamp)
+		if !d.mayStillLand(stamp) {
+			d.endDoubt(stamp)
+		}
 	}
 	d.followClocks()
 	d.raiseVersion()
@@ -434,14 +438,14 @@ func (d *Dispatcher) tick() {
 	}
 	d.finishes.requeue()
 	d.holds.failed = false
-	d.checkRetries()
+	d.checkSlots()
 	d.checkUnplaced()
 	d.checkBoots()
 	d.checkLines()
 	d.expireTestHolds()
 	d.checkWatches()
-	if d.ready.firstWaiting != 0 {
-		d.sweep(d.ready.firstWaiting)
+	if first, waits := d.queue.Backlog.First(); waits {
+		d.sweep(first)
 	}
 }
 
@@ -451,7 +455,7 @@ func (d *Dispatcher) flush() {
 		return
 	}
 	if d.capacityFreed && d.phase == dispatcherPlacing {
-		d.placeWaiting()
+		d.serveQueue()
 	}
 	d.fireRest()
 	d.capacityFreed = false
@@ -460,9 +464,12 @@ func (d *Dispatcher) flush() {
 	}
 	d.sendOffers()
 	d.readWanted()
+	if d.queue.Backlog.Sweeping() && d.backlogRef == 0 { // after that read, whose waiters may come before the page
+		d.backlogRef = d.readReady(d.queue.Backlog.Page())
+	}
 	d.proposeAssigns()
 	d.proposeLosses()
-	if !d.ready.backlogged || d.ready.ref == 0 { // otherwise they travel with what the sweep assigns
+	if !d.queue.Backlog.Blocked() || d.backlogRef == 0 { // otherwise they travel with what the sweep assigns
 		d.proposeFinish(false)
 	}
 }

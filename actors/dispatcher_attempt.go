@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -24,6 +25,7 @@ type attempt struct {
 	offer       time.Duration // the offer that its member must answer before it is sent; 0: none
 	awaited     bool          // the other attempts of its execution wait for that answer too
 	alone       bool          // it has waited for its turn, and waits for no other attempt
+	list        queue.List    // of its execution; NoList until that is known
 
 	// Read from the state after the assignment; nil until then. The job's version is the one
 	// that the execution fired under.
@@ -331,12 +333,20 @@ func (l lossesProposed) settle(d *Dispatcher, p Proposed) {
 	}
 }
 
-func (d *Dispatcher) cancelling(execution orrery.ExecutionID, reason orrery.Reason) {
-	d.rereadDueSlots(execution)
-	d.cancelTolerated(execution)
+// cancelling stops the attempts of an execution or, if the event names an attempt, those of that slot.
+func (d *Dispatcher) cancelling(e *orrerypb.Event) {
+	execution := orrery.ExecutionID(e.GetExecution())
+	covers := func(ref *orrerypb.AttemptRef) bool {
+		return ref.GetExecution() == e.GetExecution() &&
+			(e.GetAttempt() == nil || ref.GetSlot() == e.GetAttempt().GetSlot())
+	}
+	d.rereadSlots(execution)
+	d.cancelTolerated(covers)
 	for _, a := range d.executions[execution] {
-		a.cancelling = reason
-		d.advanceAttempt(a)
+		if covers(a.ref()) {
+			a.cancelling = orrery.Reason(e.GetReason())
+			d.advanceAttempt(a)
+		}
 	}
 }
 

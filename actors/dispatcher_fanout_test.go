@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // sentRun is an attempt, and the member that it was sent to.
@@ -54,6 +54,11 @@ func (k *dispatcherHarness) wantSent(want ...string) []sentRun {
 	return runs
 }
 
+// allAtOnce returns a job whose items leave no slot free.
+func allAtOnce(items int) orrery.Job {
+	return orrery.Job{Each: orrery.Each{Shards: items}, Parallel: orrery.Parallel{N: items}}
+}
+
 func TestItemsStartInOrderWithTheirValues(t *testing.T) {
 	k := resourceHarness(t, nil, "m1", "m2")
 	job := orrery.Job{
@@ -69,8 +74,8 @@ func TestItemsStartInOrderWithTheirValues(t *testing.T) {
 	k.succeeds(runs[1])
 	k.succeeds(k.wantSent(`job 2/3 map[c:{"id":3} id:3]`)[0])
 	k.succeeds(runs[0])
-	if x := k.execution(id); orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded || len(k.d.retries) > 0 {
-		t.Errorf("the execution is %v, and %d slots wait", x, len(k.d.retries))
+	if x := k.execution(id); orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded || len(k.d.queue.Slots(id)) > 0 {
+		t.Errorf("the execution is %v, and %d slots wait", x, len(k.d.queue.Slots(id)))
 	}
 }
 
@@ -81,7 +86,7 @@ func TestAnItemIsLeasedIfItsLossLetsAnotherStart(t *testing.T) {
 		leased [2]bool
 	}{
 		"only the last has no successor": {orrery.Job{Each: two, Parallel: one}, [2]bool{true, false}},
-		"all start at once":              {job: orrery.Job{Each: two}},
+		"all start at once":              {job: allAtOnce(2)},
 		"stop_after skips the next":      {job: orrery.Job{Each: two, Parallel: one, StopAfter: 1}},
 		"the job waits for its member":   {job: orrery.Job{Each: two, Parallel: one, OnLost: orrery.OnLostWait}},
 	} {
@@ -90,7 +95,7 @@ func TestAnItemIsLeasedIfItsLossLetsAnotherStart(t *testing.T) {
 			k.put(tt.job)
 			k.trigger()
 			want := []string{"job 0/2", "job 1/2"}
-			runs := k.wantSent(want[:cmp.Or(tt.job.Parallel.N, 2)]...)
+			runs := k.wantSent(want[:tt.job.Parallel.N]...)
 			if len(runs) == 1 {
 				k.succeeds(runs[0])
 				runs = append(runs, k.wantSent(want[1])...)
@@ -105,7 +110,7 @@ func TestAnItemIsLeasedIfItsLossLetsAnotherStart(t *testing.T) {
 func TestItemsGiveWayToOtherRuns(t *testing.T) {
 	for priority, next := range map[int]string{0: "other 0/1", -1: "job 2/9"} {
 		k := resourceHarness(t, nil, "m1")
-		k.put(orrery.Job{Each: orrery.Each{Shards: 9}})
+		k.put(allAtOnce(9))
 		k.put(orrery.Job{Name: "other", Priority: priority})
 		k.trigger()
 		runs := k.wantSent("job 0/9", "job 1/9")
@@ -115,9 +120,25 @@ func TestItemsGiveWayToOtherRuns(t *testing.T) {
 	}
 }
 
+func TestItemsLeaveASlotToRunsOfTheirPriority(t *testing.T) {
+	k := resourceHarness(t, nil, "m1")
+	k.put(orrery.Job{Each: orrery.Each{Shards: 3}})
+	k.put(orrery.Job{Name: "same"})
+	k.put(orrery.Job{Name: "lower", Priority: -1})
+	k.trigger()
+	first := k.wantSent("job 0/3")[0]
+	k.triggerJob("lower")
+	k.triggerJob("same")
+	k.succeeds(k.wantSent("same 0/1")[0])
+	k.wantSent()
+	k.succeeds(first)
+	k.succeeds(k.wantSent("job 1/3")[0])
+	k.wantSent("job 2/3", "lower 0/1")
+}
+
 func TestOneItemRunsHoweverManyRunsWait(t *testing.T) {
 	k := resourceHarness(t, nil, "m1")
-	k.put(orrery.Job{Each: orrery.Each{Shards: 9}})
+	k.put(allAtOnce(9))
 	k.put(orrery.Job{Name: "other"})
 	k.trigger()
 	runs := k.wantSent("job 0/9", "job 1/9")
@@ -130,7 +151,7 @@ func TestOneItemRunsHoweverManyRunsWait(t *testing.T) {
 
 func TestItemsAreNotKeptBackByARunWithoutMembers(t *testing.T) {
 	k := resourceHarness(t, nil, "m1")
-	k.put(orrery.Job{Each: orrery.Each{Shards: 3}})
+	k.put(allAtOnce(3))
 	k.put(orrery.Job{Name: "nowhere", Tags: map[string]string{"role": "none"}})
 	k.triggerJob("nowhere")
 	k.trigger()
@@ -186,10 +207,29 @@ func TestAnItemWhoseAssignFailedIsPlacedAgain(t *testing.T) {
 	k.wantSent("job 1/2")
 }
 
+func TestATickDoesNotGiveAwayWhatAnItemInDoubtMayHold(t *testing.T) {
+	for _, uses := range []amounts{nil, {"db": 1}} {
+		k := resourceHarness(t, amounts{"db": 9}, "m1")
+		job := allAtOnce(4)
+		job.Uses = uses
+		k.put(job)
+		k.held = true
+		k.trigger()
+		k.commit(k.waiting[0], FateApplied)
+		k.settle()
+		k.commit(k.waiting[1], FateUnknown)
+		k.give(dispatcherTick{k.d.ticks})
+		k.settle()
+		if len(k.waiting) != 2 {
+			t.Errorf("with the resources %v, the second slot is given out twice: %v", uses, k.waiting)
+		}
+	}
+}
+
 func TestAnOlderMemberGetsNoItems(t *testing.T) {
 	k := resourceHarness(t, nil, "m1", "m2")
 	k.downgrade("m1")
-	k.put(orrery.Job{Each: orrery.Each{Shards: 4}})
+	k.put(allAtOnce(4))
 	k.trigger()
 	for _, r := range k.wantSent("job 0/4", "job 1/4") {
 		if r.member != "m2" {
@@ -212,6 +252,39 @@ func TestARollPassesOverAnAbsentMember(t *testing.T) {
 	x := k.execution(id)
 	if orrery.Outcome(x.Outcome) != orrery.OutcomeLost || x.Reason != string(orrery.ReasonUnplaced) {
 		t.Errorf("the execution is %v", x)
+	}
+}
+
+func TestARollNamesTheMembersThatAreAway(t *testing.T) {
+	for _, uses := range []amounts{nil, {"db": 1}} {
+		k := resourceHarness(t, amounts{"db": 1}, "m1", "silent", "left", "drains")
+		k.passing(10*time.Second, "m1", "drains")
+		k.give(MemberChanged{Member{Name: "left", Incarnation: 1, Status: MemberLeft}})
+		k.give(MemberChanged{Member{Name: "failed", Incarnation: 1, Status: MemberFailed}})
+		k.give(MemberChanged{Member{Name: "server", Incarnation: 1, Tags: map[string]string{"server": "true"}}})
+		drain := k.heartbeat("drains")
+		drain.Executors = noExecutor
+		k.give(drain)
+		workers := map[string]string{"server": "false"}
+		k.put(orrery.Job{Targets: orrery.TargetsAll, Tags: workers, StopAfter: 1, Uses: uses})
+		k.trigger()
+		away := k.decided[len(k.decided)-1].GetAssign().Items[0].Slots[0].Place.Away
+		if !slices.Equal(away, []string{"failed", "silent"}) {
+			t.Errorf("with the resources %v, %v are away", uses, away)
+		}
+	}
+}
+
+func TestCancellingAnItemStopsNoOther(t *testing.T) {
+	k := resourceHarness(t, nil, "m1")
+	k.put(allAtOnce(2))
+	id := k.trigger()
+	second := k.wantSent("job 0/2", "job 1/2")[1].Attempt
+	k.give(Happened{Events: []*orrerypb.Event{
+		{Kind: store.EventCancelling, Execution: uint64(id), Attempt: second, Reason: string(orrery.ReasonUser)},
+	}})
+	if sent := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(sent) != 1 || sent[0].Attempt.Slot != 1 {
+		t.Errorf("cancelled %v", sent)
 	}
 }
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // fileHome has the members that have seen the file of a run, in that order. It is empty for other runs.
@@ -41,12 +41,11 @@ func (h fileHome) choose(candidates []orrery.Candidate, p orrery.Placement) []or
 }
 
 // fileSeen looks at an execution again if it waits for a member, as another one has its file now.
-func (d *Dispatcher) fileSeen(id orrery.ExecutionID, turn store.Turn) {
-	_, lined := d.lines.waiting[id]
-	if first, end := d.retriesOf(id); lined || first < end {
+func (d *Dispatcher) fileSeen(id orrery.ExecutionID, turn queue.Turn) {
+	if d.queue.Run(id) != nil || d.queue.Slots(id) != nil {
 		d.leaveLine(id) // for that of the runs with the same members
 		d.toRead[id] = true
-		d.rereadDueSlots(id)
+		d.rereadSlots(id)
 	} else if _, waits := d.unplaced.checkAt[id]; waits {
 		d.sweep(turn)
 	}

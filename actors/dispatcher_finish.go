@@ -100,7 +100,7 @@ func (d *Dispatcher) attemptDone(m *orrerypb.AttemptDone) {
 // has passed share the next one. more says that a Fire or an Assign follows at once, in the same entry.
 func (d *Dispatcher) proposeFinish(more bool) {
 	f := &d.finishes
-	mayWait := f.stopDelay != nil && !more && !f.urgent && !d.ready.backlogged
+	mayWait := f.stopDelay != nil && !more && !f.urgent && !d.queue.Backlog.Blocked()
 	if f.busy || len(f.queue) == 0 || mayWait {
 		return
 	}

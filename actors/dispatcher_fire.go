@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -62,7 +63,7 @@ func (d *Dispatcher) fireRest() {
 		return
 	}
 	f.tryAgain = f.tryAgain || d.capacityFreed
-	if !f.proposed && (f.overdue || (f.tryAgain && d.ready.ref == 0)) {
+	if !f.proposed && (f.overdue || (f.tryAgain && !d.queue.Backlog.Sweeping())) {
 		d.fire(f)
 	}
 }
@@ -94,9 +95,10 @@ func (d *Dispatcher) fire(f *firing) {
 			f.waited = true
 			continue
 		}
-		if due.Start && !d.ready.backlogged && len(places) < maxPlaces && !d.awaitsWorker(due.Placement) {
-			round.serve(store.LastTurn(due.Priority))
-			if chosen := d.choose(due.Placement, candidates, due.Key); chosen != nil {
+		if due.Start && !d.queue.Backlog.Blocked() && len(places) < maxPlaces && !d.awaitsWorker(due.Placement) {
+			rank := store.LastTurn(due.Priority).Rank()
+			round.Serve(queue.Back(rank))
+			if chosen := d.choose(round, due.Placement, round.Members(rank), due.Key); chosen != nil {
 				item = &orrerypb.FireItem{
 					Uid:      item.GetUid(),
 					Version:  item.GetVersion(),
@@ -130,7 +132,7 @@ func (d *Dispatcher) waitsForRoom(due DueItem, candidates, unloaded []orrery.Can
 	if !due.Start || !store.Yields(due.Placement.Executor, due.Priority) {
 		return false
 	}
-	queues := d.ready.backlogged && len(d.unplaced.calls) >= manyCalls
+	queues := d.queue.Backlog.Blocked() && len(d.unplaced.calls) >= manyCalls
 	return (queues || due.Placement.Choose(candidates, due.Key) == nil) &&
 		due.Placement.Choose(unloaded, due.Key) != nil
 }
@@ -146,6 +148,9 @@ type fireProposed struct {
 // the rest again.
 func (f fireProposed) settle(d *Dispatcher, p Proposed) {
 	d.settleReservations(p.Fate, f.stamp, f.places)
+	if p.Fate == FateApplied && len(f.places) > 0 && d.queue.HasSlots() {
+		d.capacityFreed = true // its attempts have counted twice until now
+	}
 	if rest := d.firing; rest != nil && rest.due.Ref == f.ref {
 		if p.Fate == FateApplied {
 			rest.proposed = false

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -18,7 +19,7 @@ const pageSize = 512
 
 func (d *Dispatcher) readOpen(after orrery.ExecutionID) {
 	d.openRef = d.query(func(ref uint64) any {
-		return ReadOpen{ReplyTo: DispatcherName, Ref: ref, After: after, Limit: pageSize, Lined: d.lines.reading}
+		return ReadOpen{ReplyTo: DispatcherName, Ref: ref, After: after, Limit: pageSize, Lined: d.readingLined}
 	})
 }
 
@@ -28,16 +29,16 @@ func (d *Dispatcher) openRead(m OpenRead) {
 	d.openRef = 0
 	for _, je := range m.Executions {
 		d.mirror(je)
-		d.mirrorDueSlots(je)
+		d.mirrorDueItems(je)
 		d.lineRead(orrery.ExecutionID(je.Execution.GetId()), je)
 	}
 	if len(m.Executions) == pageSize {
 		d.readOpen(orrery.ExecutionID(m.Executions[pageSize-1].Execution.GetId()))
 		return
 	}
-	if d.lines.mustRead {
-		d.lines.mustRead = false
-		d.lines.reading = true
+	if d.mustReadLined {
+		d.mustReadLined = false
+		d.readingLined = true
 		d.readOpen(0)
 		return
 	}
@@ -68,6 +69,7 @@ func (d *Dispatcher) mirror(je store.JobExecution) {
 		a.execution = x
 		a.record = je.Record
 		a.job = &je.Definition.Job
+		a.list = queue.ListOf(a.job)
 		a.item = slot.GetItem()
 		if slot.GetOrphaned() {
 			a.markedOrphan, a.leaseEnd = true, d.member(a.member).deadline
@@ -78,6 +80,8 @@ func (d *Dispatcher) mirror(je store.JobExecution) {
 		d.running[orrery.UID(x.GetUid())]++
 		if reason := x.GetCancelling(); reason != "" {
 			a.cancelling = orrery.Reason(reason)
+		} else if slot.GetCancelling() {
+			a.cancelling = orrery.ReasonUser
 		}
 		d.followEdits(a)
 		d.advanceAttempt(a)
@@ -138,6 +142,7 @@ func (d *Dispatcher) drop(fence orrery.Fence) {
 	delete(m.attempts, fence)
 	d.setCost(a, 0)
 	d.runNext(m)
+	d.queue.Ended(a.id.Execution, a.list, d.clock.now())
 	d.capacityFreed = true
 }
 
@@ -154,13 +159,16 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 		id, fence := wire.ToAttempt(e.GetAttempt())
 		execution := orrery.ExecutionID(e.GetExecution())
 		switch e.GetKind() {
+		case store.EventExecutionCreated:
+			d.queue.Arrived(execution)
 		case store.EventAttemptAssigned:
 			if e.GetIncarnation() == 0 {
 				break // it runs elsewhere
 			}
 			a := d.assigned(id, fence, e.GetMember(), e.GetIncarnation())
 			a.admission = e.GetAdmission()
-			a.assignedHere, a.alone = true, d.forgetDueSlot(id)
+			a.assignedHere = true
+			d.slotAssigned(a)
 			if a.job == nil && e.GetCall() { // or a burst would seem to fill its members
 				d.setCost(a, callCost)
 			}
@@ -171,21 +179,21 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 		case store.EventAttemptResumed:
 			d.attemptResumed(e)
 		case store.EventSlotDue:
-			d.slotDue(execution, id.Slot)
+			d.itemDue(execution, id.Slot)
 		case store.EventSlotsHeld, store.EventSlotsStopped:
-			d.rereadDueSlots(execution)
+			d.rereadSlots(execution)
 		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
 			a := d.attempts[fence]
 			if a != nil && a.job != nil && len(a.job.Uses) > 0 &&
 				e.GetOutcome() != uint32(orrery.OutcomeSucceeded) && d.env.Knob(KnobHoldInBackoff) {
-				d.lines.leaked = append(d.lines.leaked, a.job.Uses)
+				d.holders.leaked = append(d.holders.leaked, a.job.Uses)
 			}
 			d.drop(fence)
 			if e.GetKind() == store.EventAttemptLost {
 				d.keepAsStray(a, e)
 			}
 			if e.GetKind() != store.EventAttemptWithdrawn {
-				if first, end := d.retriesOf(execution); first < end { // they may be all that is left of it
+				if d.queue.Slots(execution) != nil { // they may be all that is left of it
 					d.toRead[execution] = true
 				}
 			} else if id.N > 1 { // its back-off has elapsed before, and the Scheduler is slow to repeat itself
@@ -195,25 +203,25 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 				d.member(e.GetMember()).load += processCost
 			}
 		case store.EventCancelling:
-			d.cancelling(execution, orrery.Reason(e.GetReason()))
+			d.cancelling(e)
 		case store.EventExecutionReady:
 			d.awaitMember(execution)
 			if e.GetCall() && !e.GetLined() {
 				d.unplaced.calls[execution] = true
 			}
-			d.forgetRetries(execution) // of slots that were withdrawn
+			d.dropSlots(execution) // of slots that were withdrawn
 			if e.GetLined() {
 				d.toRead[execution] = true
 			} else {
-				d.sweep(store.TurnOf(e.GetRank(), execution))
+				d.sweep(queue.Turn{Rank: e.GetRank(), Execution: execution})
 			}
 		case store.EventExecutionClosed, store.EventSkipped, store.EventLeftLine, store.EventHeld, store.EventWaiting:
 			d.unplaced.forget(execution)
-			d.forgetRetries(execution)
+			d.dropSlots(execution)
 			d.leaveLine(execution)
 			d.endRoll(execution)
 		case store.EventFileSeen:
-			d.fileSeen(execution, store.TurnOf(e.GetRank(), execution))
+			d.fileSeen(execution, queue.Turn{Rank: e.GetRank(), Execution: execution})
 		case placement.EventTestHolds:
 			d.testHolds(e.GetTestHold())
 		case placement.EventTestReleased:
@@ -272,7 +280,7 @@ func (d *Dispatcher) executionsRead(m ExecutionsRead) {
 	}
 	for _, id := range ids {
 		je := read[id]
-		d.retryRead(id, je)
+		d.slotsRead(id, je)
 		d.lineRead(id, je)
 		d.unplacedRead(id, je)
 		if je.Execution != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -19,7 +20,7 @@ import (
 // each is held until its end is committed. A member whose operator has set no limit holds more
 // still, so that a burst need not wait for the ends of its first calls.
 const (
-	processCost   = 128
+	processCost   = queue.SlotCost
 	callCost      = 4
 	denseCallCost = 1
 )
@@ -41,25 +42,6 @@ func charged(cost int, denseCalls bool) int {
 }
 
 func (m *member) charge(cost int) int { return charged(cost, m.denseCalls) }
-
-// readySweep scans the executions that wait for members, in order, page by page, while there is
-// capacity.
-type readySweep struct {
-	ref           uint64                      // of the current page; 0: no sweep
-	from          store.Turn                  // where the sweep started
-	after         store.Turn                  // the last one visited
-	limit         int                         // of the current page
-	firstUnplaced store.Turn                  // the first one that could not be placed; 0: none
-	memberFull    bool                        // in this sweep, an execution was not placed because its members are full
-	next          store.Turn                  // where to start the next sweep; 0: none is needed
-	firstWaiting  store.Turn                  // a lower bound of all that wait; 0: none waits
-	backlogged    bool                        // an execution waits for a full member, so new fires queue behind it
-	placed        map[orrery.ExecutionID]bool // an Assign is pending
-}
-
-// firstPage is small, as there is usually capacity for just one; each page is twice the
-// previous one, up to pageSize.
-const firstPage = 32
 
 // candidates returns the members on which attempts can be placed now.
 func (d *Dispatcher) candidates() []orrery.Candidate { return d.candidatesSince(time.Time{}) }
@@ -143,15 +125,15 @@ type reservation struct {
 	cost  int
 }
 
-// choose selects members and reserves capacity on them, also in candidates.
-func (d *Dispatcher) choose(p orrery.Placement, candidates []orrery.Candidate, key uint64) []reservation {
+// choose selects members among some candidates of a round, and reserves capacity on them.
+func (d *Dispatcher) choose(r *round, p orrery.Placement, among []orrery.Candidate, key uint64) []reservation {
 	if d.env.Knob(KnobIgnoreTags) {
 		p.Tags = nil
 	}
 	if d.env.Knob(KnobIgnoreScope) {
 		p.Confinement = nil
 	}
-	return d.reserve(candidates, p.Choose(candidates, key), costOf(p.Executor))
+	return d.reserve(r.Candidates, p.Choose(among, key), costOf(p.Executor))
 }
 
 func (d *Dispatcher) reserve(candidates []orrery.Candidate, names []string, cost int) []reservation {
@@ -183,7 +165,7 @@ func placesOf(reservations []reservation) []*orrerypb.Place {
 }
 
 // settleReservations frees the reservations of a proposal with a stamp. Once it is applied, the attempts themselves
-// count. If it may still be applied, they stay until it is, or until the next tick, so that no capacity is
+// count. If it may still be applied, they stay until it is, or until a later tick, so that no capacity is
 // given out twice.
 func (d *Dispatcher) settleReservations(fate Fate, stamp int64, places []reservation) {
 	if fate != FateUnknown {
@@ -194,6 +176,14 @@ func (d *Dispatcher) settleReservations(fate Fate, stamp int64, places []reserva
 		d.inDoubt = map[int64][]reservation{}
 	}
 	d.inDoubt[stamp] = append(d.inDoubt[stamp], places...)
+}
+
+// minDoubt is how long a proposal with an unknown fate is expected at least: many times what a commit takes.
+const minDoubt = 100 * time.Millisecond
+
+// mayStillLand reports whether a proposal with a stamp is too recent to be given up.
+func (d *Dispatcher) mayStillLand(stamp int64) bool {
+	return time.Duration(d.clock.now().UnixNano()-stamp).Abs() < minDoubt
 }
 
 // endDoubt frees the reservations that are in doubt under a stamp.
@@ -214,115 +204,29 @@ func (d *Dispatcher) release(places []reservation) {
 	}
 }
 
-// sweep tries to place waiting executions, from a given one on. Capacity that has just become free
-// is offered to all of them, in order.
-func (d *Dispatcher) sweep(from store.Turn) {
-	r := &d.ready
-	r.firstWaiting = earlier(r.firstWaiting, from)
-	if d.capacityFreed {
-		from = r.firstWaiting
-	}
-	if d.phase != dispatcherPlacing {
-		return
-	}
-	if r.ref != 0 {
-		r.next = earlier(r.next, from)
-		return
-	}
-	r.from = from
-	r.after = from - 1
-	r.limit = firstPage
-	r.next = 0
-	r.firstUnplaced = 0
-	r.memberFull = false
-	d.readReady()
-}
-
-func (d *Dispatcher) readReady() {
-	r := &d.ready
-	r.ref = d.query(func(ref uint64) any {
-		return ReadReady{
-			ReplyTo: DispatcherName,
-			Ref:     ref,
-			After:   r.after.Execution(),
-			Rank:    r.after.Rank(),
-			Limit:   r.limit,
-		}
-	})
-}
-
-func (d *Dispatcher) readyRead(m ReadyRead) {
-	r := &d.ready
-	r.ref = 0
-	if r.limit == firstPage && r.next != 0 && r.next < r.from { // or this page would overtake those
-		d.sweep(r.next)
-		return
-	}
-	candidates := d.candidates()
-	round := d.newRound(candidates)
-	for _, je := range m.Executions {
-		r.after = turnOf(je.Execution)
-		round.serve(r.after)
-		if r.placed[r.after.Execution()] {
-			continue
-		}
-		if !d.placeReady(je, candidates) {
-			r.firstUnplaced = earlier(r.firstUnplaced, r.after)
-		}
-	}
-	more := len(m.Executions) == r.limit
-	if more && hasCapacity(candidates) {
-		r.limit = min(2*r.limit, pageSize)
-		d.readReady()
-		return
-	}
-	round.serve(lastTurn)
-	d.placeItems(candidates, round, true)
-	if more {
-		r.firstUnplaced = earlier(r.firstUnplaced, r.after+1)
-		r.memberFull = true
-	}
-	d.endSweep()
-}
-
-// endSweep records which executions still wait: those before the start of the sweep, and those
-// that it could not place.
-func (d *Dispatcher) endSweep() {
-	r := &d.ready
-	if r.firstWaiting >= r.from {
-		r.firstWaiting = r.firstUnplaced
-		r.backlogged = r.memberFull
-	}
-	r.backlogged = r.backlogged || r.memberFull
-	if r.firstUnplaced != 0 {
-		d.env.Emit(ProbeNoRoom)
-	}
-	if next := r.next; next != 0 {
-		d.sweep(next)
-	}
-}
-
-// placeReady chooses all members of an execution.
-func (d *Dispatcher) placeReady(je store.JobExecution, candidates []orrery.Candidate) bool {
+// placeReady chooses all members of a run of the backlog.
+func (d *Dispatcher) placeReady(je store.JobExecution, r *round) queue.Outcome {
 	x := je.Execution
 	p := d.catalog.Placement(&je.Definition.Job, d.config)
 	p.Needs |= je.Needs
 	if d.awaitsWorker(p) {
-		return false
+		return queue.NoMembers
 	}
-	candidates = homeOf(x).choose(candidates, p)
-	places := d.choose(p, candidates, x.GetId())
+	candidates := homeOf(x).choose(r.Members(x.GetRank()), p)
+	places := d.choose(r, p, candidates, x.GetId())
+	if places == nil && p.Choose(idle(candidates), x.GetId()) == nil {
+		return queue.NoMembers
+	}
 	if places == nil {
-		d.ready.memberFull = d.ready.memberFull || p.Choose(idle(candidates), x.GetId()) != nil
-		return false
+		return queue.MembersFull
 	}
-	d.ready.placed[orrery.ExecutionID(x.GetId())] = true
+	d.noteAway(&je.Definition.Job, homeOf(x), places)
 	d.assigns = append(d.assigns, assignment{
 		item:   d.firstAttempts(x.GetId(), x.GetJobVersion(), places),
 		places: places,
 		swept:  true,
 	})
-	return true
+	return queue.Placed
 }
 
 // firstAttempts returns the item that starts an execution on the members that were chosen for a version of its job.
@@ -378,41 +282,25 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 		d.settleReservations(p.Fate, stamp, a.places)
 		id := orrery.ExecutionID(a.item.GetExecution())
 		for _, s := range a.item.GetSlots() {
-			d.retryProposed(id, int(s.GetSlot()), int(s.GetN())-1, again || s.GetPlace() == nil)
+			d.slotProposed(id, s, again)
 		}
 		if a.grant != nil {
 			a.grant.settled = true
+			if p.Fate == FateUnknown {
+				a.grant.inDoubt = stamp
+			}
 			if !again || p.Answer.GetStale() {
 				d.readSlot(id, a.grant.slot)
 			}
 		}
 		if a.swept {
-			delete(d.ready.placed, id)
+			d.queue.Backlog.Settle(id)
 			if p.Answer.GetStale() { // an edit came in between, and the sweep after it has passed over the execution
-				d.sweep(1)
+				d.sweep(queue.Front())
 			} else if again {
-				d.ready.firstWaiting = 1 // an edit may have given it an earlier turn
+				d.queue.Backlog.Add(queue.Front()) // an edit may have given it an earlier turn
 			}
 		}
-	}
-}
-
-// placeWaiting offers free capacity to retries and waiting executions.
-func (d *Dispatcher) placeWaiting() {
-	if d.ready.firstWaiting == 0 && len(d.retries) == 0 && len(d.lines.waiting) == 0 {
-		return
-	}
-	candidates := d.candidates()
-	round := d.newRound(candidates)
-	if hasCapacity(candidates) {
-		d.placeRetries(candidates, round, retryBatch)
-		d.placeItems(candidates, round, false)
-		if r := &d.ready; r.firstWaiting != 0 && (r.ref == 0 || r.firstWaiting < r.from || r.firstUnplaced != 0) {
-			d.sweep(r.firstWaiting) // unless the current sweep has yet to come to all that wait
-		}
-	}
-	if d.ready.ref == 0 { // otherwise the sweep serves the lines, in turn with the others
-		round.serve(lastTurn)
 	}
 }
 
@@ -427,17 +315,4 @@ func idle(candidates []orrery.Candidate) []orrery.Candidate {
 
 func hasCapacity(candidates []orrery.Candidate) bool {
 	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool { return c.Slots == 0 || c.Running < c.Slots })
-}
-
-// turnOf returns the turn of a waiting execution.
-func turnOf(x *orrerypb.ExecutionRecord) store.Turn {
-	return store.TurnOf(x.GetRank(), orrery.ExecutionID(x.GetId()))
-}
-
-// earlier returns the smaller of two turns, where 0 means none.
-func earlier(a, b store.Turn) store.Turn {
-	if a == 0 || (b != 0 && b < a) {
-		return b
-	}
-	return a
 }

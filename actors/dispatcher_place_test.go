@@ -239,8 +239,8 @@ func TestARetryWaitsForCapacityAndIsPlacedOnce(t *testing.T) {
 	k.wantSlot(id, 0, orrery.StateBackoff, 1, "m1")
 	k.finishes("m1", runs[0], orrery.Result{Succeeded: true})
 	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
-	if len(k.d.retries) != 0 {
-		t.Errorf("it still waits: %v", k.d.retries)
+	if k.d.queue.HasSlots() {
+		t.Errorf("it still waits: %v", k.d.queue.WithSlots())
 	}
 }
 
@@ -254,8 +254,8 @@ func TestACancelledRetryIsForgotten(t *testing.T) {
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: "user"}},
 	})
-	if len(k.d.retries) != 0 {
-		t.Errorf("it still waits: %v", k.d.retries)
+	if k.d.queue.HasSlots() {
+		t.Errorf("it still waits: %v", k.d.queue.WithSlots())
 	}
 }
 

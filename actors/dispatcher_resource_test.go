@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -147,7 +148,7 @@ func TestARunThatLacksSeveralThingsIsOvertakenForAMinute(t *testing.T) {
 	k.end(a, true)
 	k.wantRunning(b, overtakes)
 	waits := k.use(amounts{"a": 1})
-	for range overtakenFor / (10 * time.Second) {
+	for range queue.OvertakenFor / (10 * time.Second) {
 		k.passing(10*time.Second, "m1", "m2")
 		k.forget()
 	}
@@ -282,8 +283,8 @@ func TestResourcesAreNeitherExceededNorLeaked(t *testing.T) {
 			endOne()
 		}
 		left := slices.Concat(k.state.Lined(0, 1), k.state.Ready(0, 1))
-		if len(left) > 0 || len(k.d.lines.grants)+len(k.d.lines.byShape) > 0 {
-			r.Fatalf("nothing runs, and %v waits; the lines are %+v", left, k.d.lines)
+		if len(left) > 0 || len(k.d.holders.grants)+k.d.queue.Lines() > 0 {
+			r.Fatalf("nothing runs, and %v waits; the lines are %+v", left, k.d.queue)
 		}
 	}
 	check(t, 0x13cbc) // the report of an unplaced run is settled before its assignment, which an edit has made stale
@@ -392,11 +393,12 @@ func TestARunOfABackfillThatMakesWayLeavesItsLine(t *testing.T) {
 		Body:     &orrerypb.Command_StartBackfill{StartBackfill: plan},
 	})
 	k.settle()
-	if len(k.d.lines.waiting) != 1 {
-		t.Fatalf("in line: %v, want the run of the backfill", k.d.lines.waiting)
+	backfilled := orrery.ExecutionID(k.state.Meta().GetLastExecution())
+	if k.d.queue.Run(backfilled) == nil {
+		t.Fatal("the run of the backfill is not in line")
 	}
 	id := k.trigger()
-	if _, waits := k.d.lines.waiting[id]; !waits || len(k.d.lines.waiting) != 1 {
-		t.Errorf("in line: %v, want only execution %d", k.d.lines.waiting, id)
+	if k.d.queue.Run(id) == nil || k.d.queue.Run(backfilled) != nil {
+		t.Errorf("in line: %+v, want only execution %d", k.d.queue, id)
 	}
 }

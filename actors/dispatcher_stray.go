@@ -167,11 +167,11 @@ func (d *Dispatcher) cancelStrays(m *member) {
 	}
 }
 
-// cancelTolerated cancels the strays of an execution that were left to finish.
-func (d *Dispatcher) cancelTolerated(id orrery.ExecutionID) {
+// cancelTolerated cancels some of the strays that were left to finish.
+func (d *Dispatcher) cancelTolerated(covers func(*orrerypb.AttemptRef) bool) {
 	for _, m := range d.membersByName() {
 		for _, fence := range sortedFences(m.strays) {
-			if s := m.strays[fence]; s.step == strayTolerated && s.ref.GetExecution() == uint64(id) {
+			if s := m.strays[fence]; s.step == strayTolerated && covers(s.ref) {
 				d.cancelStray(s)
 			}
 		}
@@ -210,7 +210,7 @@ func (d *Dispatcher) resolveStray(s *stray, je store.JobExecution) {
 	case s.ended && resumable:
 		s.step = strayReporting
 	case !s.ended && !strayMayFinish(je, s.ref):
-		mayCount := je.Definition != nil && je.Execution.GetCancelling() == ""
+		mayCount := je.Definition != nil && !isCancelled(je, s.ref)
 		s.awaited = resumable && (mayCount || je.Execution.GetRepairedBy() != 0)
 		d.cancelStray(s)
 		d.capacityFreed = d.capacityFreed || (d.resumes() && !s.awaited)
@@ -274,11 +274,16 @@ func (d *Dispatcher) attemptResumed(e *orrerypb.Event) {
 		d.setHeld(a, true)
 	}
 	d.readSlot(id.Execution, id.Slot)
-	d.rereadDueSlots(id.Execution)
+	d.rereadSlots(id.Execution)
+}
+
+// isCancelled reports whether the execution of an attempt is cancelled, or its slot alone.
+func isCancelled(je store.JobExecution, ref *orrerypb.AttemptRef) bool {
+	return je.Execution.GetCancelling() != "" || je.Slot(int(ref.GetSlot())).GetCancelling()
 }
 
 func strayMayFinish(je store.JobExecution, ref *orrerypb.AttemptRef) bool {
-	if je.Execution == nil || je.Definition == nil || je.Execution.GetCancelling() != "" {
+	if je.Execution == nil || je.Definition == nil || isCancelled(je, ref) {
 		return false // cancelled, or the job's settings are no longer known
 	}
 	job := je.Definition.Job

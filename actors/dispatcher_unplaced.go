@@ -37,19 +37,7 @@ func (d *Dispatcher) misfireAfter() time.Duration {
 	return d.config.MisfireAfter
 }
 
-// readUnplaced reads, page by page, the executions that wait when this leader starts placing.
-func (d *Dispatcher) readUnplaced(after store.Turn) {
-	d.unplaced.ref = d.query(func(ref uint64) any {
-		return ReadReady{
-			ReplyTo: DispatcherName,
-			Ref:     ref,
-			After:   after.Execution(),
-			Rank:    after.Rank(),
-			Limit:   pageSize,
-		}
-	})
-}
-
+// unplacedPage times a page of the executions that wait when this leader starts placing.
 func (d *Dispatcher) unplacedPage(m ReadyRead) {
 	d.unplaced.ref = 0
 	for _, je := range m.Executions {
@@ -58,7 +46,7 @@ func (d *Dispatcher) unplacedPage(m ReadyRead) {
 		d.unplaced.checkAt[id] -= d.waitedBefore(je.Execution)
 	}
 	if len(m.Executions) == pageSize {
-		d.readUnplaced(turnOf(m.Executions[pageSize-1].Execution))
+		d.unplaced.ref = d.readReady(turnOf(m.Executions[pageSize-1].Execution), pageSize)
 	}
 }
 
@@ -73,6 +61,7 @@ func (d *Dispatcher) waitedBefore(x *orrerypb.ExecutionRecord) time.Duration {
 
 // awaitMember starts the timeout of a waiting execution.
 func (d *Dispatcher) awaitMember(id orrery.ExecutionID) {
+	d.queue.Arrived(id)
 	d.unplaced.checkAt[id] = d.env.Boot() + d.misfireAfter()
 	delete(d.unplaced.expired, id)
 }
@@ -100,7 +89,7 @@ func (d *Dispatcher) checkUnplaced() {
 func (d *Dispatcher) unplacedRead(id orrery.ExecutionID, je store.JobExecution) {
 	x := je.Execution
 	_, waits := d.unplaced.checkAt[id]
-	if !waits || !d.unplaced.expired[id] || d.ready.placed[id] {
+	if !waits || !d.unplaced.expired[id] || d.queue.Backlog.Proposed(id) {
 		return
 	}
 	if !d.takeOverdue(id) {

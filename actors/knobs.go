@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 )
 
 // The knobs of this package, by actor.
@@ -25,11 +26,11 @@ const (
 	KnobMissAtOnce            = "miss-at-once"
 	KnobIgnoreStarts          = "ignore-starts"
 	KnobKeepLostSlot          = "keep-lost-slot"
-	KnobIgnoreCapacity        = "ignore-capacity"
-	KnobIgnoreMemberResources = "ignore-member-resources"
+	KnobIgnoreCapacity        = queue.KnobIgnoreCapacity
+	KnobIgnoreMemberResources = queue.KnobIgnoreMemberResources
 	KnobHoldInBackoff         = "hold-in-backoff"
-	KnobOvertakeInLine        = "overtake-in-line"
-	KnobServeLatestFirst      = "serve-latest-first"
+	KnobOvertakeInLine        = queue.KnobOvertakeInLine
+	KnobServeLatestFirst      = queue.KnobServeLatestFirst
 	KnobPlaceOnPausedMember   = "place-on-paused-member"
 	KnobIgnoreScope           = "ignore-scope"
 	KnobStartOutsideScope     = "start-outside-scope"
@@ -177,6 +178,21 @@ var Knobs = append(orrery.Knobs{
 		Name:      KnobServeLatestFirst,
 		Component: "Dispatcher",
 		Breaks:    "of the runs that wait for the same resources, the latest gets them",
+	},
+	{
+		Name:      queue.KnobItemsFillSlots,
+		Component: "Dispatcher",
+		Breaks:    "the items of a list without parallel take all slots of a member",
+	},
+	{
+		Name:      queue.KnobItemsFillQuota,
+		Component: "Dispatcher",
+		Breaks:    "the items of a list without parallel take all of a scope's quota",
+	},
+	{
+		Name:      queue.KnobOldestListFirst,
+		Component: "Dispatcher",
+		Breaks:    "items have the place of their run, so later lists and runs wait for the whole list",
 	},
 	{Name: KnobIgnoreStarts, Component: "Dispatcher", Breaks: "the dispatcher ignores machines that have booted"},
 	{

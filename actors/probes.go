@@ -31,6 +31,7 @@ const (
 	ProbeKeptResource     Probe = "dispatcher-kept-resource"
 	ProbeKeptMember       Probe = "dispatcher-kept-member"
 	ProbeKeptSeveral      Probe = "dispatcher-kept-several"
+	probeKeptHeadroom     Probe = "dispatcher-kept-headroom"
 	ProbeMemberPaused     Probe = "dispatcher-member-paused"
 	ProbeMemberAwaited    Probe = "dispatcher-member-awaited"
 	ProbeMemberSilent     Probe = "dispatcher-member-silent"
@@ -211,7 +212,12 @@ var Probes = orrery.Probes{
 	{
 		Name:      string(ProbeKeptSeveral),
 		Component: "Dispatcher",
-		Marks:     "several things are kept for a run that has waited an hour",
+		Marks:     "several things are kept for a run that has waited a minute",
+	},
+	{
+		Name:      string(probeKeptHeadroom),
+		Component: "Dispatcher",
+		Marks:     "an item waits, to leave slots or a part of a quota free",
 	},
 	{Name: string(ProbeMemberPaused), Component: "Dispatcher", Marks: "a member gets no work because it is in a pause"},
 	{

@@ -607,9 +607,10 @@ func placementKey(due store.DueJob) uint64 {
 	return due.Record.GetUid()*0x9e3779b97f4a7c15 ^ uint64(wire.Nanos(due.Head))
 }
 
-// startsAtOnce reports whether the next execution of a job would wait neither for others nor for resources.
+// startsAtOnce reports whether the next execution of a job would wait neither for others nor for resources, and
+// can get its members with its Fire.
 func startsAtOnce(catalog *store.Catalog, due store.DueJob) bool {
-	return mayStart(&due.Job, due.Open) && len(catalog.Uses(&due.Job)) == 0
+	return mayStart(&due.Job, due.Open) && len(catalog.Uses(&due.Job)) == 0 && !isRoll(&due.Job)
 }
 
 // emitDecisionProbes emits probes for rare decisions.

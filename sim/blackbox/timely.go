@@ -110,7 +110,7 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 		j.ignoresTerm[step.Job] = j.ignoresTerm[step.Job] || step.Put.IgnoresTerm
 	}
 	for _, r := range h.Requests {
-		if run := r.Request.GetRunForDate(); run != nil {
+		if run := cmp.Or(r.Request.GetRunForDate(), r.Request.GetRunItems()); run != nil {
 			j.askedDate[r.Request.GetRequestId()] = dateOf(run.GetDate())
 		}
 	}

@@ -3,6 +3,7 @@ package reference
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,7 +68,7 @@ type (
 
 // uses returns what one attempt of a run needs, of the cluster and of its member.
 func (s *Scheduler) uses(r *Run) (cluster, member map[string]int) {
-	if r.Def.Uses == nil {
+	if !s.usesResources(r) {
 		return nil, oneSlot
 	}
 	cluster, member = map[string]int{}, map[string]int{slots: 1}
@@ -79,7 +80,39 @@ func (s *Scheduler) uses(r *Run) (cluster, member map[string]int) {
 			member[use.Name] = n
 		}
 	}
+	if quota := s.quotaOf(r); quota != "" {
+		cluster[quota] = 1
+	}
 	return cluster, member
+}
+
+// quotaPrefix begins the name of the resource that stands for a scope's quota of runs.
+const quotaPrefix = "runs of scope "
+
+// quotaOf returns the quota that a run counts for, as a resource of the cluster, or "".
+func (s *Scheduler) quotaOf(r *Run) string {
+	if s.scopes[r.Def.Scope].Runs == 0 {
+		return ""
+	}
+	return quotaPrefix + r.Def.Scope
+}
+
+// capacity returns that of a resource of the cluster, or of a quota.
+func (s *Scheduler) capacity(name string) int {
+	if scope, isQuota := strings.CutPrefix(name, quotaPrefix); isQuota {
+		return s.scopes[scope].Runs
+	}
+	return s.resources[name]
+}
+
+// usesResources reports whether a run needs more than a slot.
+func (s *Scheduler) usesResources(r *Run) bool { return r.Def.Uses != nil || s.quotaOf(r) != "" }
+
+// usesClusterResource reports whether the job of a run names a resource of the cluster.
+func (s *Scheduler) usesClusterResource(r *Run) bool {
+	cluster, _ := s.uses(r)
+	delete(cluster, s.quotaOf(r))
+	return len(cluster) > 0
 }
 
 // take adds what a run holds while it has attempts on some members. The cluster's resources count once, or
@@ -137,7 +170,7 @@ func (s *Scheduler) fits(r *Run, m *Member, used amounts) bool {
 func (s *Scheduler) lacks(r *Run, used amounts) (names []string) {
 	cluster, _ := s.uses(r)
 	for name, n := range cluster {
-		if used[site{"", name}]+n > s.resources[name] && (r.hasItems() || !r.holdsResources()) {
+		if used[site{"", name}]+n > s.capacity(name) && (r.hasItems() || !r.holdsResources()) {
 			names = append(names, name)
 		}
 	}
@@ -182,6 +215,7 @@ type claim struct {
 	members []*Member // among which it chooses
 	count   int       // how many of them it needs at once
 	queues  bool      // it is given to them even if they are full, and waits there
+	load    int       // in a line: how many items of its run are in progress
 }
 
 // claimOf returns what a ready run needs, or the next attempt of one of its parts. Faulty members are left out.
@@ -193,7 +227,7 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 	only := func(names ...string) {
 		c.members = where(c.members, func(m *Member) bool { return slices.Contains(names, m.Name) })
 	}
-	seenBy, home := r.seenBy(), "" // a file's run goes to the first member that has seen it and is there
+	seenBy, home := r.homes(p), "" // a file's run goes to the first member that has seen it and is there
 	if seenBy != nil {
 		only(seenBy...)
 	}
@@ -233,7 +267,7 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 	default:
 		c.count = max(min(r.Def.count(), len(c.members)), 1)
 	}
-	c.queues = c.queues && r.Def.Uses == nil
+	c.queues = c.queues && !s.usesResources(r) && !c.leavesHeadroom()
 	for _, m := range c.members {
 		c.By = max(c.By, s.lastPauseEnd(m)+s.heartbeat()) // the leader looks at pauses of members with each heartbeat
 	}
@@ -271,34 +305,6 @@ func (s *Scheduler) choose(c claim, used amounts) (names []string) {
 	return names
 }
 
-// line returns what waits for members, by priority and then by age. Rolls that hold resources come first, and
-// backfills last.
-func (s *Scheduler) line() (all []claim) {
-	for _, r := range s.open {
-		if r.Phase == Ready {
-			all = append(all, s.claimOf(r, nil))
-		}
-		for _, p := range r.Parts {
-			if p.State == Idle && !s.holdsPart(p) {
-				all = append(all, s.claimOf(r, p))
-			}
-		}
-	}
-	all = append(where(all, func(c claim) bool { return !c.givesWay() }), where(all, claim.givesWay)...)
-	slices.SortStableFunc(all, func(a, b claim) int { return cmp.Compare(b.Run.rank(), a.Run.rank()) })
-	return all
-}
-
-func (r *Run) rank() int {
-	if r.keeps {
-		return 1000
-	}
-	if r.backfill != nil {
-		return -1000
-	}
-	return r.Def.Priority
-}
-
 // placementSteps serves the line. A run gets everything at once or waits with nothing. What it lacks is kept from
 // those behind it, so that small runs cannot starve a large one.
 func (s *Scheduler) placementSteps() (all []Step) {
@@ -306,26 +312,37 @@ func (s *Scheduler) placementSteps() (all []Step) {
 	if line == nil {
 		return nil
 	}
-	used := s.inUse()
-	for _, c := range line {
-		members, lacks := s.choose(c, used), s.lacks(c.Run, used)
+	running, h := s.inUse(), s.headrooms()
+	used := maps.Clone(running)
+	for i := range line {
+		c := line[i]
+		barred := s.withHeadroom(c, h, used)
+		members, lacks := s.choose(c, barred), s.lacks(c.Run, barred)
 		switch {
 		case c.At > s.Now:
 			all = append(all, step(Subject{Kind: Wake}, c.At))
 		case s.mayWaitForFaulty(c, used):
 			s.reserve(c, true, lacks, used)
+			s.leaveHeadroom(c, h, running)
 		case members != nil && lacks == nil:
 			if c.Part != nil && c.queues && !s.fits(c.Run, c.members[0], used) {
 				c.By += s.heartbeat() // it could not start there anyway
 			}
 			all = append(all, c.Step)
 			s.take(used, c.Run, members, c.Run.holdsResources())
+			if c.Run.leavesHeadroom() {
+				s.take(h.items, c.Run, members, false)
+			}
+			if c.isItem() {
+				s.countItem(c.Run, line[i+1:])
+			}
 		default:
 			all = append(all, s.unplacedStep(c))
-			if at := c.Run.began + overtakenFor; c.Run.Def.Uses != nil && at > s.Now {
+			if at := c.Run.overtakenUntil(); s.usesResources(c.Run) && at > s.Now {
 				all = append(all, step(Subject{Kind: Wake}, at))
 			}
-			s.reserve(c, members == nil, lacks, used)
+			s.reserve(c, s.choose(c, used) == nil, lacks, used)
+			s.leaveHeadroom(c, h, running)
 		}
 	}
 	return all
@@ -349,8 +366,9 @@ const overtakenFor = time.Minute
 // the cluster has faults, and what is kept for a run then stays kept afterwards.
 func (s *Scheduler) NoteStarved() {
 	for _, r := range s.open {
-		if r.Phase != Ready || r.Def.Uses == nil || r.starved ||
-			s.Now < r.began+overtakenFor || s.lacks(r, nil) != nil {
+		waits := r.Phase == Ready || slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.State == Idle })
+		if !waits || r.Def.Uses == nil || r.starved ||
+			s.Now < r.overtakenUntil() || s.lacks(r, nil) != nil {
 			continue
 		}
 		used, members := s.inUse(), where(s.Members, func(m *Member) bool { return s.matches(r, m) })
@@ -360,17 +378,17 @@ func (s *Scheduler) NoteStarved() {
 	}
 }
 
-// reserve marks what a run lacks as used up, unless it can never run. Once it has been overtaken for too long, that is
-// everything that it needs.
+// reserve marks what a run lacks as used up, unless it can never run or lacks its quota. Once it has been overtaken for
+// too long, that is everything that it needs.
 func (s *Scheduler) reserve(c claim, lacksMembers bool, lacks []string, used amounts) {
 	several := len(lacks) > 1 || (len(lacks) > 0 && lacksMembers)
-	if c.Run.Def.Uses == nil || len(c.members) < c.count || s.lacks(c.Run, nil) != nil ||
-		(several && s.Now < c.Run.began+overtakenFor) {
+	if !s.usesResources(c.Run) || len(c.members) < c.count || s.lacks(c.Run, nil) != nil ||
+		slices.Contains(lacks, s.quotaOf(c.Run)) || (several && s.Now < c.Run.overtakenUntil()) {
 		return
 	}
 	cluster, member := s.uses(c.Run)
 	c.Run.starved = c.Run.starved || several
-	if c.Run.starved {
+	if c.Run.starved && c.load == 0 {
 		lacksMembers = true
 		for name, n := range cluster {
 			used[site{"", name}] += n
@@ -390,12 +408,13 @@ func (s *Scheduler) reserve(c claim, lacksMembers bool, lacks []string, used amo
 
 // Choose returns members that a step of the kind Start or Retry may be given to.
 func (s *Scheduler) Choose(st Subject) []string {
-	return s.choose(s.claimOf(st.Run, st.Part), s.inUse())
+	c := s.claimOf(st.Run, st.Part)
+	return s.choose(c, s.withHeadroom(c, s.headrooms(), s.inUse()))
 }
 
 // Avoidable reports whether a step of the kind Start or Retry could be taken without the faulty members.
 func (s *Scheduler) Avoidable(st Subject) bool {
-	return !st.Run.pinsParts() && st.Run.seenBy() == nil &&
+	return !st.Run.pinsParts() && st.Run.seenBy() == nil && !s.mayLeaveHeadroom(st.Run) &&
 		(st.Part == nil || st.Run.Def.RetryOn == "") && len(s.Choose(st)) >= st.Run.Def.count()
 }
 
@@ -408,7 +427,7 @@ func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
 		if !s.matches(r, m) {
 			return fmt.Errorf("%s does not match", m.Name)
 		}
-		if seenBy := r.seenBy(); seenBy != nil && !slices.Contains(seenBy, m.Name) {
+		if seenBy := r.homes(p); seenBy != nil && !slices.Contains(seenBy, m.Name) {
 			return fmt.Errorf("only %v have seen its file", seenBy)
 		}
 	}
@@ -436,6 +455,8 @@ func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
 		return fmt.Errorf("it needs %d of %v", c.count, memberNames(steady))
 	case p == nil && !c.queues && len(chosen) > 0:
 		return s.checkTurn(r, names)
+	case c.isItem() && !c.queues && len(chosen) > 0:
+		return cmp.Or(s.checkHeadroom(c, chosen[0]), s.checkItemTurn(c, chosen[0]))
 	}
 	return nil
 }
@@ -445,7 +466,7 @@ func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
 func (s *Scheduler) checkTurn(r *Run, names []string) error {
 	var before, taken, after amounts
 	for _, other := range s.open {
-		if !other.aheadOf(r) || other.Phase != Ready || other.ready > s.Now-moment {
+		if !other.aheadOf(r) || other.Phase != Ready || other.ready > s.Now-moment || s.mayLeaveHeadroom(other) {
 			continue
 		}
 		if before == nil {
@@ -496,6 +517,9 @@ func (s *Scheduler) free(p *Part) {
 	s.take(held, p.Run, []string{p.Member}, false)
 	for at := range held {
 		s.freed[at] = s.Now
+	}
+	if p.Run.hasItems() {
+		s.endItem(p)
 	}
 }
 
