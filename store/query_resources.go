@@ -52,6 +52,9 @@ func (q query) resourceUse(req *orrerypb.ResourceUseRequest, r *orrerypb.Respons
 		})
 		r.Resources = append(r.Resources, use)
 	}
+	if len(req.SlotsOf) > 0 {
+		r.Resources = append(r.Resources, q.slotUse(req.SlotsOf))
+	}
 	return nil
 }
 

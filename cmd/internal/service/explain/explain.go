@@ -87,6 +87,7 @@ func (c Cluster) markedExecution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 	}
 	job := JobThen(view, r)
 	why := c.describe(r, job)
+	why.Text += c.aboutRoom(r, job)
 	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) +
 		c.aboutAwaited(r, job) + c.aboutEarly(r, view.GetState()) + aboutOrigin(r) + c.aboutValues(r)
 	if deleted {

@@ -34,11 +34,7 @@ func (c Cluster) aboutResources(r *orrerypb.ExecutionRecord, job orrery.Job) str
 			continue
 		}
 		for _, h := range use.GetHolders() {
-			holder := fmt.Sprintf("%s %d", h.GetJob(), h.GetExecution())
-			if h.GetTest() {
-				holder = "a test run of " + h.GetJob()
-			}
-			holders = append(holders, holder)
+			holders = append(holders, holderName(h))
 		}
 		what, limit := fmt.Sprintf("%d of %s", need, use.GetName()), "capacity"
 		if isQuota {

@@ -172,6 +172,7 @@ func candidateOf(m api.Member) orrery.Candidate {
 		Member:       m.Name,
 		Tags:         m.Tags,
 		Executors:    m.Executors,
+		Slots:        m.Slots,
 		Drains:       m.Draining,
 		Has:          m.Resources,
 		Remote:       m.Remote.ToDomain(),

@@ -1,0 +1,73 @@
+package explain
+
+import (
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// oneList is a state in which only the items of one execution run.
+type oneList struct {
+	oneJob
+	x *orrerypb.ExecutionRecord
+}
+
+func (s oneList) PeekExecution(uint64) (*orrerypb.ExecutionRecord, error) { return s.x, nil }
+
+func (s oneList) ResourceUse(req *orrerypb.ResourceUseRequest) (all []*orrerypb.ResourceUse, _ error) {
+	n := int64(s.x.Progress.Running)
+	by := []*orrerypb.ResourceUser{{Job: "shards", Execution: s.x.Id, Amount: n}}
+	for _, name := range req.Names {
+		all = append(all, &orrerypb.ResourceUse{Name: name, Cluster: true, Capacity: 4, Used: n, Holders: by})
+	}
+	return append(all, &orrerypb.ResourceUse{Name: orrery.ResourceSlots, Used: n, Holders: by}), nil
+}
+
+func TestWhyNamesWhatFillsTheSlots(t *testing.T) {
+	for name, tt := range map[string]struct {
+		parallel, running, due uint32
+		quota, other           bool
+		want                   string
+	}{
+		"a list with room": {parallel: 2, running: 2},
+		"a list leaves slots": {running: 6, due: 2, want: " In use: 6 of the 8 slots of m1, by shards 1 (6)." +
+			" Its items leave 2 free for other runs; set parallel to use more."},
+		"a list leaves a quota": {
+			running: 3, due: 5, quota: true,
+			want: " In use: 3 of the 4 runs in the quota of scope shop, by shards 1 (3)." +
+				" Its items leave 1 free for other runs; set parallel to use more.",
+		},
+		"a list takes all": {
+			parallel: 8, running: 8,
+			want: " With parallel: 8, its items can take all of the 8 slots of m1, and other runs then wait.",
+		},
+		"a run beside that": {
+			parallel: 8, running: 8, other: true,
+			want: " In use: 8 of the 8 slots of m1, by shards 1 (8)." +
+				" The job shards sets parallel: 8, so its items leave none free.",
+		},
+		"a lower priority": {
+			running: 6, due: 2, other: true,
+			want: " In use: 6 of the 8 slots of m1, by shards 1 (6)." +
+				" While items of shards wait, the rest is kept for runs of priority 0 or higher.",
+		},
+	} {
+		job := orrery.Job{Name: "shards", Executor: orrery.ExecutorShell, Each: orrery.Each{Shards: 8}}
+		job.Parallel.N = int(tt.parallel)
+		x := &orrerypb.ExecutionRecord{Id: 1, Scope: "shop", UnderQuota: tt.quota}
+		x.Progress = &orrerypb.Progress{Items: true, Parallel: tt.parallel, Running: tt.running, Due: tt.due}
+		c := Cluster{
+			State:   oneList{oneJob{&orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(job)}}}, x},
+			Members: []orrery.Candidate{{Member: "m1", Slots: 8}, {Member: "m2", Slots: 8, Drains: true}},
+		}
+		if tt.other {
+			job = orrery.Job{Executor: orrery.ExecutorShell}
+			x = &orrerypb.ExecutionRecord{Id: 2, Rank: 1, Ready: true, State: uint32(orrery.StateQueued)}
+		}
+		if got := c.aboutRoom(x, job); got != tt.want {
+			t.Errorf("%s:\n got %q\nwant %q", name, got, tt.want)
+		}
+	}
+}
