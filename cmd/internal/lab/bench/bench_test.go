@@ -95,7 +95,7 @@ func TestARealClusterIsMeasured_alone(t *testing.T) {
 	}
 	all.Go(func() {
 		r, err := b.Run(ctx, measurement(t, "items"))
-		if err != nil || len(r.Rows) != 6 ||
+		if err != nil || len(r.Rows) != 7 ||
 			slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Figures[0].Value <= 0 }) {
 			t.Errorf("items: %v: %v", err, r)
 		}

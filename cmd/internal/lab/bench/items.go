@@ -7,17 +7,23 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/orrery-scheduler/orrery"
 )
 
 // batch is a number of starts of true: as the items of one run, or as a run each.
 type batch struct {
 	size     int
 	separate bool
+	sleeps   time.Duration // each item does, instead of true
 }
 
 func (t batch) String() string {
 	if t.separate {
 		return fmt.Sprintf("%d separate runs", t.size)
+	}
+	if t.sleeps > 0 {
+		return fmt.Sprintf("%d items of %v", t.size, t.sleeps)
 	}
 	return fmt.Sprintf("%d items", t.size)
 }
@@ -25,6 +31,10 @@ func (t batch) String() string {
 func (t batch) job() job {
 	if t.separate {
 		return job{"name": "separate", "schedule": "@manually", "command": "true"}
+	}
+	if t.sleeps > 0 {
+		command := fmt.Sprint("sleep ", t.sleeps.Seconds())
+		return job{"name": "long-items", "schedule": "@manually", "command": command, "each": t.size}
 	}
 	return job{"name": fmt.Sprintf("items-%d", t.size), "schedule": "@manually", "command": "true", "each": t.size}
 }
@@ -40,15 +50,35 @@ func (t batch) runs() int {
 // affects all alike.
 const batchRounds = 5
 
+// longItem is the length of an item that would make other jobs miss due times, if they had to wait for its slot.
+const longItem = 10 * time.Second
+
+// longBatch returns an item for each slot of the cluster. They are shorter than longItem only if the measurement is.
+func (c *cluster) longBatch(ctx context.Context) (batch, error) {
+	var members []struct {
+		Slots int `json:"slots"`
+	}
+	err := c.call(ctx, c.leaderURL(ctx), "GET", "/v1/members", nil, &members)
+	long := batch{sleeps: min(longItem, c.bench.opts.Duration)}
+	for _, m := range members {
+		long.size = min(long.size+m.Slots, orrery.MaxItems)
+	}
+	return long, err
+}
+
 // items compares one run of many items with as many separate runs, and with a tenth of the items. Then it measures how
-// late other jobs start beside each.
+// late other jobs start beside each, and beside long items.
 func (b *Bench) items(ctx context.Context, r *Result) error {
 	r.note("took: from the first request until the last run has ended; CPU: of agents, supervisors and commands; entries: of the log; medians of %d rounds", batchRounds)
 	r.note("p50, p99, worst: lateness of the other jobs, while one batch follows another")
 	return b.eachRate([]int{1_024}, func(size int) error {
 		batches := []batch{{size: size, separate: true}, {size: size}, {size: max(1, size/10)}}
 		return b.withCluster(ctx, func(c *cluster) error {
-			for _, t := range batches {
+			long, err := c.longBatch(ctx)
+			if err != nil {
+				return err
+			}
+			for _, t := range append(batches, long) {
 				// A new cluster refuses each until it has raised its version.
 				err := poll(ctx, func(ctx context.Context) error {
 					return c.call(ctx, c.url(0), "POST", "/v1/jobs", t.job(), nil)
@@ -61,7 +91,8 @@ func (b *Bench) items(ctx context.Context, r *Result) error {
 				return err
 			}
 			others := periodicLoad{jobs: 100, period: time.Second, spread: true}
-			return c.underLoad(ctx, r, &others, func() error { return c.measureBeside(ctx, r, others, batches[:2]) })
+			beside := []batch{batches[0], batches[1], long}
+			return c.underLoad(ctx, r, &others, func() error { return c.measureBeside(ctx, r, others, beside) })
 		})
 	})
 }
