@@ -221,21 +221,22 @@ type Execution struct {
 	Caller          string            `json:"caller,omitzero"`            // who called the webhook: the name of the secret with the key, and the address
 	Repairs         string            `json:"repairs,omitzero"`           // execution that this one replaces
 	RepairedBy      string            `json:"repaired_by,omitzero"`
-	Owed            bool              `json:"owed,omitzero"`       // no run for another date, or with other values, makes up for it
-	Dismissed       bool              `json:"dismissed,omitzero"`  // a person has let its work go
-	Marked          bool              `json:"marked,omitzero"`     // it was marked as done, and did not run
-	By              string            `json:"by,omitzero"`         // name of the API token that started, booked, retried or marked it
-	Pause           string            `json:"pause,omitzero"`      // pause that holds or skipped it, or that its failure began
-	Progress        *Progress         `json:"progress,omitzero"`   // set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts
-	Item            string            `json:"item,omitzero"`       // set if this element is one of those items: its text, or the name of its member
-	Problem         string            `json:"problem,omitzero"`    // what is wrong with its list or its values, if that has kept all items from starting
-	Index           *int              `json:"index,omitzero"`      // of an item: its position in the list of the run, from 0
-	ItemState       string            `json:"item_state,omitzero"` // of an item: where it stands in the run (open, succeeded, done, skipped, failed, lost, cancelled, not_started, awaited, away)
-	Earlier         string            `json:"earlier,omitzero"`    // of an item that this execution does not run: the id under which it last ran
-	Chosen          bool              `json:"chosen,omitzero"`     // a person has chosen its items
-	FollowUp        bool              `json:"follow_up,omitzero"`  // it is for items that have succeeded late in the job that it follows
-	Completes       bool              `json:"completes,omitzero"`  // it is for members that were away from a roll that has succeeded; no job runs after it
-	Approval        *Approval         `json:"approval,omitzero"`   // absent unless it has asked for one
+	Owed            bool              `json:"owed,omitzero"`         // no run for another date, or with other values, makes up for it
+	Dismissed       bool              `json:"dismissed,omitzero"`    // a person has let its work go
+	Marked          bool              `json:"marked,omitzero"`       // it was marked as done, and did not run
+	By              string            `json:"by,omitzero"`           // name of the API token that started, booked, retried or marked it
+	Pause           string            `json:"pause,omitzero"`        // pause that holds or skipped it, or that its failure began
+	Progress        *Progress         `json:"progress,omitzero"`     // set once an execution with each, parallel or stop_after has begun. This element then stands for all its items, and has no member or attempts
+	Item            string            `json:"item,omitzero"`         // set if this element is one of those items: its text, or the name of its member
+	Problem         string            `json:"problem,omitzero"`      // what is wrong with its list or its values, if that has kept all items from starting
+	Index           *int              `json:"index,omitzero"`        // of an item: its position in the list of the run, from 0
+	ItemState       string            `json:"item_state,omitzero"`   // of an item: where it stands in the run (open, succeeded, done, skipped, failed, lost, cancelled, not_started, awaited, away)
+	Earlier         string            `json:"earlier,omitzero"`      // of an item that this execution does not run: the id under which it last ran
+	Chosen          bool              `json:"chosen,omitzero"`       // a person has chosen its items
+	PartOfList      bool              `json:"part_of_list,omitzero"` // its run, or the first of its chain, was started for chosen items
+	FollowUp        bool              `json:"follow_up,omitzero"`    // it is for items that have succeeded late in the job that it follows
+	Completes       bool              `json:"completes,omitzero"`    // it is for members that were away from a roll that has succeeded; no job runs after it
+	Approval        *Approval         `json:"approval,omitzero"`     // absent unless it has asked for one
 }
 
 // Parent is an execution that triggered this one.

@@ -75,6 +75,14 @@ func (s session) write(name, text string) {
 	}
 }
 
+// remove removes a file from the session's directory.
+func (s session) remove(name string) {
+	s.Helper()
+	if err := os.Remove(filepath.Join(s.dir, name)); err != nil {
+		s.Fatal(err)
+	}
+}
+
 // untilFile waits until a file that jobs write has the given words.
 func (s session) untilFile(name string, words ...string) {
 	s.Helper()

@@ -141,6 +141,8 @@ func checkStillWanted(failure api.Execution) error {
 	switch {
 	case failure.Dismissed:
 		state = "was dismissed"
+	case failure.Progress.OnlyAwaits(): // the server names the execution to retry
+		return nil
 	case failure.Owed && failure.Booking == "":
 		state = "is done or under way"
 	default:

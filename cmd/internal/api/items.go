@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
@@ -46,6 +47,12 @@ func Items(r *orrerypb.ExecutionRecord) (listed []Execution) {
 		}
 	}
 	return NotNull(listed)
+}
+
+// ItemHistory is [Items] for a list of several executions, where a failure must show only once: it omits the items
+// that are left from an earlier one.
+func ItemHistory(r *orrerypb.ExecutionRecord) []Execution {
+	return slices.DeleteFunc(Items(r), func(x Execution) bool { return x.Reason == ReasonLeft })
 }
 
 // RowAt returns the row of the item that is a part of an execution, or nil if there is none. Do not modify it.

@@ -101,7 +101,7 @@ func encodeRow(lines *json.Encoder, row *orrerypb.ArchiveRow) error {
 	case *orrerypb.ArchiveRow_Execution:
 		parts := api.FromExecution(body.Execution)
 		if api.HasItems(body.Execution) {
-			parts = append(parts, api.Items(body.Execution)...)
+			parts = append(parts, api.ItemHistory(body.Execution)...)
 		}
 		for _, part := range parts {
 			l.Execution = &part

@@ -234,6 +234,8 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
 		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true,
 		"releaseExecution": true, "retryExecution": true, "markDone": true,
+		"runItems": true, "retryItems": true, "markItemsDone": true, "cancelItems": true,
+		"approveExecution": true, "rejectExecution": true,
 		"putScope": true, "deleteScope": true, "createToken": true, "revokeToken": true, "revokeTokens": true,
 		"releaseBookings": true, "discardBookings": true,
 		"book": true, "setArchive": true, "flushArchive": true, "deleteArchive": true,

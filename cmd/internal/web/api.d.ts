@@ -106,7 +106,7 @@ export interface Attention {
   scope?: string;
   owner?: string;
   /** most urgent first */
-  kind: "late" | "paused" | "held" | "stuck" | "failed" | "missed" | "unplaced" | "stranded" | "disabled" | "waiting" | "secret" | "trigger" | "notification";
+  kind: "late" | "paused" | "held" | "stuck" | "failed" | "missed" | "unplaced" | "stranded" | "disabled" | "waiting" | "approval" | "secret" | "trigger" | "notification";
   /** a clause, such as: no ping arrived in time */
   cause: string;
   cure: Cure;
@@ -185,7 +185,7 @@ export interface BackfillJob {
   from?: string;
   /** last date */
   to?: string;
-  /** 0 if the job has no backfill */
+  /** 0 if the job has no backfill, or no run in it */
   total: number;
   /** earliest due time; only in the response to a start */
   first?: string;
@@ -204,6 +204,8 @@ export interface BackfillJob {
   jobs?: Array<string>;
   /** runs of any of those jobs are still to end */
   open?: boolean;
+  /** of total, the repairs of earlier executions; only in the response to a start */
+  repairs?: number;
 }
 
 export interface Backoff {
@@ -457,8 +459,8 @@ export interface Crowd {
 }
 
 export interface Cure {
-  /** retry or cancel the execution, or mark it as done; set the secret; retry the job's failed bookings, release or discard its held ones, run, edit or enable it, or dismiss its work; inspect: the cure is outside the cluster, or needs a decision */
-  action: "retry" | "retry_bookings" | "release_bookings" | "run" | "done" | "edit" | "inspect" | "cancel" | "set_secret" | "enable" | "dismiss";
+  /** retry, approve or cancel the execution, or mark it as done; set the secret; retry the job's failed bookings, release or discard its held ones, run, edit or enable it, or dismiss its work; inspect: the cure is outside the cluster, or needs a decision */
+  action: "retry" | "retry_bookings" | "release_bookings" | "run" | "done" | "edit" | "inspect" | "cancel" | "set_secret" | "enable" | "dismiss" | "approve";
   /** that the action is for; often an earlier one in the chain */
   job: string;
   execution?: string;
@@ -730,6 +732,8 @@ export interface Execution {
   earlier?: string;
   /** a person has chosen its items */
   chosen?: boolean;
+  /** its run, or the first of its chain, was started for chosen items */
+  part_of_list?: boolean;
   /** it is for items that have succeeded late in the job that it follows */
   follow_up?: boolean;
   /** it is for members that were away from a roll that has succeeded; no job runs after it */

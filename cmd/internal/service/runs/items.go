@@ -82,7 +82,7 @@ func (q Query) selectItems(r *orrerypb.ExecutionRecord) []api.Execution {
 	if len(q.SelectParts(api.FromExecution(r))) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(api.Slots(r), func(x api.Execution) bool {
+	return slices.DeleteFunc(api.ItemHistory(r), func(x api.Execution) bool {
 		return (q.Item != "" && x.Item != q.Item) || !own.Matches(&x)
 	})
 }
@@ -90,7 +90,7 @@ func (q Query) selectItems(r *orrerypb.ExecutionRecord) []api.Execution {
 // withSlots returns an execution from a list with its items, which lists omit. It has none if it has left
 // the state since.
 func withSlots(c *gateway.Client, r *orrerypb.ExecutionRecord) (*orrerypb.ExecutionRecord, error) {
-	if r.GetProgress().GetSlots() == 0 {
+	if !api.HasItems(r) {
 		return r, nil
 	}
 	full, err := c.PeekExecution(r.GetId())

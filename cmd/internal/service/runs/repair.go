@@ -62,7 +62,7 @@ func RetryBooking(
 			warnOfLosses(c, record)
 			warnOfItems(c, record, changed)
 			if b.GetDueNs() == 0 { // an earlier release has kept no values
-				last.Given = record.GetGiven()
+				last.Given = cmp.Or(record.GetSharedGiven(), record.GetGiven())
 			}
 		}
 		r.Values, invalid = readAgain(c, last, b.GetBody(), changed)
@@ -98,7 +98,8 @@ func valuesOfRetry(
 func readAgain(
 	c *gateway.Client, old *orrerypb.ExecutionRecord, body *orrerypb.Body, changed map[string]string,
 ) (*orrerypb.Values, error) {
-	former := wire.ToGiven(old.GetGiven())
+	shared := cmp.Or(old.GetSharedGiven(), old.GetGiven()) // what was given for some items is not for the others
+	former := wire.ToGiven(shared)
 	if len(changed) == 0 && body == nil && former.Unfit() == "" {
 		return nil, nil
 	}
@@ -127,7 +128,7 @@ func readAgain(
 	}
 	sealed, err := c.SealUnchecked(job.Params, plain)
 	values := cmp.Or(wire.FromGiven(kept.With(sealed)), &orrerypb.Values{})
-	values.Withheld = slices.DeleteFunc(slices.Clone(old.GetGiven().GetWithheld()), func(name string) bool {
+	values.Withheld = slices.DeleteFunc(slices.Clone(shared.GetWithheld()), func(name string) bool {
 		_, given := plain[name]
 		return given
 	})

@@ -53,7 +53,7 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 		before = done.ViewOf(orrery.Job{Name: r.Job})
 	}
 	if err == nil && len(r.Items) > 0 {
-		warnOfChosen(c, before, undone, r.Items)
+		warnOfChosen(c, before, undone, done.GetExecution())
 	}
 	if err == nil && len(undone) > 0 {
 		warnOfSameWork(c, undone, done.GetExecution())

@@ -100,16 +100,14 @@ func takesListFromParent(view *orrerypb.JobView) bool {
 // maxUndoneSearched is how many undone runs of a job are searched for an item. Each is one read.
 const maxUndoneSearched = 20
 
-// warnOfChosen says what a run of some items starts after it, and what it does not repair. concerns are those of its
+// warnOfChosen says what a new execution of some items starts after it, and what it does not repair. concerns are those of its
 // job from before it.
-func warnOfChosen(c *gateway.Client, job *orrerypb.JobView, concerns []*orrerypb.Concern, names []string) {
+func warnOfChosen(c *gateway.Client, job *orrerypb.JobView, concerns []*orrerypb.Concern, id uint64) {
 	if next := job.GetDependents(); len(next) > 0 {
 		c.Warn("", fmt.Sprintf("The chain continues with only these items, in %s.", api.ListNames(next)))
 	}
-	chosen := map[string]bool{}
-	for _, name := range names {
-		chosen[name] = true
-	}
+	x, _ := c.PeekExecution(id) // without it, no item is named
+	chosen := chosenIn(x)
 	for _, k := range concerns[:min(len(concerns), maxUndoneSearched)] {
 		if k.Job != job.GetState().GetName() {
 			continue
@@ -118,7 +116,7 @@ func warnOfChosen(c *gateway.Client, job *orrerypb.JobView, concerns []*orrerypb
 		rows := slices.DeleteFunc(items.Rows(old), func(row *orrerypb.ItemRow) bool {
 			return !chosen[row.Text] || items.StateOf(row).Settled()
 		})
-		if len(rows) > 0 && !repeatsChoice(old, names) {
+		if len(rows) > 0 && !isSameWork(k, x) {
 			c.Warn("", fmt.Sprintf("Execution %d has left %s undone, and this run does not repair it. "+
 				"For that, use orrery execution retry %d %s instead.",
 				old.Id, api.ListItems(rows), cmp.Or(k.Broken, old.Id), api.ItemFlag(old, rows[0])))
@@ -127,9 +125,17 @@ func warnOfChosen(c *gateway.Client, job *orrerypb.JobView, concerns []*orrerypb
 	}
 }
 
-// repeatsChoice reports whether an execution was a run of just these items, so that another does the same work.
-func repeatsChoice(old *orrerypb.ExecutionRecord, names []string) bool {
-	rows := items.Rows(old)
-	found, _ := items.FindAll(rows, names)
-	return old.GetChosen() && old.GetRepairs() == 0 && len(found) == len(rows)
+// chosenIn returns the items or members of a new execution, which may have its slots by now.
+func chosenIn(x *orrerypb.ExecutionRecord) map[string]bool {
+	chosen := map[string]bool{}
+	for _, row := range items.Rows(x) {
+		chosen[row.Text] = true
+	}
+	for _, item := range x.GetRerun() {
+		chosen[item.Text] = true
+	}
+	for _, member := range x.GetMembers() {
+		chosen[member] = true
+	}
+	return chosen
 }

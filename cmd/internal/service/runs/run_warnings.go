@@ -16,11 +16,7 @@ func warnOfSameWork(c *gateway.Client, concerns []*orrerypb.Concern, id uint64) 
 	if err != nil {
 		return
 	}
-	i := slices.IndexFunc(concerns, func(k *orrerypb.Concern) bool {
-		work := k.GetUndone()
-		return k.Job == x.JobName && k.Culprit == k.Job && work.GetExecution() != 0 &&
-			work.Date == x.Date && work.Subject == x.Subject
-	})
+	i := slices.IndexFunc(concerns, func(k *orrerypb.Concern) bool { return isSameWork(k, x) })
 	if i < 0 {
 		return
 	}
@@ -32,6 +28,13 @@ func warnOfSameWork(c *gateway.Client, concerns []*orrerypb.Concern, id uint64) 
 	case k.Broken != 0 && k.Undone.Chained:
 		warnOfLostValues(c, k.Broken, id)
 	}
+}
+
+// isSameWork reports whether an execution is for the undone work of a concern.
+func isSameWork(k *orrerypb.Concern, x *orrerypb.ExecutionRecord) bool {
+	work := k.GetUndone()
+	return k.Job == x.JobName && k.Culprit == k.Job && work.GetExecution() != 0 &&
+		work.Date == x.Date && work.Subject == x.Subject
 }
 
 // warnOfLostValues names the values that a chain has given to a failed execution, and that a new one lacks.

@@ -53,8 +53,8 @@ func (t Target) resolve(c *gateway.Client) (execution uint64, names []string, er
 		return 0, nil, err
 	}
 	if !api.HasItems(record) {
-		return 0, nil, orrery.Invalidf("execution %q: only items can be handled alone, and it has none: expected %d",
-			t.ID, id)
+		return 0, nil, orrery.Invalidf(
+			"execution %q: without items, a repair or a cancel covers all parts: expected %d", t.ID, id)
 	}
 	row := api.RowAt(record, part)
 	if row == nil {

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+func TestAClosedAccountDoesNotBlockTheRest_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`
+name: bill
+each: {c: [closed, "a,b", c, d]}
+params: {rate: {default: low}, tax: {default: net}}
+parallel: 1
+stop_after: 25%
+command: test "$c" != closed && echo "$c:$rate:$tax" >> DIR/billed`)
+	first := s.id("job run bill")
+	s.pipe("", "execution wait "+first, exitFailed, "1 failed, 3 not started")
+	s.do("execution why "+first, "execution done "+first+" --item closed --skip", "sets stop_after: 25%")
+
+	s.pipe("", "execution retry bill --item closed --wait", exitFailed, "1 failed, 3 left")
+	s.do("execution retry "+first+" --item a,b -p rate=high --wait",
+		`Did not succeed earlier: closed\. Never started: c and d\.`, "1 chosen item succeeded")
+	s.pipe("", "execution wait bill", exitFailed, "3 left for a retry")
+	s.do("execution items bill", `closed +failed .*left from an earlier execution; see \d+\.0`)
+	s.do("execution retry " + first + ".2 -p tax=gross --wait")
+	s.pipe("", "execution done "+first+" --skip", exitUsage, "needs --item")
+	s.pipe("", "execution done "+first+" --item ''", exitNotFound, `no item ""`)
+	s.do("execution done bill --item closed --skip", `Skipped: closed\. Never started: d\.`, "execution retry")
+	s.do("job retry bill --wait", "succeeded")
+	s.untilFile("billed", "a,b:high:net", "c:low:gross", "d:low:net")
+	s.do("execution list bill --item closed --skipped", `^ID.*\n.* let_go .*\n.* exit .*\n.* exit .*\n$`)
+
+	second := s.id("job run bill")
+	s.pipe("", "execution wait "+second, exitFailed)
+	s.do("job run bill --item d --wait", "execution retry "+second+" --item d instead")
+	s.do("execution done "+second, "3 never started, and will not: a,b, c and d")
+}
+
+func TestRepairedItemsReachTheNextJobs_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`
+- name: etl-extract
+  schedule: "@manually"
+  each: {t: [a, b, c, d]}
+  command: test ! -e DIR/$t && printf 'rows=1%s\nkey=hidden-%s\n' $ORRERY_INDEX $t >> "$ORRERY_RESULTS"
+- name: etl-load
+  needs: [{job: etl-extract}]
+  each: {t: {from: etl-extract}}
+  params: {rows: {type: number}, key: {secret: true, default: ""}}
+  command: echo $t:$rows >> DIR/loaded
+- {name: etl-index, needs: [{job: etl-load}], each: {t: {from: etl-load}}, command: echo $t}
+- {name: etl-report, needs: [{job: etl-index}], command: echo report >> DIR/loaded}`)
+	for _, tenant := range []string{"b", "c", "d"} {
+		s.write(tenant, "")
+	}
+	extract := s.id("job run etl-extract")
+	repair := "repair etl-extract: orrery execution retry " + extract
+	s.until("execution list etl-index", `failed +1/1, 3 awaited +incomplete`)
+	s.do("execution why etl-index", "Awaited from etl-load: b, c and d", repair)
+	s.do("execution why etl-report", repair)
+	s.do("execution items etl-load", `b +skipped .*not succeeded in the job before`)
+	if item := s.do("execution get etl-load --item a", `name: rows\s+\w+: "10"`); strings.Contains(item, "hidden") {
+		t.Errorf("a secret is shown:\n%s", item)
+	}
+	s.pipe("", "execution logs etl-load --item b", exitNotFound, "b did not run")
+	s.pipe("", "job run etl-load", exitUsage, "job retry etl-load", "--item NAME")
+	s.pipe("", "job retry etl-load", exitConflict, "retry execution "+extract)
+
+	s.do("execution done etl-extract --item b", `results of b do not fit job "etl-load"`)
+	s.until("execution list etl-load", `failed +0/1, 1 failed, 2 awaited`)
+	s.do("job retry etl-load --item b -p rows=0 --wait")
+	s.until("execution list etl-index", `failed +1/1, 2 awaited`)
+	s.do("execution why etl-index", "It continues execution")
+
+	s.remove("c")
+	s.do("job retry 'etl-*'", "etl-load needs no retry")
+	s.until("execution list etl-index", `failed +1/1, 1 awaited`)
+	s.remove("d")
+	s.do("job retry 'etl-*' --all")
+	s.untilFile("loaded", "a:10", "b:0", "c:12", "d:13", "report")
+
+	s.do("job run etl-load --item new -p rows=7 --wait", "only these items, in etl-index")
+}
+
+func TestOneItemIsCancelled_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: nap, params: {list: {}}, each: {n: {from: list}}, parallel: [1, 2], command: test $n = z || sleep $n}`)
+	id := s.id("job run nap --item 600 --item 601 --item z")
+	s.until("execution why "+id, "1 running", "until the canary has succeeded", `parallel: \[1, 2\]`)
+	s.do("execution items nap --state waiting", `^ID.*\n.* 601 .*\n.* z .*\n$`)
+	s.do("execution cancel " + id + ".1")
+	s.do("execution cancel nap --item 600")
+	s.pipe("", "execution wait "+id, exitFailed, "1 of 3 items succeeded")
+	s.do("execution items nap", `600 +cancelled .*a user cancelled it`, `601 +cancelled .*a user cancelled it`)
+	s.do("execution why "+id+".0", "cancelled it alone", "execution retry "+id+" --item 600")
+	s.pipe("", "execution cancel nap --item 600", exitNotFound, "no items in progress")
+}
+
+func TestAMemberThatWasAwayIsCompleted_long(t *testing.T) {
+	longtest.Only(t)
+	r := followText(t, "")
+	r.start(nil, nil, nil)
+	r.apply(`{name: patch, schedule: "@manually", targets: all, parallel: [1, 50%], command: "true"}`)
+	r.do("member drain m2")
+	r.until("job run patch --wait", "2 of 3 members succeeded, 1 away", `execution retry \d+ --item m2`)
+	r.do("execution items patch", `m2 +skipped .*away when the roll started`)
+	r.do("member drain m2 --undo")
+	r.do("job retry patch --item m2 --wait", "1 of 1 member succeeded")
+	r.do("execution why patch", "by anna to complete execution")
+	r.pipe("", "job run patch --item m4", exitUsage, "matches: m1, m2 and m3")
+	r.do("job run patch --item m3 --wait", "1 of 1 member succeeded")
+}
