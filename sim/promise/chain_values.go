@@ -21,7 +21,15 @@ func (t *checker) heritageOf(x *execution) heritage {
 
 // givenValues returns the values that were given for an execution, or else for those that it repairs.
 func (x *execution) givenValues() map[string]string {
-	for x.given == nil && x.repairs != nil {
+	if x.given != nil {
+		return x.given
+	}
+	return x.sharedValues()
+}
+
+// sharedValues is like givenValues, without those that were given for the retry of some items.
+func (x *execution) sharedValues() map[string]string {
+	for (x.given == nil || x.named != nil) && x.repairs != nil {
 		x = x.repairs
 	}
 	return x.given
@@ -38,7 +46,7 @@ func (x *execution) rootValues() map[string]string {
 			values[name] = *param.Default
 		}
 	}
-	for name, value := range x.givenValues() {
+	for name, value := range x.sharedValues() {
 		if _, declared := x.version.def.Params[name]; declared || !x.edited.happened() { // an edit may have removed it
 			values[name] = value
 		}
@@ -98,7 +106,7 @@ func (w *chainWalk) heritageFor(j *job, tr *tree, parents []*execution) heritage
 		if x.original().cause != orrery.CauseChain || x.closed.at < w.currentSince {
 			continue
 		}
-		for name, value := range x.givenValues() {
+		for name, value := range x.sharedValues() {
 			if _, ofRoot := values[name]; ofRoot && w.leadsTo(x.job, j) {
 				values[name] = value
 			}

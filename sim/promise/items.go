@@ -157,17 +157,10 @@ func parallelRespected(t *checker) {
 
 // totalOf returns the number of items or members that the percentages of an execution refer to; 0: it is not known.
 func (t *checker) totalOf(x *execution) int {
-	if x.hasItems() {
-		if items, _ := t.itemsOf(x); len(items) > 0 {
-			return items[0].total
-		}
-		return 0
+	if slots := t.planOf(x).slots; len(slots) > 0 {
+		return slots[0].total
 	}
-	total := max(len(x.chosen), len(x.original().named))
-	for old := x.continues(); old != nil && !old.hasItems(); old = old.continues() {
-		total = max(total, len(old.chosen))
-	}
-	return total
+	return 0
 }
 
 // shareOf returns how many slots a step of parallel stands for; 0: all, or it is not known.

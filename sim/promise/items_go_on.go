@@ -135,7 +135,7 @@ func (t *checker) sourceOf(x *execution, slot int) *item {
 // dropsValue reports whether a follow-up has dropped the given value of a parameter that an item has its own result for.
 func (x *execution) dropsValue(source *item, name string, param orrery.Param) bool {
 	path, named := strings.CutPrefix(cmp.Or(param.From, name), x.version.def.Each.From+".")
-	for x.given == nil && x.repairs != nil && !x.followsUp {
+	for own := x; (x.given == nil || (x != own && x.named != nil)) && x.repairs != nil && !x.followsUp; {
 		x = x.repairs
 	}
 	return x.followsUp && source != nil && (named || source.results[path] != "")

@@ -156,7 +156,7 @@ func (t *checker) resultsByPart(x *execution) map[string]map[string]string {
 	if x.fansOut() && !x.markedWhole() {
 		for _, one := range t.planOf(x).others {
 			delete(all, one.key)
-			if one.state == itemDone {
+			if one.state != itemLetGo {
 				all[one.key] = one.results
 			}
 		}

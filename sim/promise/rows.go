@@ -59,6 +59,15 @@ func (p *itemPlan) add(one item, runs bool) {
 	}
 }
 
+// extendTotal counts the members that were away and now get their turn. They come last.
+func (p *itemPlan) extendTotal() {
+	for _, rows := range [][]item{p.slots, p.others} {
+		for i := 0; i < len(rows) && len(p.slots) > 0; i++ {
+			rows[i].total = max(rows[i].total, p.slots[len(p.slots)-1].index+1)
+		}
+	}
+}
+
 // planOf returns what an execution had to start with.
 func (t *checker) planOf(x *execution) *itemPlan {
 	if x.plan != nil {
@@ -71,11 +80,13 @@ func (t *checker) planOf(x *execution) *itemPlan {
 	x.plan = &itemPlan{isList: isList}
 	sources := t.rowsOf(t.followedBy(x))
 	for _, one := range rows {
+		one.source = nil
 		if i := slices.IndexFunc(sources, func(source item) bool { return source.index == one.index }); i >= 0 {
 			one.source = &sources[i]
 		}
 		x.plan.add(x.treat(one))
 	}
+	x.plan.extendTotal()
 	return x.plan
 }
 
@@ -95,9 +106,11 @@ func (x *execution) treat(one item) (_ item, runs bool) {
 		runs = !x.followsUp
 	case one.state == itemAway:
 		runs = x.completes
-	case one.source != nil && one.source.state == itemLetGo:
+	case one.source == nil: // since an edit, there is nothing to wait for
+		runs = true
+	case one.source.state == itemLetGo:
 		one.state = itemLetGo
-	case one.source != nil:
+	default:
 		runs = one.source.state == itemDone
 	}
 	return one, runs

@@ -45,8 +45,9 @@ func (s *Scheduler) inPipeline(j *Job) bool {
 
 // awaitedRows returns the rows with which a run begins that follows r.
 func (r *Run) awaitedRows() (all []*Part) {
-	for _, p := range where(r.rows(), func(p *Part) bool { return p.standing != away }) {
-		item := Item{Index: p.Index, Total: p.Total, Text: p.name(), key: cmp.Or(p.key, p.Member)}
+	rows := r.rows()
+	for _, p := range where(rows, func(p *Part) bool { return p.standing != away }) {
+		item := Item{Index: p.Index, Total: totalOf(rows), Text: p.name(), key: cmp.Or(p.key, p.Member)}
 		all = append(all, &Part{Item: item, standing: awaited})
 	}
 	return all
@@ -68,6 +69,8 @@ func (r *Run) rowOf(item Item) *Part {
 func takeAvailable(rows []*Part, parent *Run) (items []Item, rest []*Part) {
 	for _, p := range rows {
 		switch source := parent.rowOf(p.Item); {
+		case p.standing == awaited && parent == nil: // since an edit, there is nothing to wait for
+			items = append(items, p.Item)
 		case p.standing != awaited || !source.settled():
 			rest = append(rest, p)
 		case source.succeeded():
@@ -93,7 +96,8 @@ func (s *Scheduler) followUp(last *Run) {
 
 func (r *Run) needsFollowUp() bool {
 	parent := r.Job.followedAmong(r.tree.handing)
-	return r.failed() && !r.halted && !r.Job.deleted &&
+	began := len(r.Parts) > 0 || r.Reason == "incomplete"
+	return began && r.failed() && !r.halted && !r.Job.deleted &&
 		slices.ContainsFunc(r.aside, func(p *Part) bool { return p.standing == awaited && parent.rowOf(p.Item).settled() })
 }
 

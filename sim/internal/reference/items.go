@@ -118,7 +118,6 @@ func (r *Run) LacksItems() bool {
 func (s *Scheduler) endWithoutItems(r *Run) {
 	_, aside, err := r.items()
 	if err != nil {
-		r.halted = true
 		s.close(r, Failed, "parameters")
 		return
 	}
@@ -253,15 +252,8 @@ func (s *Scheduler) holdDeadline(r *Run) {
 
 // keepResources makes a starting run hold the cluster's resources until it ends, if it rolls through its members.
 func (s *Scheduler) keepResources(r *Run) {
-	cluster, _ := s.uses(r)
 	rolls := r.FansOut() && !r.hasItems() && len(r.Parts) > r.StartsWith(r.Parts[0].Total)
-	r.keeps = rolls && len(cluster) > 0 && !s.Former
-}
-
-// givesWay reports whether a claim for slots comes after those of other runs of its priority, so that a long list
-// cannot keep them waiting.
-func (c claim) givesWay() bool {
-	return c.Part != nil && c.Part.N == 0 && c.Run.hasItems() && c.Run.Def.Uses == nil && len(c.Run.busyMembers()) > 0
+	r.keeps = rolls && s.usesClusterResource(r) && !s.Former
 }
 
 // absenceStep says when a part is given up whose member is not there at its turn. A retry waits for the longest

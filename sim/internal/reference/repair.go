@@ -49,7 +49,7 @@ func (s *Scheduler) brokenAfter(r *Run) []*Run {
 // onlyAwaits reports whether all that a run lacks is still to be done in the job that it follows.
 func (r *Run) onlyAwaits() bool {
 	parent := r.Job.followedAmong(r.tree.handing)
-	return r.incomplete() && !slices.ContainsFunc(r.rows(), func(p *Part) bool {
+	return parent != nil && r.incomplete() && !slices.ContainsFunc(r.rows(), func(p *Part) bool {
 		return !p.settled() && (p.standing != awaited || parent.rowOf(p.Item).settled())
 	})
 }
@@ -61,7 +61,8 @@ func (s *Scheduler) replace(old *Run, how Repair) *Run {
 		Due:       old.Due,
 		Date:      old.Date,
 		work:      old.work,
-		given:     old.given,
+		given:     old.sharedValues(),
+		shared:    old.sharedValues(),
 		file:      old.file,
 		only:      old.only,
 		parents:   old.parents,
@@ -95,6 +96,14 @@ func (s *Scheduler) replace(old *Run, how Repair) *Run {
 	return r
 }
 
+// sharedValues returns the given values of a run, without those that were only for the items that it has retried.
+func (r *Run) sharedValues() map[string]string {
+	if r.repair.Items != nil {
+		return r.shared
+	}
+	return r.given
+}
+
 // takeRows divides the rows of a run among what its repair keeps, runs again and leaves aside.
 func (r *Run) takeRows(rows []*Part) {
 	how := r.repair
@@ -118,5 +127,8 @@ func (r *Run) takeRows(rows []*Part) {
 				r.pinned = append(r.pinned, p.Member)
 			}
 		}
+	}
+	for i := range r.again { // members that were away come last, and count from their turn on
+		r.again[i].Total = max(totalOf(rows), r.again[len(r.again)-1].Index+1)
 	}
 }

@@ -60,6 +60,14 @@ func (p *Part) markedDone(results map[string]string) *Part {
 	}
 }
 
+// totalOf returns the length of the list that some rows belong to.
+func totalOf(rows []*Part) (total int) {
+	for _, p := range rows {
+		total = max(total, p.Total)
+	}
+	return total
+}
+
 // pick returns the rows that have some names, or else those indexes.
 func pick(rows []*Part, names []string) (picked []*Part) {
 	for _, name := range names {

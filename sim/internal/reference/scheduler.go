@@ -169,6 +169,7 @@ type Run struct {
 	file       string   // the key of its booking, which may be that of a file
 	runID      string   // of its pings
 	given      map[string]string
+	shared     map[string]string // of a repair: what was given to its original
 	results    map[string]string // that it was marked as done with
 	marks      *Run              // the run that it marks as done
 	carried    []*Part           // of a repair: the parts that had succeeded

@@ -142,8 +142,8 @@ func (s *Scheduler) handDown(r *Run) {
 		for _, p := range r.Def.Params {
 			t.values[p.Name] = p.Default
 		}
-		maps.Copy(t.values, r.given)
-	} else if r.given != nil {
+		maps.Copy(t.values, r.sharedValues())
+	} else if r.sharedValues() != nil {
 		t.corrections = append(t.corrections, r)
 	}
 	if replaces {
@@ -172,7 +172,7 @@ func (r *Run) frozen() *Run {
 func (s *Scheduler) handedTo(t *tree, j *Job) map[string]string {
 	values := maps.Clone(t.values)
 	for _, repair := range where(t.corrections, func(o *Run) bool { return o.Job != j && s.runsAfter(j, o.Job) }) {
-		for name, value := range repair.given {
+		for name, value := range repair.sharedValues() {
 			if values[name] != "" {
 				values[name] = value
 			}
@@ -236,7 +236,7 @@ func (r *Run) result(name string) string {
 		return parts[0].result.Results[name]
 	}
 	byMember := map[string]string{}
-	for _, p := range parts {
+	for _, p := range append(parts, r.aside...) {
 		if value, ok := p.result.Results[name]; ok {
 			byMember[cmp.Or(p.key, p.Member)] = value
 		}

@@ -65,7 +65,7 @@ func (s *Scheduler) skipExcess(r *Run) bool {
 	}
 	reason, skipped := "piled_up", []*Run{}
 	switch {
-	case r.Cause == Scheduled && r.Def.Uses != nil && len(others(Ready)) >= r.Def.lineLimit():
+	case r.Cause == Scheduled && s.usesResources(r) && len(others(Ready)) >= r.Def.lineLimit():
 		skipped = []*Run{r}
 	case r.keepsTurn() && r.Job.owedWaiting() > max(maxOwed, r.Job.QueueLimit), r.asksTooMuch():
 		skipped = []*Run{r}
