@@ -56,7 +56,7 @@ type Dispatcher struct {
 
 	ref       uint64                     // latest one issued
 	proposals map[uint64]proposalHandler // handlers of pending proposals
-	inDoubt   map[int64][]reservation    // of proposals whose fate is unknown, by their stamps
+	inDoubt   map[doubt][]reservation    // of proposals whose fate is unknown
 
 	// Members and their sessions.
 	members    map[string]*member
@@ -423,9 +423,9 @@ func (d *Dispatcher) tick() {
 		d.findTime()
 		return
 	}
-	for stamp := range d.inDoubt {
-		if !d.mayStillLand(stamp) {
-			d.endDoubt(stamp)
+	for about := range d.inDoubt {
+		if !d.mayStillLand(about.stamp) {
+			d.endDoubt(about)
 		}
 	}
 	d.followClocks()

@@ -147,7 +147,7 @@ type fireProposed struct {
 // settle answers the Scheduler, unless more is to be proposed. After a part that was not applied, it decides
 // the rest again.
 func (f fireProposed) settle(d *Dispatcher, p Proposed) {
-	d.settleReservations(p.Fate, f.stamp, f.places)
+	d.settleReservations(p.Fate, doubt{stamp: f.stamp}, f.places)
 	if p.Fate == FateApplied && len(f.places) > 0 && d.queue.HasSlots() {
 		d.capacityFreed = true // its attempts have counted twice until now
 	}

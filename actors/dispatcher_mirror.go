@@ -172,7 +172,8 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			if a.job == nil && e.GetCall() { // or a burst would seem to fill its members
 				d.setCost(a, callCost)
 			}
-			d.endDoubt(e.GetAtNs())
+			d.endDoubt(doubt{stamp: e.GetAtNs()})
+			d.endDoubt(doubt{e.GetAtNs(), id.Execution, id.Slot})
 			d.awaitOffer(a)
 			d.unplaced.forget(execution)
 			d.readSlot(id.Execution, id.Slot)

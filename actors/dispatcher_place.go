@@ -164,18 +164,25 @@ func placesOf(reservations []reservation) []*orrerypb.Place {
 	return places
 }
 
-// settleReservations frees the reservations of a proposal with a stamp. Once it is applied, the attempts themselves
+// doubt names a Fire or an item of an Assign, so that its event can be recognized. Proposals may share a stamp.
+type doubt struct {
+	stamp     int64
+	execution orrery.ExecutionID // 0 for a Fire
+	slot      int                // the first
+}
+
+// settleReservations frees the reservations of a proposal. Once it is applied, the attempts themselves
 // count. If it may still be applied, they stay until it is, or until a later tick, so that no capacity is
 // given out twice.
-func (d *Dispatcher) settleReservations(fate Fate, stamp int64, places []reservation) {
+func (d *Dispatcher) settleReservations(fate Fate, about doubt, places []reservation) {
 	if fate != FateUnknown {
 		d.release(places)
 		return
 	}
 	if d.inDoubt == nil {
-		d.inDoubt = map[int64][]reservation{}
+		d.inDoubt = map[doubt][]reservation{}
 	}
-	d.inDoubt[stamp] = append(d.inDoubt[stamp], places...)
+	d.inDoubt[about] = append(d.inDoubt[about], places...)
 }
 
 // minDoubt is how long a proposal with an unknown fate is expected at least: many times what a commit takes.
@@ -186,10 +193,10 @@ func (d *Dispatcher) mayStillLand(stamp int64) bool {
 	return time.Duration(d.clock.now().UnixNano()-stamp).Abs() < minDoubt
 }
 
-// endDoubt frees the reservations that are in doubt under a stamp.
-func (d *Dispatcher) endDoubt(stamp int64) {
-	d.release(d.inDoubt[stamp])
-	delete(d.inDoubt, stamp)
+// endDoubt frees reservations that are in doubt.
+func (d *Dispatcher) endDoubt(about doubt) {
+	d.release(d.inDoubt[about])
+	delete(d.inDoubt, about)
 }
 
 func (d *Dispatcher) release(places []reservation) {
@@ -279,8 +286,10 @@ func (a assignsProposed) settle(d *Dispatcher, p Proposed) {
 	}
 	stamp := a.stamp
 	for _, a := range a.batch {
-		d.settleReservations(p.Fate, stamp, a.places)
 		id := orrery.ExecutionID(a.item.GetExecution())
+		if a.places != nil {
+			d.settleReservations(p.Fate, doubt{stamp, id, int(a.item.Slots[0].Slot)}, a.places)
+		}
 		for _, s := range a.item.GetSlots() {
 			d.slotProposed(id, s, again)
 		}

@@ -480,7 +480,9 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 		s.take(needed, other, memberNames(c.members), false)
 		changed := c.By > s.Now-moment
 		for at := range needed {
-			changed = changed || (taken[at] == 0 && s.freed[at] > s.Now-moment)
+			// If a member has room left beside the run, the run may have got it before that room became free.
+			hadRoom := at.member != "" && s.fits(r, s.member(at.member), after)
+			changed = changed || ((taken[at] == 0 || hadRoom) && s.freed[at] > s.Now-moment)
 		}
 		if changed || s.choose(c, before) == nil || s.lacks(other, nil) != nil {
 			continue
