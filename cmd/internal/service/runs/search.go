@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	scanPerSearch = 1_000_000 // records for one search; the client continues from there
+	scanPerSearch = 1_000_000 // records and their items for one search; the client continues from there
 	maxListed     = 10_000    // items after which a page ends
 	minSiftedPage = 500       // minimum number of executions to request if the store cannot apply all filters
 )
@@ -26,7 +26,7 @@ type Query struct {
 	Limit  int    // of executions
 	Before uint64 // only older ones than this; 0: all
 	Member string // only those with an attempt on this member; "": all
-	Text   string // as in [api.ExecutionFilter], like the following
+	Text   string // as in [api.ExecutionFilter], like the following; or in the name of an item
 
 	Date, Key, By string
 	Params        map[string]string
@@ -57,8 +57,11 @@ func Search(c *gateway.Client, q Query) (list api.ExecutionList, err error) {
 func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsRequest) (list api.ExecutionList, err error) {
 	var all []api.Execution
 	var records []*orrerypb.ExecutionRecord
-	full := func() bool { return len(records) >= q.Limit || (q.listsItems() && len(all) >= maxListed) }
-	for scanned := 0; !full(); scanned += gateway.ScanPerRequest {
+	scanned := 0
+	full := func() bool {
+		return len(records) >= q.Limit || (q.listsItems() && len(all) >= maxListed) || scanned >= scanPerSearch
+	}
+	for ; !full(); scanned += gateway.ScanPerRequest {
 		req.Limit = uint64(min(q.Limit-len(records), gateway.PageSize))
 		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) ||
 			q.Text != "" || len(q.Params) > 0 || q.Item != "" {
@@ -69,7 +72,8 @@ func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsReques
 			return list, err
 		}
 		for i, r := range found {
-			if q.listsItems() {
+			if q.needsSlots(r) {
+				scanned += int(r.GetProgress().GetSlots())
 				if r, err = withSlots(c, r); err != nil {
 					return list, err
 				}
@@ -84,7 +88,7 @@ func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsReques
 			}
 		}
 		req.Before = next
-		if next == 0 || scanned+gateway.ScanPerRequest >= scanPerSearch {
+		if next == 0 {
 			break
 		}
 	}
@@ -109,7 +113,11 @@ func (q Query) Select(r *orrerypb.ExecutionRecord) []api.Execution {
 	if !api.HasItems(r) && q.Item == "" {
 		return q.SelectParts(api.FromExecution(r))
 	}
-	return q.selectItems(r)
+	parts := q.selectItems(r)
+	if len(parts) == 0 && q.Text != "" {
+		return q.selectByItemName(r)
+	}
+	return parts
 }
 
 // SelectParts is like [Query.Select] for the parts of one execution. It modifies the slice.

@@ -1,0 +1,31 @@
+package runs
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// needsSlots reports whether [Query.Select] depends on the items of an execution, which the state's lists omit.
+func (q Query) needsSlots(r *orrerypb.ExecutionRecord) bool {
+	return q.listsItems() || (q.Text != "" && api.HasItems(r) && len(q.Select(r)) == 0)
+}
+
+// selectByItemName is [Query.selectItems] for a text that occurs in the names of items. It selects those items if the
+// query lists items, and otherwise the whole.
+func (q Query) selectByItemName(r *orrerypb.ExecutionRecord) []api.Execution {
+	text := strings.ToLower(q.Text)
+	hasText := func(name string) bool { return strings.Contains(strings.ToLower(name), text) }
+	q.Text = ""
+	if q.listsItems() {
+		return slices.DeleteFunc(q.selectItems(r), func(x api.Execution) bool { return !hasText(x.Item) })
+	}
+	for slot := range r.GetSlots() {
+		if hasText(api.ItemName(r, slot)) {
+			return q.selectItems(r)
+		}
+	}
+	return nil
+}
