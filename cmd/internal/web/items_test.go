@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
@@ -19,6 +20,7 @@ func TestItems_long(t *testing.T) {
 	playStories(t, []story{
 		{"a thousand items stop, and are repaired", repairsItems},
 		{"a list is wrong", showsABadList},
+		{"the keys of a roll are shown and kept", keepsTheKeysOfARoll},
 	})
 }
 
@@ -38,7 +40,7 @@ func repairsItems(m *member, b *browsertest.Tab) {
 	goTo(b, "jobs/invoice")
 	b.Says("for each customer")
 	b.Press("Run now")
-	b.Check("the item is not asked for", `!document.querySelector("dialog .params")`)
+	b.Check("the item is not asked for", `!document.querySelector("dialog .params input")`)
 	b.Press("Run")
 	b.Says("17 of 1024 items succeeded, 1 failed, 2 running, 1004 waiting")
 	inspect(b, "items-job")
@@ -52,7 +54,7 @@ func repairsItems(m *member, b *browsertest.Tab) {
 	b.Says("No more items were started after 2 failures")
 	b.Fill("Find an item", "customer-1023")
 	b.Press("customer-1023")
-	b.Says("1023): skipped")
+	b.Says("1023): not started")
 	b.Check("no other item's output is shown", `!document.querySelector(".output").textContent.includes("billing")`)
 	b.Fill("Find an item", "customer-2")
 	b.Press("Show more of 111")
@@ -62,6 +64,10 @@ func repairsItems(m *member, b *browsertest.Tab) {
 	goTo(b, "executions")
 	b.Says("2 failed")
 	inspect(b, "items-list")
+
+	goTo(b, "jobs/invoice")
+	matches(b, ".failure", "customer-17: exit code 3.*no address for customer-17")
+	inspect(b, "items-job-failed")
 
 	goTo(b, "jobs/invoice/edit")
 	b.Wait(`document.querySelector("textarea")?.value.includes("stop_after: 2")`)
@@ -84,4 +90,27 @@ func showsABadList(m *member, b *browsertest.Tab) {
 	goTo(b, "executions/"+executionsOf(m, "any", "")[0].ID)
 	b.Says("is not a list")
 	inspect(b, "items-bad-list")
+}
+
+func keepsTheKeysOfARoll(m *member, b *browsertest.Tab) {
+	m.ask("POST", "v1/jobs:apply", `
+- {name: split, schedule: "@manually", command: "true"}
+- {name: pack, needs: [{job: split}], member_of: split, each: {part: {from: split.parts}}, parallel: [1, 25%],
+   stop_after: 10%, approval: {role: write, within: 8h}, command: echo one}
+`)
+	const keys = "for each part of split.parts.*first 1, then 25% at a time.*stops once 10% have failed" +
+		".*on the member of split.*approved by a person with the role write within 8h"
+	goTo(b, "jobs/pack/edit")
+	b.Says("No changes")
+	text := browsertest.JS[string](b, `document.querySelector("textarea").value`)
+	b.Fill("Definition", strings.Replace(text, "echo one", "echo two", 1))
+	matches(b, ".changes", "echo two")
+	inspect(b, "items-editor")
+	b.Press("Save")
+	matches(b, ".job-head", "echo two.*"+keys)
+	inspect(b, "items-keys")
+	b.Press("Versions")
+	b.Press("Restore version 1")
+	b.Press("Restore")
+	matches(b, ".job-head", "echo one.*"+keys)
 }

@@ -49,10 +49,6 @@ func TestOwedWorkHasItsOwnRows_long(t *testing.T) {
 			m.ask("POST", "v1/jobs/invoice/run?wait=1m", fmt.Sprintf(`{"customer":%q}`, customer))
 		}
 	}
-	openNow := func(m *member, last string) *browsertest.Tab { // later rows would wait behind a button
-		m.until(last+" is listed", func() bool { return strings.Contains(string(m.ask("GET", "v1/overview", "")), last) })
-		return open(m.t, m, "")
-	}
 	playStories(t, []story{{"each is retried or dismissed alone", func(m *member, _ *browsertest.Tab) {
 		m.ask("POST", "v1/jobs:apply", `- {name: invoice, schedule: "@manually", params: {customer: {}}, `+
 			`command: "test -e `+dir+`/$customer"}`)
@@ -165,4 +161,10 @@ func TestSilentTroubleHasACure_long(t *testing.T) {
 		b.Press("Save")
 		b.Says("All is well.")
 	}}})
+}
+
+// openNow opens the overview once it has a text. Later rows would wait behind a button.
+func openNow(m *member, last string) *browsertest.Tab {
+	m.until(last+" is listed", func() bool { return strings.Contains(string(m.ask("GET", "v1/overview", "")), last) })
+	return open(m.t, m, "")
 }

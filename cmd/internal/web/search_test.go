@@ -27,3 +27,38 @@ func TestTheOutputOfManyRunsIsSearched_long(t *testing.T) {
 	browsertest.JS[string](b, `location.hash = "#/executions"`)
 	b.Wait(`document.querySelector(".all-runs") && !document.querySelector(".output-search")`)
 }
+
+func TestSearchesNameItems_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	m := start(t)
+	m.ask("POST", "v1/jobs:apply", `
+- {name: bill, params: {list: {}}, command: 'echo "ids=$list" >> $ORRERY_RESULTS'}
+- {name: invoice, needs: [{job: bill}], each: {who: {from: bill.ids}}, command: "echo billed; test $who != Globex"}
+- {name: shards, schedule: "@manually", each: 110, command: echo billed}
+`)
+	m.ask("POST", "v1/jobs/bill/run", `{"list":"[\"acme\",\"Globex\"]"}`)
+	wantItems(m, "invoice", "Globex:failed acme:succeeded")
+	m.ask("POST", "v1/jobs/bill/run", `{"list":"[\"hooli\"]"}`)
+	wantItems(m, "invoice", "hooli:succeeded")
+	m.run("shards", 1) // more items match than a search finds executions
+
+	b := open(t, m, "executions?grep=billed")
+	b.Says("Found in 3 of 5 executions (113 of 113 items)")
+	matches(b, ".output-search", "hooli.*acme.*Globex")
+	inspect(b, "search-items")
+	b.Press("Show 105 more items of shards 5")
+	b.Check("all are listed", `document.querySelectorAll(".output-search .rows > li").length === 113`)
+	goTo(b, "executions?grep=billed&job=invoice&search=gLOB")
+	b.Says("Found in 1 of 1 execution (1 of 1 item)")
+
+	goTo(b, "executions?job=shards&search=10")
+	matches(b, ".named-items", "^10.*100.*101.*and 8 more$")
+	inspect(b, "search-executions")
+	goTo(b, "jobs/invoice?search=gLOB")
+	matches(b, ".history .named-items", "^Globex.failed$")
+	b.Check("the other run is left out", `document.querySelectorAll(".history > li").length === 1`)
+	inspect(b, "search-history")
+	b.Press("Globex")
+	matches(b, ".item-details", "^Globex.*exit code 1")
+}

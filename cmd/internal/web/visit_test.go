@@ -17,7 +17,7 @@ const (
 	roundTrip     = 400 * time.Millisecond
 	bytesASecond  = 400_000 / 8
 	browserWorks  = 150 * time.Millisecond // allowed for running the scripts and drawing
-	otherPagesMax = 100_000                // compressed bytes of the second script
+	otherPagesMax = 110_000                // compressed bytes of the second script
 )
 
 // visits holds the budgets of the overview, and checks what a user sees while pages load.

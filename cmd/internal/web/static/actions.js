@@ -8,7 +8,7 @@ import {cluster, loadOverview} from "./state.js";
 /**
  * run opens the dialog that starts a job, and loads its code only then.
  * @param {string} job
- * @param {string | import("../api").Cure} [again] an execution or a cure, whose date and values are filled in
+ * @param {string | import("../api").Cure} [again] an execution, an item or a cure, whose date and values are filled in
  * @returns {Promise<string>} the execution; "" if none was started, or the answer does not name it
  */
 export const run = async (job, again) => (await import("./run.js")).askToRun(job, again);

@@ -21,6 +21,7 @@ export const kinds = /** @type {Record<string, [label: string, one: string, seve
   stranded: ["stranded", "is stranded", "are stranded"],
   disabled: ["disabled in a chain", "is in a stopped chain", "are in stopped chains"],
   waiting: ["waits too long", "has waited too long", "have waited too long"],
+  approval: ["needs approval", "waits for an approval", "wait for an approval"],
   secret: ["secret missing", "lacks a secret", "lack a secret"],
   trigger: ["trigger broken", "has a broken trigger", "have broken triggers"],
   notification: ["not notified", "cannot notify", "cannot notify"],
@@ -37,7 +38,12 @@ export const predicate = (a) =>
  * kindBadge names the kind; it is grey once acknowledged.
  * @param {Attention} a
  */
-export const kindBadge = (a) => h("span", {class: `badge ${a.acknowledged ? "" : "is-failed"}`},
+export const kindBadge = (a) => h("span",
+  {class: `badge ${
+     a.acknowledged ? ""
+       : a.kind === "approval"
+       ? "is-queued"
+       : "is-failed"}`},
   h("span", {class: "sign", "aria-hidden": "true"},
     a.acknowledged ? "✓"
       : a.kind === "failed"
@@ -115,6 +121,8 @@ export function cureButton(a, o = {}) {
     case "set_secret":
       return button("Set the secret",
         async () => (await import("./pages/secrets.js")).create(a.cure.secret, a.scope || "*"), "write");
+    case "approve":
+      return link("Review", executionAddress(job, execution));
     case "dismiss":
       return null; // see dismissButton
     case "edit":

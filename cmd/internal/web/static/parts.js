@@ -108,6 +108,9 @@ const reasons = /** @type {Record<string, string>} */ ({
   unmet: "it waited too long for other jobs",
   parameters: "its parameters did not fit",
   results: "its results could not be read",
+  incomplete: "some items are not done",
+  rejected: "it was rejected",
+  unapproved: "nobody approved it in time",
   no_ping: "no ping arrived",
   elsewhere: "the job runs elsewhere",
 });

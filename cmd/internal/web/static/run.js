@@ -5,12 +5,14 @@ import {toast} from "./dialog.js";
 import {h} from "./dom.js";
 import {ask, labelled} from "./form.js";
 import {zoneOf} from "./job/due.js";
+import {formerItems, itemField, listParents} from "./job/items.js";
 import {subscribe} from "./live.js";
 import {paramFields} from "./params.js";
 import {action, executionAddress, isBad, isOpen, jobAddress, linked, reasonText, time} from "./parts.js";
-import {isRedacted} from "./markers.js";
+import {isRedacted, isWithheld} from "./markers.js";
 import {plural} from "./time.js";
 
+/** @typedef {import("../api").Attention} Attention */
 /** @typedef {import("../api").Execution} Execution */
 /** @typedef {import("../api").Job} Job */
 
@@ -18,18 +20,28 @@ import {plural} from "./time.js";
 const named = 5;
 
 /**
+ * repeated returns the execution that a run repeats, and the item if an ID names one. The execution may be gone.
+ * @param {string} id
+ * @returns {Promise<{former?: Execution, item?: string}>}
+ */
+async function repeated(id) {
+  const read = (/** @type {string} */ id) => get(`v1/executions/${id}`, { output_size_limit: 1 });
+  const [group, slot] = id.split(".");
+  const [[former], [one]] = await Promise.all([read(group).catch(() => []), slot ? read(id) : []]);
+  return { former, item: one?.item };
+}
+
+/**
  * askToRun asks first, since a started command cannot be undone, then starts or books a run.
  * @param {string} name
- * @param {string | import("../api").Cure} [again] an execution or a cure, whose date and values are filled in
+ * @param {string | import("../api").Cure} [again] an execution, an item or a cure, whose date and values are filled in
  * @returns {Promise<string>} the execution; "" if none was started, or the answer does not name it
  */
 export async function askToRun(name, again) {
-  /** @type {[Job & {running: number}, Execution[], import("../api").Attention[]]} */
-  const [job, [former], attention] = await Promise.all([
-    get(jobPath(name), { fields: "description,command,running,disabled,dependent_jobs,params,each,schedule,timezone" }),
-    typeof again === "string"
-      ? get(`v1/executions/${again}`, { output_size_limit: 1 }).catch(() => [])
-      : [], // it may be gone
+  /** @type {[Job, {command?: string, running: number}, Awaited<ReturnType<typeof repeated>>, Attention[]]} */
+  const [job, { command, running }, { former, item }, attention] = await Promise.all([
+    get(jobPath(name)), get(jobPath(name), { fields: "command,running" }),
+    typeof again === "string" ? repeated(again) : {},
     get("v1/attention", { job: name }).catch(() => []), // an older release does not know it
   ]);
   const stopped = attention.find((a) => a.cure.action === "retry" && a.cure.job === name && a.joins);
@@ -37,6 +49,7 @@ export async function askToRun(name, again) {
   const cure = typeof again === "object" ? again : undefined;
   const params =
     paramFields(job, former?.values ?? Object.entries(cure?.params ?? {}).map(([name, text]) => ({ name, text })));
+  const items = itemField(job, item ? [item] : await formerItems(job, former));
   const date = h("input", { type: "date", value: (former ?? cure)?.date ?? "" });
   const at = h("input", { type: "datetime-local" });
   const key = h("input", { autocomplete: "off", spellcheck: "false" });
@@ -44,8 +57,9 @@ export async function askToRun(name, again) {
   const body = [
     job.description
       ? h("p", { class: "purpose" }, linked(job.description))
-      : job.command && !isRedacted(job.command) && h("p", null, h("code", { class: "command" }, job.command)),
-    job.running > 0 && h("p", null, h("b", null, "It is already running.")),
+      : command && !isRedacted(command) && h("p", null, h("code", { class: "command" }, command)),
+    running > 0 && h("p", null, h("b", null, "It is already running.")),
+    job.approval && h("p", null, "It will wait for an approval."),
     job.disabled && h("p", null, "It is disabled, and stays so."),
     stopped
       && h("p", { class: "amber", role: "note" }, h("b", null, `This will not start ${stopped.joins?.join(", ")}. `),
@@ -59,6 +73,8 @@ export async function askToRun(name, again) {
     !stopped && after.length > 0
       && h("p", null, "Jobs that may run after it: ", after.slice(0, named).join(", "),
         after.length > named && ` and ${plural(after.length - named, "other")}`, "."),
+    listNote(job, former),
+    items.node,
     params.node,
     h("details", {
       open: Boolean(date.value),
@@ -76,20 +92,48 @@ export async function askToRun(name, again) {
       && h("p", { class: "soft" },
         "This books the run, for the date of its start. " +
           "It replaces a waiting booking with the same key."),
-    act: () => (booked()
-        ? book(name, params.values(), { at: at.value, key: key.value })
-        : start(name, params.values(), date.value)),
+    act: async () => {
+      if (!booked()) return start(name, { values: params.values(), date: date.value, items: items.values() });
+      if (items.values().length > 0) {
+        throw new Error("A run for given items cannot be booked. Clear its start and key.");
+      }
+      return book(name, params.values(), { at: at.value, key: key.value });
+    },
   });
   return String(id ?? "");
 }
 
 /**
- * @param {string} job
- * @param {Record<string, string> | undefined} values
- * @param {string} date
+ * listNote says that a run by hand gets nothing from the job that has its list, and offers to run that one.
+ * @param {Job} job
+ * @param {Execution} [former]
  */
-async function start(job, values, date) {
-  const { headers } = await request("POST", jobPath(job, "/run"), { query: { date }, body: values });
+function listNote(job, former) {
+  const parents = listParents(job);
+  /** @param {string} parent */
+  const instead = (parent) => action({
+    label: `Run ${parent} instead`,
+    role: "run",
+    class: "small",
+    act: () => {
+      note.closest("dialog")?.close();
+      return askToRun(parent, former?.parents?.find((x) => x.job_name === parent)?.execution);
+    }
+  });
+  /** @type {HTMLElement} */
+  const note = h("p", null, `Its list comes from ${parents.join(" or ")}. A run by hand gets no results from there, `,
+    "only what you enter here. ", parents.filter((parent) => !isWithheld(parent)).map(instead));
+  return parents.length > 0 && note;
+}
+
+/**
+ * @param {string} job
+ * @param {{values?: Record<string, string>, date: string, items: string[]}} run without items, it runs all
+ */
+async function start(job, { values, date, items }) {
+  const { headers } = items.length > 0
+    ? await request("POST", jobPath(job, "/items:run"), { body: { items, values, date } })
+    : await request("POST", jobPath(job, "/run"), { query: { date }, body: values });
   const id = headers.get("X-Orrery-Execution") ?? "";
   if (id) follow(job, id);
   else toast(`Started ${job}.`);

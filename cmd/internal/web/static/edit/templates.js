@@ -103,6 +103,16 @@ stop_after: 3           # failures
 command: echo "billing $customer"
 `
   ],
+  roll: [
+    "An approved roll", `name: my-job
+params: {release: {}}
+approval: true          # or {role: write, second_person: true, within: 8h}
+targets: all
+parallel: [1, 25%]      # one member first, then a quarter at a time
+stop_after: 10%         # of the members have failed
+command: echo "installing $release"
+`
+  ],
   file: [
     "For each file", `name: my-job
 triggers:               # or call, kafka, nats, rabbitmq

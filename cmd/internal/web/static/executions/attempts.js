@@ -14,17 +14,18 @@ const most = 12;
 const ms = (at) => instant(at)?.getTime() ?? 0;
 
 /**
- * course draws the attempts and waits of an execution.
+ * course draws the attempts and waits of an execution. It begins after an approval, which may have taken hours.
  * @param {Part[]} parts one for each member that it runs on, or some of its items
  * @param {object} o
  * @param {Part} [o.chosen]
  * @param {(slot: number) => string} o.address of a part
+ * @param {(x: Part) => Child} [o.badge] replaces that of its state
  * @param {boolean} o.all
  * @param {() => void} [o.more] shows all
  */
 export function course(parts, o) {
   const now = Date.now();
-  const from = Math.min(...parts.map((x) => Math.min(ms(x.due) || Infinity, ms(x.created_at))));
+  const from = Math.min(...parts.map((x) => ms(x.approval?.at) || Math.min(ms(x.due) || Infinity, ms(x.created_at))));
   const end = Math.max(from + 1, ...parts.map((x) => endOf(x, now)));
   const to = parts[0].item ? end + (end - from) / 50 : end; // a short last item would be clipped
   const order = parts.map((x) => ({ x, slot: Number(x.id.split(".")[1] ?? 0) }));
@@ -39,7 +40,7 @@ export function course(parts, o) {
   function label(x, slot) {
     if (parts.length === 1 && !x.item) return where(x) || "no member yet";
     const link = { href: o.address(slot), "aria-current": x.id === o.chosen?.id ? "true" : null, "data-row": true };
-    return [h("a", link, x.item || where(x) || `member ${slot + 1}`), badge(x.state)];
+    return [h("a", link, x.item || where(x) || `member ${slot + 1}`), o.badge?.(x) ?? badge(x.state)];
   }
   return [
     timeline({
@@ -102,8 +103,9 @@ function bars(x, now) {
     if (to > from) all.push({ from, to, state, caption: `${caption} ${span((to - from) / 1000)}`, text });
   };
   const created = ms(x.created_at);
-  if (ms(x.due) && !x.backfill && !x.repairs) add(ms(x.due), created, "late", "Waited for a leader or a pause for");
-  let at = created;
+  if (ms(x.due) && !x.backfill && !x.repairs && !x.approval)
+    add(ms(x.due), created, "late", "Waited for a leader or a pause for");
+  let at = ms(x.approval?.at) || created;
   const attempts = x.attempts ?? [];
   attempts.forEach((attempt, i) => {
     const begun = ms(attempt.assigned_at);
@@ -122,8 +124,8 @@ function bars(x, now) {
     });
     at = ended;
   });
-  if (x.state === "backoff") add(at, endOf(x, now), "backoff", "Has waited to retry for");
-  else if (x.state === "queued") add(at, now, "queued", "Has waited for");
+  if (x.state === "backoff" && x.attempt > 0) add(at, endOf(x, now), "backoff", "Has waited to retry for");
+  else if (x.state === "queued" || x.state === "backoff") add(at, now, "queued", "Has waited for");
   return all;
 }
 

@@ -86,6 +86,10 @@ const reasons = [
   "resumed",
   "restored",
   "no_ping",
+  "parameters",
+  "incomplete",
+  "rejected",
+  "unapproved",
 ].map((reason) => /** @type {[string, string]} */ ([reason, reasonText({ reason })]));
 
 /** rare are the filters under "More filters"; the API gets the plain ones as they are. */
@@ -138,7 +142,7 @@ export function pastFilter(page, query) {
       onchange: (/** @type {Event} */ event) => page.setQuery({ grep: given(event) }, { push: true })
     }),
     h("details", { open: rare.some((name) => query.get(name)) }, h("summary", null, "More filters"),
-      h("div", { class: "bar" }, text(page, query, "search", "Value, key or name"),
+      h("div", { class: "bar" }, text(page, query, "search", "Value, item, key or name"),
         text(page, query, "job", "Job, full name"), text(page, query, "member", "Member"),
         text(page, query, "param", "Parameter", { placeholder: "name=value", pattern: "[^=]+=.+" }),
         text(page, query, "key", "Key"), text(page, query, "by", "Started by"),

@@ -3,8 +3,10 @@
 import {request} from "../api.js";
 import {h} from "../dom.js";
 import {panel} from "../panel.js";
-import {executionAddress} from "../parts.js";
+import {badge, executionAddress} from "../parts.js";
 import {course} from "./attempts.js";
+import {itemDetails} from "./item.js";
+import {itemState} from "./standing.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
@@ -22,8 +24,13 @@ export function itemList(page, id, whole, show) {
   let limit = first;
   /** @type {Execution | undefined} */
   let chosen;
-  const search = h("input",
-    { type: "search", "aria-label": "Find an item", placeholder: "Find an item", oninput: () => list.refresh() });
+  const search = h("input", {
+    type: "search",
+    "aria-label": "Find an item",
+    placeholder: "Find an item",
+    value: page.query.get("search"),
+    oninput: () => list.refresh()
+  });
   const list = panel({
     signal: page.signal,
     class: "items",
@@ -41,42 +48,39 @@ export function itemList(page, id, whole, show) {
       }
       return { items: /** @type {Execution[]} */ (data), total: Number(headers.get("X-Total-Count")) };
     },
-    view: ({ items, total }) => [items.length
-        ? course(
-            items, { chosen, all: true, address: (slot) => `${executionAddress(whole().job_name, id)}?slot=${slot}` })
-        : h("p", null, "No item matches."),
-      h("p", { class: "item-line" },
-        total > items.length
-          && h("button", {
-               class: "small",
-               onclick: () => {
-                 limit += step;
-                 list.refresh();
-               }
-             },
-            `Show more of ${total}`),
-        chosen
-          && h("span", null, h("b", null, chosen.item), ` (${chosen.id}): `, chosen.waits_for ?? chosen.state,
-            chosen.node_name && ` on ${chosen.node_name}`,
-            Object.entries(chosen.results ?? {}).map(([name, text]) => [" ", h("code", null, `${name}=${text}`)])))],
+    view: ({ items, total }) => [items.length > 0 ? timeline(items) : search.value && h("p", null, "No item matches."),
+      total > items.length
+        && h("p", { class: "item-line" }, h("button", { class: "small", onclick: more }, `Show more of ${total}`)),
+      chosen && itemDetails(chosen, whole())],
   });
+
+  /** @param {Execution[]} items */
+  function timeline(items) {
+    const address = (/** @type {number} */ slot) => `${executionAddress(whole().job_name, id)}?slot=${slot}`;
+    return course(items, { chosen, address, all: true, badge: (x) => badge(...itemState(x)) });
+  }
+
+  function more() {
+    limit += step;
+    list.refresh();
+  }
+
   const bar = h("div", { class: "shares", "data-own": true, "aria-hidden": "true" });
   return {
     node: h("div", null, h("div", { class: "item-line" }, bar, search), list.node),
     redraw: list.redraw,
     refresh() {
       const p = /** @type {import("../../api").Progress} */ (whole().progress);
-      bar.replaceChildren(...Object
-          .entries({
-            succeeded: p.succeeded,
-            failed: p.failed,
-            running: p.running,
-            skipped: p.cancelled + p.not_started,
-            queued: p.waiting
-          })
-          .map(
-            ([state, n]) => h("span", { class: `span is-${state}`, hidden: !n, style: { "flex-grow": String(n) } })));
-      search.hidden = p.total <= first;
+      const shares = Object.entries({
+        succeeded: p.succeeded + (p.settled ?? 0),
+        failed: p.failed,
+        running: p.running,
+        skipped: p.cancelled + p.not_started + (p.left ?? 0),
+        queued: p.waiting + (p.awaited ?? 0) + (p.away ?? 0)
+      });
+      bar.replaceChildren(...shares.map(
+        ([state, n]) => h("span", { class: `span is-${state}`, hidden: !n, style: { "flex-grow": String(n) } })));
+      search.hidden = !search.value && shares.reduce((sum, [, n]) => sum + n, 0) <= first;
       list.refresh();
     },
   };

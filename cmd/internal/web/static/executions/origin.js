@@ -25,6 +25,7 @@ export function starter({trigger, caller, source, by = ""}) {
 export function origin(x) {
   const who = starter(x);
   const cause = x.marked ? "marked as done"
+    : x.follow_up        ? "follow-up"
     : who && (x.trigger || x.cause === "manual")
     ? ""
     : causes[x.cause] ?? x.cause;

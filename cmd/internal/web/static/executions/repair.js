@@ -3,30 +3,51 @@
 import {get, request} from "../api.js";
 import {confirm, toast} from "../dialog.js";
 import {h} from "../dom.js";
-import {ask} from "../form.js";
+import {ask, mistakes} from "../form.js";
 import {go, stays} from "../navigation.js";
 import {valueLines} from "../params.js";
+import {grouped} from "../parts.js";
 import {plural} from "../time.js";
 import {warnings} from "./cut.js";
+import {unfinished} from "./standing.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 /** @typedef {import("../../api").Attention} Attention */
 
+/** named is how many items a dialog names. */
+const named = 10;
+
 /**
  * repair sends the request, and opens the execution that it makes. With stay, or if the user has left the page,
  * it follows the execution in a message.
- * @param {Execution} x
- * @param {"retry" | "done"} how
- * @param {Record<string, string>} [values]
+ * @param {string} job
+ * @param {string} path below that of the executions, such as 17/retry
+ * @param {unknown} [body]
  * @param {boolean} [stay]
  */
-async function repair(x, how, values, stay) {
+export async function repair(job, path, body, stay) {
   const stayed = stays();
-  const { headers } = await request("POST", `v1/executions/${x.group}/${how}`, { body: values });
+  const { headers } = await request("POST", `v1/executions/${path}`, { body });
   const id = headers.get("X-Orrery-Execution") ?? "";
-  if (stay || !stayed()) (await import("../run.js")).follow(x.job_name, id);
+  if (stay || !stayed()) (await import("../run.js")).follow(job, id);
   else go(`#/executions/${id}`);
   for (const warning of warnings(headers)) toast(`Warning: ${warning}`, "bad", { stays: true });
+}
+
+/**
+ * retried says what a retry runs.
+ * @param {readonly Execution[]} parts of one execution
+ * @param {number} left how many of them did not succeed
+ */
+function retried(parts, left) {
+  const p = parts[0].progress;
+  if (left === 0 && p?.away) {
+    return `Unless a job after it needs a retry, it runs on the ${plural(p.away, "absent member")}`;
+  }
+  if (left === 0) return "The jobs after it that did not succeed run again";
+  if (p && unfinished(p) > 0) return `Only the ${plural(unfinished(p), p.of)} that did not succeed will run again`;
+  if (p?.awaited) return "Only items that have since succeeded in the job before it will run";
+  return parts.length > 1 ? `It runs again on ${left} of ${parts.length} members` : "It runs again";
 }
 
 /**
@@ -37,42 +58,39 @@ async function repair(x, how, values, stay) {
 export function retry(parts, o = {}) {
   const [x] = parts;
   const left = parts.filter((part) => part.state !== "succeeded").length;
-  const what = left === 0 ? "The jobs after it that did not succeed run again"
-    : x.progress
-    ? `Only the ${plural(x.progress.total - x.progress.succeeded, x.progress.of)} that did not succeed will run again`
-    : parts.length > 1
-    ? `It runs again on ${left} of ${parts.length} members`
-    : "It runs again";
+  const awaited = x.progress?.awaited ?? 0;
   const changed =
     left > 0 && (Boolean(x.values?.length) || x.reason === "parameters") && valueLines("Parameters to change");
   return ask(`Retry execution ${x.group} of ${x.job_name}?`,
     [
-      h("p", null,
-        `${what}, with the same parameters and date, and today’s definition. ` +
-          "Jobs that wait for a success then follow."),
+      h("p", null, `${retried(parts, left)}, with the same parameters and date, and today’s definition.`,
+        (left > 0 || !x.progress?.away) && " Jobs that wait for a success then follow."),
+      awaited > 0 && h("p", null, `${plural(awaited, "awaited item")} will follow the repair of the job before it.`),
       changed && changed.node
     ],
-    { does: "Retry", act: async () => repair(x, "retry", changed ? changed.values() : undefined, o.stay) });
+    {
+      does: "Retry",
+      act: async () => repair(x.job_name, `${x.group}/retry`, changed ? changed.values() : undefined, o.stay)
+    });
 }
 
 /**
  * retryAll asks, and retries executions in their order. One that is refused does not keep the others from it.
  * @param {readonly number[]} ids
  * @param {import("../dom.js").Child} [which] describes them
- * @param {() => Promise<number[]>} [undone] those that still need it, once the user has agreed
+ * @param {(id: number) => Promise<void>} [check] throws if one no longer needs it, once the user has agreed
  * @returns {Promise<boolean>} false if the user declined
  */
-export async function retryAll(ids, which, undone) {
+export async function retryAll(ids, which, check) {
   if (!(await confirm(`Retry ${plural(ids.length, "execution")}?`,
         [h("p", null, "They run again with the same parameters and dates, and their chains continue."), which],
         "Retry"))) {
     return false;
   }
   const refusals = [];
-  const still = await undone?.() ?? ids;
   for (const id of ids) {
     try {
-      if (!still.includes(id)) throw new Error("its work is done, under way or dismissed by now");
+      await check?.(id);
       await request("POST", `v1/executions/${id}/retry`);
     } catch (error) {
       refusals.push(`${id}: ${/** @type {Error} */ (error).message}`);
@@ -88,35 +106,61 @@ export async function retryAll(ids, which, undone) {
 }
 
 /**
- * curedBy returns the executions whose retries cure some entries, oldest first.
- * @param {readonly Attention[]} all
+ * retryEntries is retryAll for the cures of some entries, oldest first. It leaves out those that have ended while it
+ * asked.
+ * @param {readonly Attention[]} entries whose cure is a retry
  */
-const curedBy = (all) =>
-  all.filter(({ cure }) => cure.action === "retry").map(({ cure }) => Number(cure.execution)).sort((a, b) => a - b);
-
-/**
- * retryEntries is retryAll for the cures of some entries. It leaves out those that have ended while it asked.
- * @param {readonly Attention[]} all
- */
-export function retryEntries(all) {
-  const jobs = [...new Set(all.map((a) => a.job))];
-  const undone = async () => curedBy((await Promise.all(jobs.map((job) => get("v1/attention", { job })))).flat());
+export function retryEntries(entries) {
+  const byCure = [...grouped(entries, ({ cure }) => cure.execution).values()];
+  const all = byCure.map((same) => same.find((a) => a.job === a.cure.job) ?? same[0]); // the others only await it
+  const jobs = new Map(all.map(({ job, cure }) => [Number(cure.execution), job]));
+  /** @type {Map<string | undefined, Attention[]>} by job */
+  const current = new Map();
+  /** @param {number} id */
+  async function check(id) {
+    const job = jobs.get(id);
+    if (!current.has(job)) current.set(job, await get("v1/attention", { job }));
+    if (!current.get(job)?.some(({ cure }) => cure.action === "retry" && Number(cure.execution) === id)) {
+      throw new Error("its work is done, under way or dismissed by now");
+    }
+  }
   const which = all.map(
     ({ cure, cause }) =>
       h("p", null, h("b", null, `${cure.job} ${cure.execution}`), `: ${cause}`, cure.advice && `; ${cure.advice}`));
-  return retryAll(curedBy(all), which, undone);
+  return retryAll([...jobs.keys()].sort((a, b) => a - b), which, check);
+}
+
+/**
+ * neverStarted warns of the items of an execution that have had no attempt, in it or before it.
+ * @param {Execution} x
+ */
+async function neverStarted(x) {
+  if (!x.progress) return null;
+  /** @type {Execution[]} */
+  const all =
+    await get(`v1/executions/${x.group}/items`, { state: "failed,lost,cancelled,skipped", output_size_limit: 1 });
+  const never = all.filter((one) => !one.attempt && !one.marked && (!one.earlier || one.state === "skipped"));
+  if (never.length === 0) return null;
+  const names = never.slice(0, named).map(({ item = "" }) => item.slice(0, 60)).join(", ");
+  const warning = [
+    h("b", null, `${plural(never.length, x.progress.of)} never started, and will not run: `), names,
+    never.length > named && ` and ${never.length - named} more`,
+    ". To run the rest, mark or skip only what is in the way, and then retry."
+  ];
+  return mistakes([warning], "odd");
 }
 
 /**
  * markDone asks for results, and records a success without running anything.
  * @param {Execution} x
  */
-export function markDone(x) {
+export async function markDone(x) {
   const results = valueLines("Results to hand on");
   return ask(`Mark execution ${x.group} of ${x.job_name} as done?`,
     [
       h("p", null, "It counts as a success without running, and jobs that wait for one follow. The record names you."),
+      await neverStarted(x),
       results.node,
     ],
-    { does: "Mark as done", act: async () => repair(x, "done", results.values()) });
+    { does: "Mark as done", act: async () => repair(x.job_name, `${x.group}/done`, results.values()) });
 }

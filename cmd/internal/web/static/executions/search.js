@@ -7,13 +7,16 @@ import {mistakes} from "../form.js";
 import {team} from "../navigation.js";
 import {plain} from "../output/ansi.js";
 import {badge, executionAddress, jobAddress, time} from "../parts.js";
-import {plural, when} from "../time.js";
+import {digits, plural, when} from "../time.js";
 import {warnings} from "./cut.js";
 
 /** @typedef {import("../../api").Execution} Execution */
 
-/** A search stops after so many executions, or so many with matches, until it is continued. */
+/** A search stops after so many whole executions, or so many with matches, until it is continued. */
 const mostSearched = 1000, mostFound = 100;
+
+/** unfolded is how many items or members of one execution are shown at first. */
+const unfolded = 5;
 
 /** atOnce leaves the browser connections for the rest of the page. */
 const atOnce = 4;
@@ -28,7 +31,7 @@ export function search(text, filter, signal) {
   const grep = text.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&");
   const title = h("h1"), notes = h("div"), found = h("ul", { class: "rows" });
   const button = h("button", { class: "small", onclick: () => (running ? running.abort() : run()) });
-  /** @type {Execution[]} listed, and not searched yet */
+  /** @type {Execution[]} parts that are listed, and not searched yet */
   const waiting = [];
   /** @type {string[]} */
   const gaps = [];
@@ -39,12 +42,16 @@ export function search(text, filter, signal) {
   /** @type {AbortController | null} */
   let running = null;
   let searched = 0, hits = 0, reached = "", completeSince = "", problem = "";
+  const items = { searched: 0, hits: 0 };
+  /** latest is the execution whose parts are being searched. */
+  let latest = { group: 0, hits: 0, add: folding(found) };
 
   function draw() {
     const more = before !== null || waiting.length > 0;
     const among = `${more ? "the latest " : ""}${plural(searched, "execution")}`;
     const backTo = more && reached ? `, back to ${when(new Date(reached))}` : "";
-    show(title, `${running ? "Searching: found" : "Found"} in ${hits} of ${among}${backTo}`);
+    const inItems = items.searched ? ` (${digits(items.hits)} of ${plural(items.searched, "item")})` : "";
+    show(title, `${running ? "Searching: found" : "Found"} in ${hits} of ${among}${inItems}${backTo}`);
     show(button, running ? "Stop" : "Search older ones");
     button.hidden = !running && !more;
     show(notes, mistakes(problem ? [problem] : []),
@@ -64,13 +71,14 @@ export function search(text, filter, signal) {
     running = new AbortController();
     const stop = running.signal;
     const until = [searched + mostSearched, hits + mostFound];
+    const continues = () => waiting[0]?.group === latest.group || (searched < until[0] && hits < until[1]);
     problem = "";
     try {
-      while (searched < until[0] && hits < until[1] && (waiting.length > 0 || before !== null)) {
+      while (continues() && (waiting.length > 0 || before !== null)) {
         draw();
         if (waiting.length === 0) await list(stop);
         for (const { x, attempts } of await Promise.all(waiting.slice(0, atOnce).map((x) => searchPart(x, stop)))) {
-          add(x, attempts);
+          if (continues()) add(x, attempts);
         }
       }
     } catch (error) {
@@ -118,25 +126,72 @@ export function search(text, filter, signal) {
    */
   function add(x, attempts) {
     waiting.shift();
-    [searched, reached] = [searched + 1, x.created_at];
-    if (attempts.some(({ total }) => total)) hits++;
-    for (const { n, lines, total, missing } of attempts) {
-      if (missing) gaps.push(`${x.job_name} ${x.id}: ${missing}`);
-      const address = `${executionAddress(x.job_name, x.id)}?attempt=${n}`;
-      if (total) {
-        found.append(h("li", null,
-          h("a", { href: address, "aria-label": `Execution ${x.id} of ${x.job_name}` }, time(x.created_at)),
-          h("a", { href: jobAddress(x.job_name) }, x.job_name), badge(x.state),
-          h("span", { class: "soft" }, x.attempt > 1 && `attempt ${n}, `, plural(total, "line")),
-          lines.map(({ line, data }) => h("a", { class: "mono", href: `${address}&line=${line}` },
-                      h("span", { class: "soft" }, `${line} `), excerpt(plain(data), grep)))));
-      }
+    if (x.group !== latest.group) {
+      latest = { group: x.group, hits: 0, add: folding(found) };
+      searched++;
+      reached = x.created_at;
     }
+    if (x.item && attempts.length > 0) items.searched++;
+    for (const { missing } of attempts) {
+      if (missing) gaps.push(`${x.job_name} ${x.id}${x.item ? ` (${x.item})` : ""}: ${missing}`);
+    }
+    const matching = attempts.filter(({ total }) => total > 0);
+    if (matching.length === 0) return;
+    if (latest.hits === 0) hits++;
+    if (x.item) items.hits++;
+    latest.hits++;
+    latest.add(x, () => matching.map((attempt) => row(x, attempt, grep)));
   }
 
   signal.addEventListener("abort", () => running?.abort());
   run();
   return h("div", { class: "output-search" }, h("header", null, title, button), notes, found);
+}
+
+/**
+ * folding returns a function that adds the rows of one execution's parts to a list. Those after the first few are made
+ * only when a button is pressed, since a thousand items may all match.
+ * @param {HTMLElement} list
+ * @returns {(x: Execution, rows: () => HTMLElement[]) => void}
+ */
+function folding(list) {
+  /** @type {(() => HTMLElement[])[]} */
+  const folded = [];
+  let room = unfolded;
+  const unfold = () => {
+    const rows = folded.flatMap((make) => make());
+    room = Infinity;
+    more.replaceWith(...rows);
+    rows[0].querySelector("a")?.focus();
+  };
+  const more = h("li");
+  return (x, rows) => {
+    if (room > 0) {
+      room--;
+      return list.append(...rows());
+    }
+    folded.push(rows);
+    const others = plural(folded.length, x.item ? "more item" : "more member");
+    show(more, h("button", { class: "small", onclick: unfold }, `Show ${others} of ${x.job_name} ${x.group}`));
+    if (!more.parentNode) list.append(more);
+  };
+}
+
+/**
+ * row shows the matches in one attempt.
+ * @param {Execution} x
+ * @param {import("../../api").Matches & {n: number}} attempt
+ * @param {string} pattern
+ */
+function row(x, { n, lines, total }, pattern) {
+  const address = `${executionAddress(x.job_name, x.id)}?attempt=${n}`;
+  const part = x.item || (x.id.includes(".") && x.node_name);
+  return h("li", null,
+    h("a", { href: address, "aria-label": `Execution ${x.id} of ${x.job_name}` }, time(x.created_at)),
+    h("a", { href: jobAddress(x.job_name) }, x.job_name), part && h("b", { title: part }, part), badge(x.state),
+    h("span", { class: "soft" }, x.attempt > 1 && `attempt ${n}, `, plural(total, "line")),
+    lines.map(({ line, data }) => h("a", { class: "mono", href: `${address}&line=${line}` },
+                h("span", { class: "soft" }, `${line} `), excerpt(plain(data), pattern))));
 }
 
 /**

@@ -30,6 +30,7 @@ import {isRedacted} from "../markers.js";
 import {instant, schedule} from "../time.js";
 import {addresses} from "./addresses.js";
 import {attentionNotices} from "./attention.js";
+import {describeFanOut} from "./items.js";
 import {runsOf} from "./runs.js";
 
 /** @typedef {import("../../api").Job} Job */
@@ -40,7 +41,7 @@ import {runsOf} from "./runs.js";
  * @property {Job} job
  * @property {Execution[]} runs the last twenty that ran
  * @property {Execution} [last] the newest of all, which may have been skipped
- * @property {Execution} [failure] the latest run that has ended, with the end of its output, if it failed
+ * @property {Execution} [failure] the latest run that has ended, if it failed, or its first failed item; with output
  * @property {import("../../api").Streak} [failing]
  * @property {import("../../api").Attention[]} attention why it needs that, and which jobs wait for its repair
  * @property {string} [command] what it runs, in one line
@@ -64,7 +65,7 @@ export function head(summary, refresh) {
     h("div", { class: "title" }, h("h1", null, job.displayname || name),
       job.displayname && job.displayname !== name && h("p", { class: "soft" }, h("code", null, name)),
       h("p", { class: "state" }, sentence(summary), " ",
-        runs[0] && runs[0].id !== failure?.id
+        runs[0] && runs[0].group !== failure?.group
           && h("a", { href: executionAddress(name, runs[0].id) }, isOpen(runs[0]) ? "Follow the log" : "See the log"))),
     attentionNotices(name, attention),
     failure && lastOutput(failure, summary.failing),
@@ -79,10 +80,9 @@ export function head(summary, refresh) {
           job.schedule_text || job.schedule || "no schedule"),
         scopeOf(job) && h("span", null, "in scope ", scopeOf(job)),
         owner && h("span", null, "owned by ", mail ? h("a", { href: mail }, owner) : owner),
-        job.each
-          && h("span", null,
-            typeof job.each === "number" ? `in ${job.each} shards` : `for each ${Object.keys(job.each)[0]}`),
-        job.parallel && h("span", null, `${job.parallel} at a time`),
+        describeFanOut(job).map((phrase) => h("span", null, phrase)),
+        job.member_of && h("span", null, "on the member of ", jobLink(job.member_of)),
+        job.approval && h("span", null, describeApproval(job.approval)),
         job.uses
           && h("span", null, "uses ",
             Object.entries(job.uses).map(([resource, amount]) => `${resource}: ${amount}`).join(", ")),
@@ -111,6 +111,10 @@ export function head(summary, refresh) {
   ];
 }
 
+/** @param {NonNullable<Job["approval"]>} rule */
+const describeApproval = ({ role, second_person: second, within }) => [`approved by a ${second ? "second " : ""}person`,
+  role && ` with the role ${role}`, within && ` within ${within}`];
+
 /**
  * lastOutput shows the end of a failed run's output, with a link to the full log.
  * @param {Execution} x
@@ -122,6 +126,7 @@ function lastOutput(x, failing) {
   return h("section", { class: "failure", "data-key": "failure", "aria-label": "The latest failure" },
     h("header", null, h("b", null, failing ? ["Failing ", streak(failing)] : "The latest failure"),
       h("a", { class: "button small", href: executionAddress(x.job_name, x.id) }, "Full log")),
+    x.item && h("p", { class: "soft" }, x.item.slice(0, lineLength), ": ", reasonText(x)),
     lines.length ? h("pre", null, lines.join("\n")) : h("p", { class: "soft" }, "No output."));
 }
 

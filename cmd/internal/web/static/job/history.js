@@ -3,6 +3,7 @@
 import {jobPath, request} from "../api.js";
 import {h} from "../dom.js";
 import {completeSince, cutNote, warningNotes, warnings} from "../executions/cut.js";
+import {namedItems} from "../executions/named.js";
 import {chosenValues, origin} from "../executions/origin.js";
 import {touches} from "../live.js";
 import {panel} from "../panel.js";
@@ -48,6 +49,7 @@ export function history(page, job) {
   let since = null;
   /** @type {string[][]} the warnings of the first page, and of older ones */
   const warned = [[], []];
+  const named = namedItems(() => list.redraw(), page.signal);
 
   /** @param {string} [from] @param {AbortSignal} [signal] */
   async function read(from, signal) {
@@ -114,7 +116,9 @@ export function history(page, job) {
                 : empty(since ? "No execution is kept." : "It has never run."))
           : h("ul", { class: "rows history", onpointerleave: () => fresh > 0 && list.redraw() },
               spans(shown).map(
-                (part) => (part.length > 1 || part[0].state === "skipped" ? skipped(part, job) : row(part[0], job)))),
+                (part) => (part.length > 1 || part[0].state === "skipped"
+                    ? skipped(part, job)
+                    : row(part[0], job, named(part[0], query.get("search")))))),
         cutNote(since, before !== "", all.at(-1)?.created_at),
         warningNotes(new Set(warned.flat())),
         before && action({ label: "Show more", role: "read", class: "more", act: older }),
@@ -139,7 +143,7 @@ export function history(page, job) {
   const bar = h("div", { class: "bar history-filter" });
   const drawBar = () => {
     bar.replaceChildren(
-      text("search", "Find a run", "Find a run", "By a value, the key of its booking, or who started it"),
+      text("search", "Find a run", "Find a run", "By a value, an item, the key of its booking, or who started it"),
       ...filters.map(([name, choices]) => select(name, choices)), text("member", "Member", "Any member"),
       h("a", { href: `#/executions?job=${encodeURIComponent(job)}` }, "More filters"));
   };
@@ -201,15 +205,16 @@ function spans(all) {
 /**
  * @param {Execution} x
  * @param {string} job
+ * @param {import("../dom.js").Child} items that a search has found
  */
-function row(x, job) {
+function row(x, job, items) {
   const began = !x.started_at.startsWith("0001-");
   const open = x.finished_at.startsWith("0001-");
   const why =
     x.retry_at && open ? ["retries ", time(x.retry_at, { ago: true })] : (open && x.waits_for) || reasonText(x);
   return h("li", { "data-key": x.id, "data-row": true },
     h("a", { href: executionAddress(job, x.id) }, time(began ? x.started_at : x.created_at)),
-    h("span", null, badge(x.state)), h("span", { class: "why" }, why, why && " · ", origin(x), chosenValues(x)),
+    h("span", null, badge(x.state)), h("span", { class: "why" }, why, why && " · ", origin(x), chosenValues(x), items),
     h("span", { class: "soft member" }, x.node_name, x.attempt > 1 && `, attempt ${x.attempt}`),
     h("span", { class: "end" }, began && (open ? lasting(x.started_at) : span(took(x)))));
 }

@@ -31,7 +31,7 @@ const recheck = 5000;
 const keyOf = (a) => [a.kind === "paused" ? "failed" : a.kind, a.job,
   ...a.bookings ? ["bookings"]
     : a.owed    ? [a.date, a.since, a.behind, a.booking, JSON.stringify(a.params)]
-    : a.kind === "stuck"
+    : a.kind === "stuck" || a.kind === "approval"
     ? [a.execution]
     : []].join(" ");
 
@@ -112,8 +112,8 @@ export function needingAttention(signal) {
     const total = overview?.all_attention ?? 0;
     const fresh = (overview?.attention ?? []).filter((a) => !rows.has(keyOf(a)) && began(a) >= floor).length;
     const resolved = all.filter((row) => row.resolved).length;
-    const retried =
-      [...new Map(open.filter((row) => row.cure.action === "retry").map((row) => [row.cure.execution, row])).values()];
+    const retried = open.filter((row) => row.cure.action === "retry");
+    const retries = new Set(retried.map((row) => row.cure.execution)).size;
     const renew = () => {
       adopt();
       draw();
@@ -132,8 +132,7 @@ export function needingAttention(signal) {
             fresh > 0 ? h("button", { class: "primary small", onclick: renew },
                           `${fresh}${fresh === overview?.attention.length && total > fresh ? "+" : ""} new`)
                       : resolved > 0 && h("button", { class: "small", onclick: renew }, `Hide ${resolved} resolved`)),
-          retried.length > 1
-            && action({ label: `Retry all ${retried.length}…`, role: "run", class: "small", act: retryAll }))),
+          retries > 1 && action({ label: `Retry all ${retries}…`, role: "run", class: "small", act: retryAll }))),
       h("ul", { class: "rows" }, all.slice(0, most).map(row)),
       all.length > most
         ? h("footer", null, h("button", { class: "plain", onclick: more }, `Show ${all.length - most} more`))

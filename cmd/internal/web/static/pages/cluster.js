@@ -126,7 +126,7 @@ async function known(signal) {
   /** @type {Map<string, number>} */
   const by = new Map();
   for (const x of /** @type {import("../../api").Execution[]} */ (running?.data ?? [])) {
-    for (const name of x.members?.length ? x.members : [x.node_name]) by.set(name, (by.get(name) ?? 0) + 1);
+    by.set(x.node_name, (by.get(x.node_name) ?? 0) + 1);
   }
   return { members, peers, running: running && by, more: Boolean(running?.headers.get("X-Orrery-More")) };
 }
@@ -235,6 +235,10 @@ const words = /** @type {Record<string, string>} */ ({
   put_resource: "saved the resource",
   delete_resource: "deleted the resource",
   release_execution: "released",
+  approve_execution: "approved a run of",
+  reject_execution: "rejected a run of",
+  weaken_approval: "weakened the approval of",
+  bypass_approval: "bypassed the approval of",
   retry_execution: "retried",
   mark_done: "marked as done",
   cancel_booking: "cancelled a booking of",
@@ -325,12 +329,17 @@ export function audit(page, who) {
   return list;
 }
 
+/** remarked are the actions whose rows have a remark. */
+const remarked = [
+  "release_booking", "discard_booking", "acknowledge", "dismiss", "approve_execution", "reject_execution",
+  "weaken_approval", "run_job", "retry_execution", "mark_done", "cancel_execution"
+];
+
 /**
- * remark is what a row says besides its job: a key, a number of bookings, or a note.
+ * remark is what a row says besides its job: a key, a number of bookings, items, or a note.
  * @param {Row} row
  */
-const remark = ({ job, about, action }) =>
-  job && about && ["release_booking", "discard_booking", "acknowledge", "dismiss"].includes(action) && ` (${about})`;
+const remark = ({ job, about, action }) => job && about && remarked.includes(action) && ` (${about})`;
 
 /** @param {Row} row */
 function subject(row) {

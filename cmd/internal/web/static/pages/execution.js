@@ -37,12 +37,13 @@ import {instant, plural, span} from "../time.js";
  * @typedef {import("../../api").Execution & {job_version?: number, retry_at?: string, children?: {job_name: string,
  * execution: string}[]}} Part
  */
+/** @typedef {import("../executions/approval.js").Question} Question */
 /** @typedef {import("../job/runs.js").Run} Run */
 /**
  * @typedef {{before: Run[], next: Run[], zone?: string, params?: string[]}} Around runs of the job beside this one,
  * the nearest first, the job's zone, and its parameters in order
  */
-/** @typedef {{parts: Part[], why: Why | null, part: Part}} Loaded */
+/** @typedef {{parts: Part[], why: Why | null, part: Part, question?: Question}} Loaded */
 
 /** causes has a label for each cause, and for each kind of trigger. */
 const causes = /** @type {Record<string, string>} */ ({
@@ -59,6 +60,14 @@ const causes = /** @type {Record<string, string>} */ ({
   file: "A file",
   message: "A message",
 });
+
+/** @param {Part} x */
+function causeOf(x) {
+  if (x.marked) return "Marked as done";
+  if (x.follow_up) return "A follow-up, for items that came late";
+  if (x.completes) return "A repair, for members that were away";
+  return causes[x.trigger ?? x.cause] ?? x.cause;
+}
 
 /**
  * gone turns "not found" into null.
@@ -81,6 +90,8 @@ export function open(page) {
   let around = null;
   /** @type {ReturnType<typeof import("../executions/items.js").itemList> | undefined} */
   let items;
+  /** @type {((question: Question) => Child) | undefined} */
+  let asking;
   const place = h("div", { class: "item-list" });
 
   /**
@@ -89,9 +100,19 @@ export function open(page) {
    */
   const chosen = (parts) => parts[Number(query.get("slot") ?? slot ?? NaN)] ?? parts.find(isBad) ?? parts[0];
 
+  /** @param {Part} x @param {AbortSignal} signal */
+  async function loadQuestion(x, signal) {
+    if (x.approval?.state !== "waiting") return undefined;
+    const { questionOf, questionView } = await import("../executions/approval.js");
+    asking ??= questionView(about.refresh);
+    return questionOf(x, x.approval, signal);
+  }
+
+  /** @type {ReturnType<typeof panel>} */
   const about = panel({
     signal: page.signal,
-    when: (digest) => digest.more || digest.executions.some((x) => x.execution.split(".")[0] === id),
+    when: (digest) => digest.more || digest.executions.some((x) => x.execution.split(".")[0] === id)
+      || (Boolean(loaded?.part.approval) && digest.jobs.includes(loaded?.part.job_name ?? "")),
     load: async (signal) => {
       const path = `v1/executions/${encodeURIComponent(id)}`;
       const [parts, why] = await Promise.all(
@@ -100,10 +121,11 @@ export function open(page) {
         loaded = null;
         return null;
       }
-      loaded = { parts, why, part: chosen(parts) };
+      loaded = { parts, why, part: chosen(parts), question: await loadQuestion(parts[0], signal) };
       if (!page.signal.aborted) subject.scope = loaded.part.scope ?? "";
       page.title(`${loaded.part.job_name} ${id}`);
-      if (loaded.part.progress?.total) {
+      const { total, settled, left, awaited, away } = loaded.part.progress ?? {};
+      if (total || settled || left || awaited || away) {
         const { itemList } = await import("../executions/items.js");
         if (!items) {
           items = itemList(page, id, () => /** @type {Loaded} */ (loaded).part, (x) => output.update(x, query));
@@ -119,6 +141,7 @@ export function open(page) {
         return empty(
           `There is no execution ${id}, or it is no longer kept.`, h("a", { href: "#/executions" }, "See the latest"));
       }
+      if (loaded.question) return [head(loaded, id, around), asking?.(loaded.question), facts(loaded, around)];
       const hasCourse = loaded.part.state !== "skipped" && !loaded.part.progress && !loaded.part.problem;
       return [
         head(loaded, id, around),
@@ -218,9 +241,7 @@ function head(loaded, id, around) {
   const job = part.job_name;
   const [first, more] = sentence(loaded);
   const open = parts.some(isOpen);
-  const failed = parts.some((x) => x.state !== "succeeded");
-  const repairable = !open && !part.repaired_by && !part.skipped_to;
-  const repairs = () => import("../executions/repair.js");
+  const answerable = loaded.question && !loaded.question.approval.cannot_reject; // the question has the buttons
   /** @param {Run | undefined} to @param {string} text @param {string} name */
   const neighbour = (to, text, name) => (
     to ? h("a", {
@@ -244,45 +265,61 @@ function head(loaded, id, around) {
             .filter((line) => line.trim())
             .slice(-3)
             .join("\n")),
-      more && h("p", { class: "soft" }, more),
+      !loaded.question && more && h("p", { class: "soft" }, more),
       why?.rule
         && h("p", { class: "soft" }, "Decided by ", h("code", null, why.rule),
           why.unsaid ? ", which is the default." : ", set in the job.")),
-    h("div", { class: "actions" }, releasable.includes(part.wait ?? "") && action({
-      label: "Start anyway",
+    !answerable && actions(loaded, id));
+}
+
+/**
+ * @param {Loaded} loaded
+ * @param {string} id
+ */
+function actions({ part, parts }, id) {
+  const job = part.job_name;
+  const open = parts.some(isOpen);
+  const failed = parts.some((x) => x.state !== "succeeded");
+  const repairable = !open && !part.repaired_by && !part.skipped_to;
+  const away = Boolean(part.progress?.away);
+  const repairs = () => import("../executions/repair.js");
+  return h("div", { class: "actions" }, releasable.includes(part.wait ?? "") && action({
+    label: "Start anyway",
+    role: "run",
+    act: async () => {
+      if (!(await confirm(`Start execution ${id} of ${job} anyway?`,
+            `It has not started because ${part.waits_for}. It keeps its date; overlap and resources still apply.`,
+            "Start it", { stay: "Go back" }))) {
+        return;
+      }
+      await post(`v1/executions/${part.group}/release`);
+      toast("Released.");
+    },
+  }),
+    open && action({
+      label: "Cancel",
+      role: "run",
+      class: "danger",
+      act: () => cancel(job, id, Boolean(part.attempts?.length || part.progress)),
+    }),
+    repairable && (failed || away || Boolean(part.children?.length)) && action({
+      label: failed ? "Retry"
+        : away      ? "Complete the roll"
+                    : "Retry what failed after it",
+      role: "run",
+      class: failed && !part.progress?.awaited ? "primary" : "",
+      act: async () => (await repairs()).retry(parts)
+    }),
+    repairable && failed
+      && action({ label: "Mark as done", role: "run", act: async () => (await repairs()).markDone(part) }),
+    action({
+      label: open ? "Run another" : "Run again",
       role: "run",
       act: async () => {
-        if (!(await confirm(`Start execution ${id} of ${job} anyway?`,
-              `It has not started because ${part.waits_for}. It keeps its date; overlap and resources still apply.`,
-              "Start it", { stay: "Go back" }))) {
-          return;
-        }
-        await post(`v1/executions/${part.group}/release`);
-        toast("Released.");
-      },
-    }),
-      open && action({
-        label: "Cancel",
-        role: "run",
-        class: "danger",
-        act: () => cancel(job, id, Boolean(part.attempts?.length || part.progress)),
-      }),
-      repairable && (failed || Boolean(part.children?.length)) && action({
-        label: failed ? "Retry" : "Retry what failed after it",
-        role: "run",
-        class: failed ? "primary" : "",
-        act: async () => (await repairs()).retry(parts)
-      }),
-      repairable && failed
-        && action({ label: "Mark as done", role: "run", act: async () => (await repairs()).markDone(part) }),
-      action({
-        label: open ? "Run another" : "Run again",
-        role: "run",
-        act: async () => {
-          const next = await run(job, id);
-          if (next) go(executionAddress(job, next));
-        }
-      })));
+        const next = await run(job, id);
+        if (next) go(executionAddress(job, next));
+      }
+    }));
 }
 
 /**
@@ -290,7 +327,7 @@ function head(loaded, id, around) {
  * @param {Around | null} around
  */
 function facts({ part, parts }, around) {
-  const job = part.job_name;
+  const { job_name: job, approval } = part;
   const at = (/** @type {string | Date} */ instant) => time(instant, { zone: around?.zone });
   const begun = instant(part.attempts?.[0]?.assigned_at ?? part.started_at);
   const due = instant(part.due);
@@ -307,8 +344,12 @@ function facts({ part, parts }, around) {
       x.outcome && h("span", { class: "soft" }, ` ${x.outcome}`)));
   /** @type {[string, Child][]} */
   const loaded = [
-    ["Cause", part.marked ? "Marked as done" : causes[part.trigger ?? part.cause] ?? part.cause],
+    ["Cause", causeOf(part)],
     [part.marked ? "Marked by" : "Started by", starter(part)],
+    [
+      approval?.state === "rejected" ? "Rejected by" : "Approved by",
+      approval?.by && [approval.by, ", ", at(approval.at ?? ""), approval.note && [": ", h("q", null, approval.note)]]
+    ],
     ["Key", part.booking && h("code", null, part.booking)],
     ["Repairs", part.repairs && links([{ job_name: job, execution: part.repairs }])],
     ["Repaired by", part.repaired_by && links([{ job_name: job, execution: part.repaired_by }])],

@@ -6,11 +6,13 @@ import {h, show} from "../dom.js";
 import {cutNote, warningNotes} from "../executions/cut.js";
 import {clear, filterOf, pastFilter, periodOf, states} from "../executions/filter.js";
 import {byJob, feed, isLive} from "../executions/list.js";
+import {namedItems} from "../executions/named.js";
 import {chosenValues, origin} from "../executions/origin.js";
 import {search} from "../executions/search.js";
+import {onlyAwaits} from "../executions/standing.js";
 import {panel} from "../panel.js";
 import {action, badge, empty, executionAddress, isBad, jobAddress, lasting, reasonText, time} from "../parts.js";
-import {plural, span, when} from "../time.js";
+import {instant, plural, span, when} from "../time.js";
 
 /** @typedef {import("../executions/list.js").Run} Run */
 
@@ -18,7 +20,7 @@ import {plural, span, when} from "../time.js";
 const rowsAtOnce = 100;
 
 /** @param {Run} run */
-const isRetriable = (run) => isBad(run) && !run.part.repaired_by;
+const isRetriable = (run) => isBad(run) && !run.part.repaired_by && !onlyAwaits(run.part);
 
 /** @param {import("../navigation.js").Page} page */
 export function open(page) {
@@ -34,6 +36,7 @@ export function open(page) {
   let drawn = new Set();
   /** @type {Set<number>} */
   const chosen = new Set();
+  const named = namedItems(() => list.redraw(), page.signal);
 
   /** @type {ReturnType<typeof panel>} */
   const list = panel({
@@ -66,7 +69,7 @@ export function open(page) {
           retryChosen()),
         shown.length > 0
           ? h("ul", { class: "rows all-runs", onpointerleave: () => fresh > 0 && renew() },
-              shown.slice(0, rows).map((run) => row(run, chosen, list.redraw)))
+              shown.slice(0, rows).map((run) => row(run, chosen, list.redraw, named(run.part, query.get("search")))))
           : nothing(),
         (shown.length > rows || all.more) && action({ label: "Older", role: "read", class: "older", act: older }),
       ];
@@ -213,13 +216,14 @@ async function cancel(runs) {
  * @param {Run} run
  * @param {Set<number>} chosen
  * @param {() => void} redraw
+ * @param {import("../dom.js").Child} items that a search has found
  */
-function row(run, chosen, redraw) {
+function row(run, chosen, redraw, items) {
   const { part, job, id } = run;
   const why = !isLive(run) ? reasonText(part)
     : part.retry_at
     ? ["retries ", time(part.retry_at, { ago: true })]
-    : part.waits_for ?? "";
+    : part.waits_for ?? part.progress?.text ?? "";
   const cause = part.cause !== "scheduled" && origin(part);
   const values = chosenValues(part);
   return h("li", { "data-key": id, "data-row": true },
@@ -238,8 +242,10 @@ function row(run, chosen, redraw) {
       time(new Date(run.from))),
     h("a", { class: "of-job", href: jobAddress(job) }, job),
     h("span", null, badge(run.state, (part.skips ?? 0) > 1 ? `skipped ${plural(part.skips ?? 0, "time")}` : undefined)),
-    h("span", { class: "why" }, why, why && cause && " · ", cause, values && [" ", values]),
+    h("span", { class: "why" }, why, why && cause && " · ", cause, values && [" ", values], items),
     h("span", { class: "soft member" }, run.parts > 1 ? plural(run.parts, "member") : part.node_name),
     h("span", { class: "end" },
-      part.attempts?.length ? (isLive(run) ? lasting(new Date(run.from)) : span((run.to - run.from) / 1000)) : ""));
+      instant(part.started_at) || part.attempts?.length
+        ? (isLive(run) ? lasting(new Date(run.from)) : span((run.to - run.from) / 1000))
+        : ""));
 }

@@ -170,6 +170,12 @@ async function summarize(name, signal) {
       ? newest
       : await get(`v1/executions/${ended.id}`, { output_size_limit: tail }, signal).catch(() => []); // it may be gone
   }
+  if (parts[0]?.progress?.failed) { // its own output only counts the items
+    const query = { limit: 1, output_size_limit: tail };
+    /** @type {Execution[]} */
+    const first = await get(`v1/executions/${parts[0].group}/items`, query, signal).catch(() => []);
+    parts = [...first.filter((x) => x.attempt > 0), ...parts];
+  }
   return {
     job,
     runs,

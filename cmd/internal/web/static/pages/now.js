@@ -127,10 +127,13 @@ function drawVerdict(node, o) {
   const sentence = parts.length > 1 ? `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` : parts[0] ?? "";
   const problems = others(o);
   const minor = problems.length === 1 ? "One thing needs attention." : "Some things need attention.";
-  const [kind, text] = parts.length ? ["bad", `${sentence[0].toUpperCase()}${sentence.slice(1)}.`]
+  const onlyAsks = parts.length === 1 && counted.length === 1 && o.attention_kinds?.approval;
+  const alarm = onlyAsks ? "amber" : "bad";
+  const calm = o.all_acknowledged || known.size ? "Nothing new needs attention." : "All is well.";
+  const [kind, text] = parts.length ? [alarm, `${sentence[0].toUpperCase()}${sentence.slice(1)}.`]
     : problems.length
     ? ["amber", minor]
-    : ["good", o.all_acknowledged || known.size ? "Nothing new needs attention." : "All is well."];
+    : ["good", calm];
   show(node, h("h1", { class: kind }, text),
     counted.length > 2
       && h("p", null,

@@ -1,0 +1,107 @@
+//go:build linux
+
+package web_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+// putRelease writes a job that needs an approval, and whose command ends with a word.
+func putRelease(m *member, word string) {
+	m.t.Helper()
+	m.ask("POST", "v1/jobs:apply", fmt.Sprintf(`
+- name: release
+  scope: shop
+  description: Installs a release of the web shop.
+  params: {version: {}}
+  each: {region: [eu, us, asia]}
+  approval: {role: write, second_person: true, within: 8h}
+  command: |
+    echo "installing $version in $region"
+    echo %s
+`, word))
+}
+
+// askForRelease starts that job, and returns the path of its execution's page.
+func askForRelease(m *member, version string) string {
+	m.t.Helper()
+	m.ask("POST", "v1/jobs/release/run", fmt.Sprintf(`{"version":%q}`, version))
+	return "jobs/release/executions/" + executionsOf(m, "release", "")[0].ID
+}
+
+const approvalIsOff = `document.querySelector(".question footer .primary").ariaDisabled === "true"`
+
+func TestARunIsApproved_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	o := newOffice(t)
+	putRelease(o.member, "first")
+	wanted, unwanted := askForRelease(o.member, "1.4.2"), askForRelease(o.member, "<b>0.9</b>")
+
+	o.as(t, "the role is too low", o.issue("shop", "run"), wanted, func(t *testing.T, b *browsertest.Tab) {
+		matches(b, ".question [role=note]", "role write")
+		b.Check("it cannot be approved", approvalIsOff)
+		inspect(b, "approval-role")
+	})
+	o.as(t, "who started it can only reject", rootToken, "", func(t *testing.T, b *browsertest.Tab) {
+		matches(b, ".verdict .amber", "release waits for an approval")
+		inspect(b, "approval-now")
+		b.Press("Review: release")
+		matches(b, ".question [role=note]", "second person")
+		b.Check("it cannot be approved", approvalIsOff)
+		goTo(b, unwanted)
+		matches(b, ".question", "version=<b>0.9")
+		b.Press("Reject")
+		b.Fill("Note", "too old")
+		b.Press("Reject")
+		matches(b, ".about", "Rejected byroot.*too old")
+		inspect(b, "approval-rejected")
+	})
+	o.as(t, "a change is noticed", o.issue("shop", "write"), wanted, func(t *testing.T, b *browsertest.Tab) {
+		matches(b, ".question", "echo first.*version=1.4.2.*3 itemseu, us, asia.*Startedby root.*Time limit")
+		inspect(b, "approval-asked")
+		b.Press("Approve")
+		putRelease(o.member, "second")
+		matches(b, ".renewed ins", "echo second")
+		b.Expect("409")
+		b.Press("Approve")
+		b.Wait(`document.querySelector("dialog .mistakes")`)
+		inspect(b, "approval-stale")
+		b.Press("Go back")
+		b.Check("it cannot be approved unread", approvalIsOff)
+		inspect(b, "approval-changed")
+		b.Press("I have read the change")
+		b.Press("Approve")
+		b.Fill("Note", "tested on staging")
+		b.Press("Approve")
+		matches(b, ".about", "Approved byshop.write.*tested on staging")
+		b.Says("installing 1.4.2 in")
+		inspect(b, "approval-approved")
+	})
+	o.as(t, "the audit log", rootToken, "cluster", func(t *testing.T, b *browsertest.Tab) {
+		matches(b, ".audit", "write approved a run of release.*tested on staging.*root rejected a run of release")
+		b.PictureOf(".audit", *pictures, "approval-audit")
+	})
+}
+
+func TestAPhoneApprovesThroughTheLogin_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	m := company(t)
+	putRelease(m, "done")
+	b := browsertest.Open(t, browsertest.Start(t), m.page(askForRelease(m, "1.4.2")), "http://")
+	b.Expect("401")
+	b.Expect("favicon.ico")
+	b.Look(390, 844, false)
+	logIn(b, "test-user@localhost")
+	matches(b, ".question", "version=1.4.2")
+	b.Picture(*pictures, "approval-phone")
+	b.Press("Approve")
+	b.Says("The audit log names you")
+	b.Press("Approve")
+	wantItems(m, "release", "asia:succeeded eu:succeeded us:succeeded")
+}
