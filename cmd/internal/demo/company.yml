@@ -92,6 +92,15 @@
   params: {commit: {}}
   command: echo "deploying $commit"
 
+# A person approves each update of the tills. One store goes first.
+- name: update-tills
+  owner: shop
+  params: {version: {default: "4.2.0"}}
+  each: {store: [berlin, hamburg, munich, cologne, leipzig, bremen]}
+  parallel: [1, 50%]
+  approval: true
+  command: sleep 3; echo "the tills in $store run $version"
+
 # The backup shares a lock with the export.
 - resource: orders-db
   capacity: 1
