@@ -22,7 +22,7 @@ func planChosen(job *orrery.Job, names []string) (itemPlan, error) {
 	each := job.Each
 	if each.IsZero() || each.From != "" {
 		each.From = ""
-		each.List = distinctNames(slices.Clone(names))
+		each.List = withoutRepeats(names)
 	}
 	texts, err := each.Items(nil, nil)
 	if err != nil {
@@ -38,6 +38,18 @@ func planChosen(job *orrery.Job, names []string) (itemPlan, error) {
 		plan.items = append(plan.items, &orrerypb.Item{Index: row.Index, Text: row.Text})
 	}
 	return plan, err
+}
+
+// withoutRepeats returns the first of each name, in the given order.
+func withoutRepeats(names []string) (distinct []string) {
+	seen := map[string]bool{}
+	for _, name := range names {
+		if !seen[name] {
+			distinct = append(distinct, name)
+		}
+		seen[name] = true
+	}
+	return distinct
 }
 
 // choose limits a new execution to the items of such a plan.
@@ -57,14 +69,15 @@ func (x *execution) choose(plan itemPlan) {
 }
 
 // chosenWork describes the items that a person has chosen for a new run, for its subject. It is nil without a choice.
-func chosenWork(x *execution) (work []byte) {
+func chosenWork(x *execution) []byte {
 	if !x.PartOfList {
 		return nil
 	}
+	names := slices.Clone(x.Members)
 	for _, item := range x.Rerun {
-		work = fmt.Appendf(work, "%x;", item.Text)
+		names = append(names, item.Text)
 	}
-	return fmt.Appendf(work, "%x;", x.Members)
+	return fmt.Appendf(nil, "%x;", distinctNames(names))
 }
 
 // aboutItems names chosen items in the audit log. It is "" for none.

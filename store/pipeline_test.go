@@ -241,7 +241,7 @@ func TestARunForOneItemDoesNotStandForTheList(t *testing.T) {
 	p.answers("run extract items=x", `no item "x"`)
 	p.answers("run report items=a", "has no items")
 	p.expect("run extract items=b", "extract:b load:b(eb) report/lb")
-	p.expect("run load items=z p=n:1", "load:z(1) report/lz")
+	p.expect("run load items=z,y,z p=n:1", "load:z(1) load:y(1) report/lz/ly")
 	p.attention("extract failed: 1, load failed: 1, report stranded: 1")
 }
 

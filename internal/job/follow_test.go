@@ -9,7 +9,10 @@ import (
 
 func TestTheKeysOfAPipelineGetAdvice(t *testing.T) {
 	for want, edit := range map[string]func(*Job){
-		"<nil> []":                            func(*Job) {},
+		"<nil> []": func(j *Job) {
+			j.Params = Params{"file": {}}
+			j.ExecutorConfig["command"] = "cat $file"
+		},
 		"write parallel: 4":                   func(j *Job) { j.MaxParallel = 4 },
 		"reads the parameter extract":         func(j *Job) { j.Params = Params{"extract": {}} },
 		"only followed with on: success":      func(j *Job) { j.Needs[0].On = NeedFailure },

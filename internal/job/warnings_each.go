@@ -70,6 +70,9 @@ func (j Job) warnEach() (all []string) {
 // their environment.
 func (j Job) warnUnusedItem() string {
 	names := append(j.Each.Params.Names(), "ORRERY_INDEX")
+	if Followed(&j) != "" { // they may be the results of each item
+		names = append(names, j.Params.Names()...)
+	}
 	if j.Each.Name != "" {
 		names = append(names, j.Each.Name)
 	}
