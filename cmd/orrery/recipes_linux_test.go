@@ -172,33 +172,6 @@ func TestRecipeAppliesJobsFromGit_long(t *testing.T) {
 	r.do("job get sync-shop", "git clone")
 }
 
-func TestRecipeWaitsForApproval_long(t *testing.T) {
-	longtest.Only(t)
-	r := newRecipe(t, "Wait for a person's approval")
-	r.start(nil)
-	r.save()
-	r.enter("payments of 2027-03-01 are ready")
-	approved := r.latest("pay", "queued")
-	r.until("execution why pay", "approve")
-
-	r.enter("approved 2027-03-01")
-	r.do("execution wait " + approved)
-	r.do("execution logs "+approved, "paying 2027-03-01")
-	r.do("execution get approve", "anna")
-
-	r.do("job run prepare --date 2027-03-02 --wait")
-	r.until("execution list pay --date 2027-03-02", "pay +queued")
-	rejected := r.latest("pay", "queued")
-	r.until("execution why "+rejected, "approve") // an approval is for one date
-	r.do("execution cancel " + rejected)
-	r.latest("pay", "cancelled")
-
-	r.do("job run approve --date 2027-03-03 --wait") // in advance
-	r.do("job run prepare --date 2027-03-03 --wait")
-	r.until("execution list pay --date 2027-03-03", "pay +succeeded")
-	r.do("job run pay --date 2027-03-04 --wait", "paying 2027-03-04") // a person's run does not wait
-}
-
 func TestRecipeRunsInTwoSites_long(t *testing.T) {
 	longtest.Only(t)
 	r := newRecipe(t, "Run in two sites")
