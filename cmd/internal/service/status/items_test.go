@@ -1,0 +1,31 @@
+package status
+
+import (
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+func TestACauseNamesTheItemsThatAreLeft(t *testing.T) {
+	for state, want := range map[items.State]string{
+		items.Awaited: "it awaits items from extract: b",
+		items.Away:    "its roll has left out members that were away: b",
+		items.Failed:  "1 of 2 items done or skipped, 1 left for a retry; not done: b",
+	} {
+		x := &orrerypb.ExecutionRecord{
+			Reason:   string(orrery.ReasonIncomplete),
+			Progress: &orrerypb.Progress{Items: true},
+			Others:   []*orrerypb.ItemRow{{Text: "a", State: string(items.Done)}, {Index: 1, Text: "b", State: string(state)}},
+		}
+		items.CountOthers(x.Progress, x.Others)
+		k := &concern{Concern: &orrerypb.Concern{Job: "load", Culprit: "extract"}}
+		if state == items.Away {
+			k.Undone = &orrerypb.Undone{Reason: items.ReasonAway}
+		}
+		if got := whyItemsAreLeft(k, x); got != want {
+			t.Errorf("%s: %q, want %q", state, got, want)
+		}
+	}
+}
