@@ -19,7 +19,7 @@ import (
 type arrival struct{ job, lines string }
 
 // Test runs are outside the state: see TestATestRunFollowsTheTable in package httpapi.
-var arrivals = [gate.TestRun]arrival{
+var arrivals = [gate.Sources]arrival{
 	{"at 50s", ""},
 	{"at 30s", "pause early from 20s until 50s jobs j missed once"},
 	{"manually", "at 50s run j with n=1"},
@@ -29,6 +29,8 @@ var arrivals = [gate.TestRun]arrival{
 	{"manually listens orders", "at 50s put message orders with n=1"},
 	{"manually fails first 1 retries 1 backoff 10s", "at 40s run j with n=1"},
 	{"manually fails always", "at 40s run j with n=1\nat 50s repair j"},
+	gate.FollowUp: {"after parent each t from parent", "job parent manually each 3 params n=1 fails always\n" +
+		"at 30s run parent\nat 35s repair parent done item 0\nat 50s repair parent done item 1, 2"},
 }
 
 // obstacle is a column of the table. In its lines, JOB stands for the definition of j.
@@ -66,6 +68,7 @@ var conditions = []obstacle{
 		"waits for other",
 		`job other cron "0 0 13 * * *" takes 40s` + "\nat 50s run other",
 	},
+	{"approval", func(r gate.Rules) gate.Effect { return r.Approval }, "approval", "at 41s approve j\nat 90s approve j"},
 	{
 		"overlap",
 		func(r gate.Rules) gate.Effect { return r.Overlap },
@@ -105,6 +108,9 @@ func cellScenario(source gate.Source, o obstacle) string {
 	job := plain + " params n=0"
 	if source == gate.Backfill && o.title == "`wait_for`" { // it holds only among the jobs of a backfill
 		a.lines = strings.Replace(a.lines, "backfill j", "backfill j, other", 1)
+	}
+	if source == gate.FollowUp && o.title == "`wait_for`" { // the run that it follows up must not wait
+		a.lines += "\nat 5s put j " + a.job + " params n=0\nat 45s put JOB"
 	}
 	return strings.NewReplacer("JOB", job, "PLAIN", plain).
 		Replace("members 1 server\nlasts 2m\njob JOB\n" + a.lines + "\n" + o.lines + "\n")
@@ -152,7 +158,7 @@ func TestEachCellOfTheGate(t *testing.T) {
 			row := "| " + rules.Name + " |"
 			for _, o := range columns {
 				row += fmt.Sprintf(" %s |", o.effect(rules))
-				if source < gate.TestRun {
+				if arrivals[source].job != "" {
 					t.Run(rules.Name+"/"+o.title, func(t *testing.T) { testCell(t, source, o, i == 1, 0) })
 				}
 			}
@@ -193,6 +199,7 @@ var obstaclesOfItems = []obstacle{
 		"at 52s pause scheduler\nat 90s resume scheduler",
 	},
 	{"disabled", func(r gate.Rules) gate.Effect { return r.Disabled }, "", "at 52s toggle j\nat 90s toggle j"},
+	{"approval", func(r gate.Rules) gate.Effect { return r.Approval }, "approval", "at 41s approve j\nat 53s approve j"},
 	{"overlap", func(r gate.Rules) gate.Effect { return r.Overlap }, "", "at 52s put JOB overlap skip"},
 	{
 		"resources",
@@ -214,13 +221,16 @@ var obstaclesOfItems = []obstacle{
 }
 
 func TestEachCellOfTheGateForAnItem(t *testing.T) {
-	for source := range gate.TestRun {
+	for source := range gate.Sources {
 		for _, o := range obstaclesOfItems {
 			if own := o.effect(gate.Of(gate.Item)); own != gate.Inherits {
 				o.effect = func(gate.Rules) gate.Effect { return own }
 			}
-			o.job += " each 2 parallel 1 takes 4s"
-			if source != gate.Retry {
+			o.job += " parallel 1 takes 4s"
+			if source != gate.FollowUp { // which has two items of its parent
+				o.job += " each 2"
+			}
+			if source != gate.Retry && arrivals[source].job != "" {
 				t.Run(gate.Of(source).Name+"/"+o.title, func(t *testing.T) {
 					testCell(t, source, o, strings.HasPrefix(o.title, "edit"), 1)
 				})
