@@ -68,7 +68,8 @@ func appendTimers(keys []indexKey, x *orrerypb.ExecutionRecord, def *Definition)
 	if awaitsJobs(x) {
 		limit = int64(def.Job.WaitLimit())
 	}
-	if a := x.Approval; expiresByWithin(x) {
+	if expiresByWithin(x) {
+		a := x.Approval
 		keys = append(keys, timerIndexKey(x, TimerStartDeadline, setAt{a.AskedNs, a.AskedTerm}, a.Rule.WithinNs))
 	} else if limit > 0 && !hasSlots(x) && x.Backfill == 0 {
 		keys = append(keys, timerIndexKey(x, TimerStartDeadline, since, startWithin(x, limit)))
