@@ -146,6 +146,7 @@ func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution
 		return err
 	}
 	var shown uint64
+	var text strings.Builder
 	for _, x := range asking {
 		fields := questionOf(x)
 		if x.JobVersion != shown {
@@ -153,9 +154,13 @@ func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution
 			shown = x.JobVersion
 		}
 		heading := fmt.Sprintf("execution %s of %s", x.ID, x.JobName)
-		if err := writeYAML(cmd.ErrOrStderr(), api.Fields{{Name: heading, Value: fields}}); err != nil {
+		if err := writeYAML(&text, api.Fields{{Name: heading, Value: fields}}); err != nil {
 			return err
 		}
+	}
+	fmt.Fprint(cmd.ErrOrStderr(), text.String())
+	if strings.Contains(text.String(), orrery.Redacted) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "secret values are never shown, and a command's arguments only to the role write")
 	}
 	return nil
 }

@@ -34,6 +34,7 @@ func AllItems(r *orrerypb.ExecutionRecord) []Execution {
 		x := base
 		x.ID = fmt.Sprintf("%d.%d", r.GetId(), len(all))
 		x.setRow(row)
+		x.Results = r.GetCarried()[items.Key(r, row)].GetPlain()
 		all = append(all, x)
 	}
 	return all

@@ -70,6 +70,9 @@ func ProgressOf(r *orrerypb.ExecutionRecord) *Progress {
 		}
 	}
 	p.Text = p.describe()
+	if (r.GetChosen() || r.GetFollowUp()) && p.Total > 0 && p.Settled > 0 { // other repairs keep their released text
+		p.Text += fmt.Sprintf("; %d more done or skipped earlier", p.Settled)
+	}
 	return p
 }
 

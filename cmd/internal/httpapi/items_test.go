@@ -50,6 +50,8 @@ func TestAnIDMeansOneItemAmongEqualOnes(t *testing.T) {
 		w.b.ask("GET", "/v1/jobs/a/executions/"+id+"/output", "").want(404, "did not run")
 	}
 	w.b.ask("GET", "/v1/executions/"+repair.ID+".0/why", "").want(200, "--item '#0'")
+	marked := as[[]api.Execution](w.b.ask("POST", x+".2/items:done", `{"values":{"n":7}}`).want(200, ""))[0]
+	w.b.ask("GET", "/v1/executions/"+marked.ID+"/items", "").want(200, `"results":{"n":"7"}`)
 }
 
 func TestItemsAreNotChosenBeforeTheUpgrade(t *testing.T) {

@@ -149,7 +149,7 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 		w.Text = "It is waiting for " + s.GetItem().GetHome() + ", where it has to run."
 		decided = ruleOf("member_of", job.MemberOf, false)
 	default:
-		w.Text = "It is waiting for " + c.lackOfItems(r, job) + "."
+		w.Text = "It is waiting for " + c.lackOfItems(r, job) + "." + c.aboutRoom(r, job)
 	}
 	w.Text += fmt.Sprintf(" It is the %s %s of %s.",
 		api.ProgressOf(r).Of, api.ShortItem(x.Item), formatExecution(r.GetId()))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -58,12 +59,20 @@ func (c Cluster) aboutValues(r *orrerypb.ExecutionRecord) (text string) {
 		text = " It has " + strings.Join(values, ", ") + "."
 	}
 	for _, p := range r.GetParents() {
-		if left := p.GetLeftOut(); len(left) > 0 {
+		if left := p.GetLeftOut(); len(left) > 0 && !c.readsRows(r, p) {
 			text += fmt.Sprintf(" The results of %s lack %s: they would exceed %d bytes.",
 				p.GetJob(), firstOf(left, len(left)), orrery.MaxValueBytes)
 		}
 	}
 	return text
+}
+
+// readsRows reports whether an execution gets the results of a parent item by item, so that their total is no limit.
+func (c Cluster) readsRows(r *orrerypb.ExecutionRecord, parent *orrerypb.Parent) bool {
+	view, _ := c.State.Job(r.GetJobName()) // without it, the limit is mentioned
+	job := JobThen(view, r)
+	hasFile := (jobs.ReadsFiles(&job) && len(job.Params) == 0) || jobs.NamesItemsFile(job.ExecutorConfig)
+	return parent.GetFannedOut() && (jobs.Followed(&job) == parent.GetJob() || hasFile)
 }
 
 // aboutLateBookings says, with a leading space, why the first booking of a job waits past its time, or returns "".
