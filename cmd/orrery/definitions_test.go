@@ -64,6 +64,12 @@ func draw(t *rapid.T, v reflect.Value, name string) {
 			{Name: "n", List: rapid.SliceOfN(nasty, 0, 3).Draw(t, name)},
 		}).Draw(t, name)
 		return
+	case *api.Steps:
+		*value = rapid.SampledFrom([]api.Steps{nil, {"3"}, {"10%"}, {"1", "25%"}}).Draw(t, name)
+		return
+	case *api.Threshold:
+		*value = rapid.SampledFrom([]api.Threshold{"", "3", "10%"}).Draw(t, name)
+		return
 	case *api.CountOrDefault:
 		// An explicit 0, or any number.
 		*value = api.CountOrDefault(rapid.OneOf(rapid.Just(orrery.NoHistory), rapid.IntRange(0, 1<<31-1)).Draw(t, name))
@@ -117,6 +123,10 @@ func TestExportRoundTrip(t *testing.T) {
 		for i := range want {
 			draw(t, reflect.ValueOf(&want[i]).Elem(), "job")
 			want[i].Name = fmt.Sprint(i, want[i].Name) // unique
+
+			// Files have these in parallel and stop_after.
+			want[i].Canary = nil
+			want[i].StopAfterPercent = 0
 			if want[i].Concurrency == "allow" {
 				want[i].Concurrency = ""
 			}
