@@ -480,9 +480,7 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 		s.take(needed, other, memberNames(c.members), false)
 		changed := c.By > s.Now-moment
 		for at := range needed {
-			// If a member has room left beside the run, the run may have got it before that room became free.
-			hadRoom := at.member != "" && s.fits(r, s.member(at.member), after)
-			changed = changed || ((taken[at] == 0 || hadRoom) && s.freed[at] > s.Now-moment)
+			changed = changed || (taken[at] == 0 && s.freed[at] > s.Now-moment)
 		}
 		if changed || s.choose(c, before) == nil || s.lacks(other, nil) != nil {
 			continue
