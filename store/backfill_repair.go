@@ -88,7 +88,7 @@ func (c *transaction) recallEnds(b *orrerypb.BackfillRecord, dates map[int32]boo
 		}
 		for _, id := range slices.Sorted(slices.Values(keptIDs(c.Tx, part.Uid))) {
 			x := c.execution(id)
-			if dates[x.Date] && x.RepairedBy == 0 && x.Outcome != uint32(orrery.OutcomeSkipped) {
+			if dates[x.Date] && x.RepairedBy == 0 && endsItsDate(x) {
 				part.Ends = withEnd(part.Ends, x)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -70,6 +71,8 @@ func textsNeed(j *orrerypb.Job) feature.Feature {
 		return 0
 	}
 	switch schedule := strings.ToUpper(j.Schedule); {
+	case jobs.NamesLink(wire.ToWebhook(j.GetNotify().GetBefore())), jobs.NamesLink(wire.ToWebhook(j.GetNotify().GetAfter())):
+		return feature.Approvals
 	case orrery.Job{Executor: j.Executor, ExecutorConfig: j.ExecutorConfig, Legacy: j.Legacy}.HasArguments():
 		return feature.Arguments
 	case wire.ToWebhook(j.GetNotify().GetBefore()).NamesOrigin(),

@@ -78,6 +78,11 @@ func withEnd(ends []uint32, x *execution) []uint32 {
 	return ends
 }
 
+// endsItsDate reports whether the outcome of a closed execution is that of its job on its date.
+func endsItsDate(x *execution) bool {
+	return x.Outcome != uint32(orrery.OutcomeSkipped) && !x.PartOfList && !x.Completes
+}
+
 // recordEnd remembers how a job ended on a date, and releases the runs that waited for that. The
 // dates furthest from today are forgotten first, so a backfill or a mistyped year displaces nothing.
 func (c *transaction) recordEnd(j *job, x *execution) {
@@ -89,7 +94,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 		c.checkSoon(j, x.Date)
 	}
 	defer c.reviewWaitersOf(j, x.Date)
-	if x.Outcome == uint32(orrery.OutcomeSkipped) || c.droppedWithBackfill(x) || x.PartOfList || x.Completes {
+	if !endsItsDate(x) || c.droppedWithBackfill(x) {
 		return
 	}
 	waiters, kept := linkedIDs(c.Tx, j.Name, edgeWaits), fewDatesKept

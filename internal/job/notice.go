@@ -102,10 +102,16 @@ func (n Notice) ValuesText() string { return n.shownValues().String() }
 var originField = regexp.MustCompile(`\{\{[^}]*\.(?:Values|Key|File)\b`)
 
 // NamesOrigin reports whether the webhook's templates use the values, key or file of a run.
-func (h Webhook) NamesOrigin() bool {
-	return slices.ContainsFunc(
-		append(slices.Collect(maps.Values(h.Headers)), h.URL, h.Payload), originField.MatchString,
-	)
+func (h Webhook) NamesOrigin() bool { return h.names(originField) }
+
+// linkField matches the use of the field that came with approvals.
+var linkField = regexp.MustCompile(`\{\{[^}]*\.Link\b`)
+
+// NamesLink reports whether a webhook's templates use the link to a run.
+func NamesLink(h Webhook) bool { return h.names(linkField) }
+
+func (h Webhook) names(field *regexp.Regexp) bool {
+	return slices.ContainsFunc(append(slices.Collect(maps.Values(h.Headers)), h.URL, h.Payload), field.MatchString)
 }
 
 // noticeFields are the field names that templates can use.
