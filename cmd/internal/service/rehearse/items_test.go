@@ -22,9 +22,10 @@ func TestItemsRunBeforeTheNextJob(t *testing.T) {
 			slots:    8,
 			want:     30 * time.Minute,
 		},
-		"few slots":       {each: orrery.Each{Shards: 12}, slots: 3, want: 40 * time.Minute},
-		"an empty list":   {each: orrery.Each{Name: "x"}, slots: 8},
-		"an unknown list": {each: from, slots: 8, want: 10 * time.Minute},
+		"a slot left free": {each: orrery.Each{Shards: 12}, slots: 3, want: time.Hour},
+		"few slots":        {each: orrery.Each{Shards: 12}, parallel: 12, slots: 3, want: 40 * time.Minute},
+		"an empty list":    {each: orrery.Each{Name: "x"}, slots: 8},
+		"an unknown list":  {each: from, slots: 8, want: 10 * time.Minute},
 		"the latest length": {
 			each:     from,
 			parallel: 4,
