@@ -1,6 +1,8 @@
 package promise
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -110,9 +112,14 @@ func (t *checker) checkDone(reported *orrerypb.Answer, effects []effect, fail fu
 	case !sameEffect(reported, real.answer) && reported.GetExecution() == real.answer.GetExecution():
 		fail("made version %d of job %d, but it made version %d of job %d",
 			reported.GetVersion(), reported.GetUid(), real.answer.GetVersion(), real.answer.GetUid())
-	case reported.GetExecution() != 0 && t.ledger().byID[orrery.ExecutionID(reported.GetExecution())] == nil:
+	case reported.GetExecution() != 0 && !t.exists(orrery.ExecutionID(reported.GetExecution())):
 		fail("created execution %d, which does not exist", reported.GetExecution())
 	}
+}
+
+// exists reports whether the log has created an execution, or the history has begun with it open.
+func (t *checker) exists(id orrery.ExecutionID) bool {
+	return t.ledger().byID[id] != nil || (t.Opening != nil && slices.Contains(t.Opening.Open, id))
 }
 
 // checkDeleted checks that the uid of a deleted job does not come back.

@@ -45,10 +45,12 @@ func walkChains(t *checker) *chainWalk {
 			w.closed(f.closed)
 		case f.chained != nil:
 			w.chained(f.chained, f.point)
-		case f.repair != nil && !f.repair.completes:
+		case f.repair != nil:
 			tr := cmp.Or(w.trees[f.repair.root], &tree{root: f.repair.root})
 			w.trees[tr.root] = tr
-			tr.open = tr.open + 1
+			if !f.repair.completes {
+				tr.open++
+			}
 			tr.repaired = true
 			if old := f.repair.repairs; old != nil && !slices.Contains(tr.chained, f.repair) {
 				w.inherit(tr, f.repair, w.heritages[old.id])

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -231,8 +232,18 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 	case ran > 1, fired > 0 && !matches:
 		t.violation(to, "%s ran %d times on %s after one start of the machine, at %s",
 			j.name, ran, m.Name, moment(from))
-	case fired == 0 && owed:
+	case fired == 0 && owed && !t.askedAtBoot(j, m, from, to):
 		t.violation(late, "%s did not run on %s, whose machine was started again after %s",
 			j.name, m.Name, moment(from))
 	}
+}
+
+// askedAtBoot reports whether the start of a machine within a period has made a run of a job ask for an approval.
+func (t *checker) askedAtBoot(j *job, m Member, from, to time.Duration) bool {
+	boots := func(c *orrerypb.Command) bool { return c.GetTrigger().GetBoot().GetPlace().GetMember() == m.Name }
+	asks := func(e *orrerypb.Event) bool { return e.GetKind() == eventAsked && orrery.UID(e.GetUid()) == j.uid }
+	return slices.ContainsFunc(t.Commits, func(c Commit) bool {
+		return from <= c.At && c.At < to && slices.ContainsFunc(c.Entry.GetCommands(), boots) &&
+			slices.ContainsFunc(c.Events, asks)
+	})
 }

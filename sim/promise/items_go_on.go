@@ -76,7 +76,8 @@ func itemsGoOn(t *checker) {
 		for _, source := range t.rowsOf(parent) {
 			awaits := func(one item) bool { return one.index == source.index && one.state == itemAwaited }
 			if source.settled() && slices.ContainsFunc(rows, awaits) {
-				t.violation(parent.closed.at, "the item %s was settled in execution %d of %s at %s, but never went on to %s",
+				t.violation(parent.closed.at,
+					"the item %s was settled in execution %d of %s at %s, but never went on to %s",
 					source.text, parent.id, parent.job.name, moment(parent.closed.at), x.job.name)
 			}
 		}

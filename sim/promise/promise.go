@@ -64,7 +64,11 @@ var All = []Promise{
 	),
 	newPromise("each-item-once", "each process gets its own item, none runs for an item that has succeeded, and a run succeeds only after all its items", eachItemOnce),
 	newPromise("parallel-respected", "at most parallel items or members of a run have processes at once, and none starts after stop_after have failed", parallelRespected),
-	newPromise("items-go-on", "each item that has succeeded goes on to the jobs that follow it, also after a repair", itemsGoOn),
+	newPromise(
+		"items-go-on",
+		"each item that has succeeded goes on to the jobs that follow it, also after a repair",
+		itemsGoOn,
+	),
 	newPromise("approved", "nothing starts without a valid approval of what it runs, if its job asks for one", approved),
 	newPromise(
 		"heard",

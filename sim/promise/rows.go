@@ -145,7 +145,9 @@ func (t *checker) firstRows(x *execution) (rows []item, isList bool) {
 	if parent := t.followedBy(x); parent != nil {
 		for _, one := range t.rowsOf(parent) {
 			if one.state != itemAway {
-				rows = append(rows, item{index: one.index, total: one.total, text: one.text, key: one.key, state: itemAwaited})
+				rows = append(rows, item{
+					index: one.index, total: one.total, text: one.text, key: one.key, state: itemAwaited,
+				})
 			}
 		}
 		return rows, true

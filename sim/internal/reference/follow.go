@@ -98,7 +98,9 @@ func (r *Run) needsFollowUp() bool {
 	parent := r.Job.followedAmong(r.tree.handing)
 	began := len(r.Parts) > 0 || r.Reason == "incomplete"
 	return began && r.failed() && !r.halted && !r.Job.deleted &&
-		slices.ContainsFunc(r.aside, func(p *Part) bool { return p.standing == awaited && parent.rowOf(p.Item).settled() })
+		slices.ContainsFunc(r.aside, func(p *Part) bool {
+			return p.standing == awaited && parent.rowOf(p.Item).settled()
+		})
 }
 
 // perItem reports whether each item of a run has its own value for a parameter.

@@ -56,7 +56,8 @@ func (r *Run) hasList() bool {
 // markedDone returns a row as a success, with some results in place of those that it has written.
 func (p *Part) markedDone(results map[string]string) *Part {
 	return &Part{
-		Item: p.Item, Member: p.Member, N: p.N, outcome: Succeeded, result: Result{Results: merged(p.result.Results, results)},
+		Item: p.Item, Member: p.Member, N: p.N, outcome: Succeeded,
+		result: Result{Results: merged(p.result.Results, results)},
 	}
 }
 
@@ -99,13 +100,18 @@ func (s *Scheduler) closeByRows(r *Run) {
 }
 
 // NoteAway gives a roll that has just started a row for each matching member that is absent. It fails if one has
-// a part too, or could never have had one.
+// a part too, or could never have had one, or if a healthy member has no row.
 func (s *Scheduler) NoteAway(r *Run, members []string) (err error) {
 	for i, m := range members {
 		item := Item{Index: len(r.Parts) + i, Total: len(r.Parts)}
 		r.aside = append(r.aside, &Part{Item: item, Member: m, standing: away})
 		if pick(r.Parts, []string{m}) != nil || !r.Def.Everywhere || !s.member(m).HasTags(r.Def.On) {
 			err = fmt.Errorf("%s was not missing", m)
+		}
+	}
+	for _, m := range s.Members {
+		if r.FansOut() && r.Def.Everywhere && !m.Faulty && s.matches(r, m) && pick(r.rows(), []string{m.Name}) == nil {
+			err = fmt.Errorf("%s was missing too", m.Name)
 		}
 	}
 	return err
