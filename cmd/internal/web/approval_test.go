@@ -26,11 +26,11 @@ func putRelease(m *member, word string) {
 `, word))
 }
 
-// askForRelease starts that job, and returns the path of its execution's page.
+// askForRelease starts that job, and returns the page that its notification links to.
 func askForRelease(m *member, version string) string {
 	m.t.Helper()
 	m.ask("POST", "v1/jobs/release/run", fmt.Sprintf(`{"version":%q}`, version))
-	return "jobs/release/executions/" + executionsOf(m, "release", "")[0].ID
+	return "executions/" + executionsOf(m, "release", "")[0].ID
 }
 
 const approvalIsOff = `document.querySelector(".question footer .primary").ariaDisabled === "true"`
@@ -60,6 +60,8 @@ func TestARunIsApproved_long(t *testing.T) {
 		b.Press("Reject")
 		matches(b, ".about", "Rejected byroot.*too old")
 		inspect(b, "approval-rejected")
+		b.Press("Mark as done")
+		b.Says("you bypassed the approval")
 	})
 	o.as(t, "a change is noticed", o.issue("shop", "write"), wanted, func(t *testing.T, b *browsertest.Tab) {
 		matches(b, ".question", "echo first.*version=1.4.2.*3 itemseu, us, asia.*Startedby root.*Time limit")

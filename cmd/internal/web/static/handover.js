@@ -1,9 +1,9 @@
 // The page that `orrery login` opens. It asks before it logs the command in, since anyone can send a link to it.
 
+import {copy} from "./clipboard.js";
 import {h, show} from "./dom.js";
 import {main} from "./frame.js";
 import {providerButton} from "./login.js";
-import {copy} from "./parts.js";
 
 export async function handOver() {
   const query = new URLSearchParams(location.hash.split("?")[1]);

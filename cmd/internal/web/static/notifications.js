@@ -1,6 +1,7 @@
 // A job's notify.when: its description, and checkboxes that edit it in a definition.
 
 import {h} from "./dom.js";
+import {shortDuration} from "./time.js";
 
 /** @typedef {import("../api").Job} Job */
 
@@ -22,10 +23,8 @@ export function describeNotify(job) {
   if (on === "never") return "never notifies";
   const asked = on === "failure" ? ["failure"] : when ?? [];
   const known = triggers.filter(([word]) => asked.includes(/** @type {any} */ (word)));
-  const all = known.map(
-    ([word, what]) => (word === "slow" && limit
-        ? `it takes longer than ${limit.replace(/([hm])0s$/, "$1").replace(/h0m$/, "h")}`
-        : what));
+  const all =
+    known.map(([word, what]) => (word === "slow" && limit ? `it takes longer than ${shortDuration(limit)}` : what));
   return all.length ? `notifies when ${all.join(", or ")}` : "";
 }
 

@@ -74,6 +74,7 @@ export async function askToRun(name, again) {
       && h("p", null, "Jobs that may run after it: ", after.slice(0, named).join(", "),
         after.length > named && ` and ${plural(after.length - named, "other")}`, "."),
     listNote(job, former),
+    former?.part_of_list && h("p", null, `Execution ${former.group} was started for chosen items.`),
     items.node,
     params.node,
     h("details", {

@@ -316,3 +316,9 @@ export function hourOf(date, shown, zone) {
   });
   return all.length ? [new Date(all[0]), new Date((all.at(-1) ?? 0) + hour)] : null;
 }
+
+/**
+ * shortDuration drops the zero units of a duration: 720h for 720h0m0s.
+ * @param {any} text
+ */
+export const shortDuration = (text) => String(text ?? "").replace(/([hm])0s$/, "$1").replace(/h0m$/, "h");

@@ -7,7 +7,7 @@ import {h, show} from "../dom.js";
 import {choice} from "../form.js";
 import {triggers} from "../notifications.js";
 import {action} from "../parts.js";
-import {span} from "../time.js";
+import {span, shortDuration} from "../time.js";
 
 /** @typedef {Record<string, any>} Config as the API returns it; a newer server has more fields */
 /** @typedef {"text" | "span" | "count" | "megabytes" | "yes" | "ends" | "list"} Kind */
@@ -48,12 +48,6 @@ const ends = {
   failure: "after failures",
   all: "always"
 };
-
-/**
- * short drops the zero units of a duration: 720h for 720h0m0s.
- * @param {any} text
- */
-const short = (text) => String(text ?? "").replace(/([hm])0s$/, "$1").replace(/h0m$/, "h");
 
 /**
  * format renders a value for display.
@@ -166,7 +160,7 @@ function field(name, kind, value) {
     name,
     value: kind === "megabytes" ? Math.round(value / megabyte)
       : kind === "span"
-      ? short(value)
+      ? shortDuration(value)
       : value ?? "",
     type: number ? "number" : "text",
     min: number ? 1 : null,
@@ -197,7 +191,7 @@ function changes(before, given) {
     const was = kind === "yes" ? Boolean(before[name])
       : kind === "ends"        ? before[name] || "none"
       : kind === "megabytes"   ? Math.round(before[name] / megabyte) * megabyte
-      : kind === "span"        ? short(before[name])
+      : kind === "span"        ? shortDuration(before[name])
       : kind === "list"
       ? format(kind, before[name])
       : before[name] ?? "";

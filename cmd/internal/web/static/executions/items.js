@@ -57,7 +57,8 @@ export function itemList(page, id, whole, show) {
   /** @param {Execution[]} items */
   function timeline(items) {
     const address = (/** @type {number} */ slot) => `${executionAddress(whole().job_name, id)}?slot=${slot}`;
-    return course(items, { chosen, address, all: true, badge: (x) => badge(...itemState(x)) });
+    const approved = items.map((x) => ({...x, approval: whole().approval }));
+    return course(approved, { chosen, address, all: true, badge: (x) => badge(...itemState(x)) });
   }
 
   function more() {

@@ -159,6 +159,8 @@ export async function markDone(x) {
   return ask(`Mark execution ${x.group} of ${x.job_name} as done?`,
     [
       h("p", null, "It counts as a success without running, and jobs that wait for one follow. The record names you."),
+      x.approval && x.approval.state !== "approved"
+        && mistakes(["Nobody has approved it. The audit log will say that you bypassed the approval."], "odd"),
       await neverStarted(x),
       results.node,
     ],

@@ -1,8 +1,9 @@
 // The addresses at which others start a job or report its runs, ready to copy.
 
 import {address, jobPath} from "../api.js";
+import {copy} from "../clipboard.js";
 import {h} from "../dom.js";
-import {copy, scopeOf} from "../parts.js";
+import {scopeOf} from "../parts.js";
 import {isRedacted} from "../markers.js";
 
 /** @typedef {import("../../api").Job} Job */

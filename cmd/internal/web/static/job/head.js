@@ -27,7 +27,7 @@ import {
   time
 } from "../parts.js";
 import {isRedacted} from "../markers.js";
-import {instant, schedule} from "../time.js";
+import {instant, schedule, shortDuration} from "../time.js";
 import {addresses} from "./addresses.js";
 import {attentionNotices} from "./attention.js";
 import {describeFanOut} from "./items.js";
@@ -113,7 +113,7 @@ export function head(summary, refresh) {
 
 /** @param {NonNullable<Job["approval"]>} rule */
 const describeApproval = ({ role, second_person: second, within }) => [`approved by a ${second ? "second " : ""}person`,
-  role && ` with the role ${role}`, within && ` within ${within}`];
+  role && ` with the role ${role}`, within && ` within ${shortDuration(within)}`];
 
 /**
  * lastOutput shows the end of a failed run's output, with a link to the full log.

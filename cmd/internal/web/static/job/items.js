@@ -53,7 +53,8 @@ export function describeFanOut(job) {
 }
 
 /**
- * formerItems returns the items that a new run must be given to repeat an execution; none if it finds them by itself.
+ * formerItems returns the items that a new run must be given to repeat an execution; none if it finds them by itself,
+ * or if the execution has not begun.
  * @param {Job} job
  * @param {Execution} [x]
  * @returns {Promise<string[]>}

@@ -142,7 +142,8 @@ export function open(page) {
           `There is no execution ${id}, or it is no longer kept.`, h("a", { href: "#/executions" }, "See the latest"));
       }
       if (loaded.question) return [head(loaded, id, around), asking?.(loaded.question), facts(loaded, around)];
-      const hasCourse = loaded.part.state !== "skipped" && !loaded.part.progress && !loaded.part.problem;
+      const { state, reason, progress, problem } = loaded.part;
+      const hasCourse = state !== "skipped" && reason !== "rejected" && !progress && !problem;
       return [
         head(loaded, id, around),
         facts(loaded, around),

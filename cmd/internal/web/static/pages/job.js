@@ -1,6 +1,7 @@
 // A job: its state and its history first, and beside them what is ahead.
 
 import {get, jobPath, Problem, request} from "../api.js";
+import {copy} from "../clipboard.js";
 import {h, show} from "../dom.js";
 import {completeSince} from "../executions/cut.js";
 import {bookings} from "../job/bookings.js";
@@ -14,7 +15,7 @@ import {chart, ran, runsOf} from "../job/runs.js";
 import {versions} from "../job/versions.js";
 import {touches} from "../live.js";
 import {panel} from "../panel.js";
-import {copy, empty, forWriters, isBad, isOpen, jobAddress, scopeOf} from "../parts.js";
+import {empty, forWriters, isBad, isOpen, jobAddress, scopeOf} from "../parts.js";
 import {cluster, subject, watch} from "../state.js";
 import {zone} from "../time.js";
 import {yaml} from "../yaml.js";

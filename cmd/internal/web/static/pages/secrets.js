@@ -2,10 +2,11 @@
 
 import {nameField, scopeField, section} from "../access/section.js";
 import {get, pathOf, request} from "../api.js";
+import {copy} from "../clipboard.js";
 import {confirm, toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {ask, choice, labelled} from "../form.js";
-import {action, copy, jobLink, time} from "../parts.js";
+import {action, jobLink, time} from "../parts.js";
 import {may} from "../state.js";
 import {plural} from "../time.js";
 

@@ -2,12 +2,13 @@
 
 import {nameField, scopeField, section} from "../access/section.js";
 import {address, pathOf, request} from "../api.js";
+import {copy} from "../clipboard.js";
 import {loadDefaults, seconds} from "../defaults.js";
 import {confirm, openDialog, toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {warnings} from "../executions/cut.js";
 import {ask, choice, labelled, mistakes} from "../form.js";
-import {action, copy, scopeName, time} from "../parts.js";
+import {action, scopeName, time} from "../parts.js";
 import {may, me} from "../state.js";
 import {plural} from "../time.js";
 
