@@ -11,7 +11,7 @@ import (
 func isRoll(job *orrery.Job) bool { return job.FansOut() && job.Each.IsZero() }
 
 // noteAway names, in the first place of a roll through all members, those that match and get no place. One that has
-// left or drains is not missed, nor is one that is known to lack the executor, a resource or the user.
+// left is not missed, nor is one that is known to lack the executor, a resource or the user.
 func (d *Dispatcher) noteAway(job *orrery.Job, home fileHome, places []reservation) {
 	if !isRoll(job) || len(home.members) > 0 || !feature.Has(d.version, feature.ItemRows) {
 		return
@@ -33,6 +33,9 @@ func (d *Dispatcher) noteAway(job *orrery.Job, home fileHome, places []reservati
 func (m *member) mayEverSuit(p orrery.Placement) bool {
 	c := m.candidate()
 	c.Missing = 0
+	if slices.Equal(c.Executors, noExecutor) { // it drains, as every agent does before it stops
+		c.Executors = []string{p.Executor}
+	}
 	if m.incarnation == 0 { // this leader has not heard of it
 		c.UsersUnknown = true
 		p.Uses = nil

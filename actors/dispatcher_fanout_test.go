@@ -269,7 +269,7 @@ func TestARollNamesTheMembersThatAreAway(t *testing.T) {
 		k.put(orrery.Job{Targets: orrery.TargetsAll, Tags: workers, StopAfter: 1, Uses: uses})
 		k.trigger()
 		away := k.decided[len(k.decided)-1].GetAssign().Items[0].Slots[0].Place.Away
-		if !slices.Equal(away, []string{"failed", "silent"}) {
+		if !slices.Equal(away, []string{"drains", "failed", "silent"}) {
 			t.Errorf("with the resources %v, %v are away", uses, away)
 		}
 	}

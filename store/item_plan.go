@@ -138,10 +138,5 @@ func losesChoice(x *execution, next *Definition) bool {
 	if x.FollowUp {
 		return jobs.Followed(now) == ""
 	}
-	return (x.Chosen || x.Completes) && !fansOutOver(now, was.Each.IsZero())
-}
-
-// fansOutOver reports whether a job fans out over members, or else over items.
-func fansOutOver(job *orrery.Job, members bool) bool {
-	return job.FansOut() && job.Each.IsZero() == members
+	return (x.Chosen || x.Completes) && !jobs.FansOutOver(now, was.Each.IsZero())
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
@@ -56,7 +57,7 @@ func (c *transaction) chooseRows(x *execution, command *orrerypb.Repair) ([]*orr
 	if !items.HasRows(x.ExecutionRecord) {
 		return nil, refuseWithoutItems(x)
 	}
-	if !fansOutOver(&c.job(x.Uid).def.Job, isRoll(x.ExecutionRecord)) {
+	if !jobs.FansOutOver(&c.job(x.Uid).def.Job, items.IsRoll(x.ExecutionRecord)) {
 		return nil, apply.Refuse(orrery.Conflict, "job %q no longer fans out as in execution %d; repair all of that",
 			x.JobName, x.Id)
 	}
@@ -96,11 +97,6 @@ func (c *transaction) refuseAwaiting(x *execution) *orrerypb.Answer {
 		x.Id, parent.Job, parent.Execution)
 }
 
-// isRoll reports whether the rows of an execution are members.
-func isRoll(x *orrerypb.ExecutionRecord) bool {
-	return x.OfMembers || (x.Progress != nil && !x.Progress.Items)
-}
-
 // missesMembers reports whether members were away at the start of a closed execution's roll, and still lack their turn.
 func missesMembers(x *orrerypb.ExecutionRecord) bool { return items.Count(x.Others, items.Away.Is) > 0 }
 
@@ -123,7 +119,7 @@ func rowsToRetry(repair *execution, old *orrerypb.ExecutionRecord) []*orrerypb.I
 // rerunRows gives a repair the rows and results of an execution, and limits it to some of those rows.
 func rerunRows(x *execution, old *orrerypb.ExecutionRecord, again []*orrerypb.ItemRow) {
 	x.Others = items.Rows(old)
-	x.OfMembers = isRoll(old)
+	x.OfMembers = items.IsRoll(old)
 	x.Total = old.Total
 	x.Carried = resultsByKey(old)
 	x.Members = nil

@@ -233,6 +233,7 @@ type Execution struct {
 	ItemState       string            `json:"item_state,omitzero"`   // of an item: where it stands in the run (open, succeeded, done, skipped, failed, lost, cancelled, not_started, awaited, away)
 	Earlier         string            `json:"earlier,omitzero"`      // of an item that this execution does not run: the id under which it last ran
 	Chosen          bool              `json:"chosen,omitzero"`       // a person has chosen its items
+	ChosenItems     []string          `json:"chosen_items,omitzero"` // those items or members, unless it has started; may be absent in lists
 	PartOfList      bool              `json:"part_of_list,omitzero"` // its run, or the first of its chain, was started for chosen items
 	FollowUp        bool              `json:"follow_up,omitzero"`    // it is for items that have succeeded late in the job that it follows
 	Completes       bool              `json:"completes,omitzero"`    // it is for members that were away from a roll that has succeeded; no job runs after it

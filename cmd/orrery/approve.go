@@ -167,6 +167,9 @@ func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution
 
 func questionOf(x api.Execution) api.Fields {
 	fields := api.Fields{{Name: "started_by", Value: cmp.Or(x.StartedBy(), x.Cause)}, {Name: "date", Value: x.Date}}
+	if x.Repairs != "" {
+		fields = append(fields, api.Field{Name: "retry_of", Value: x.Repairs})
+	}
 	var values api.Fields
 	for _, v := range x.Values {
 		values = append(values, api.Field{Name: v.Name, Value: v.Text})

@@ -79,7 +79,7 @@ func Barred(a *orrerypb.Approval) (names []string) {
 // CheckSecondPerson returns an error with code Forbidden if the rule keeps somebody from approving, whatever their
 // role. who is nil for a caller without a name.
 func CheckSecondPerson(a *orrerypb.Approval, who *orrerypb.Author) error {
-	const needs, why = "this run needs a second person: ", " has started it or edited its job"
+	const needs, why = "this run needs a second person: ", " has started or repaired it, or edited its job"
 	switch {
 	case !a.GetRule().GetSecondPerson():
 		return nil

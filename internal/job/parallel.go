@@ -48,6 +48,9 @@ func ParseParallel(text string) (Parallel, error) {
 // FansOut reports whether the job has each, parallel or stop_after. The slots of its runs then become due in order.
 func (j Job) FansOut() bool { return !j.Each.IsZero() || j.Parallel != Parallel{} || j.stops() }
 
+// FansOutOver reports whether a job fans out over members, or else over items.
+func FansOutOver(j *Job, members bool) bool { return j.FansOut() && j.Each.IsZero() == members }
+
 func (j Job) stops() bool { return j.StopAfter != 0 || j.StopAfterPercent != 0 }
 
 // Window returns how many of a total may be in progress, once some have succeeded. canary says that they are the rest

@@ -76,14 +76,15 @@ type Execution struct {
 	Item     string    `json:"item,omitempty" doc:"set if this element is one of those items: its text, or the name of its member"`
 	Problem  string    `json:"problem,omitempty" doc:"what is wrong with its list or its values, if that has kept all items from starting"`
 
-	Index      *int      `json:"index,omitempty" doc:"of an item: its position in the list of the run, from 0"`
-	ItemState  string    `json:"item_state,omitempty" enum:"open,succeeded,done,skipped,failed,lost,cancelled,not_started,awaited,away" doc:"of an item: where it stands in the run"`
-	Earlier    string    `json:"earlier,omitempty" doc:"of an item that this execution does not run: the id under which it last ran"`
-	Chosen     bool      `json:"chosen,omitempty" doc:"a person has chosen its items"`
-	PartOfList bool      `json:"part_of_list,omitempty" doc:"its run, or the first of its chain, was started for chosen items"`
-	FollowUp   bool      `json:"follow_up,omitempty" doc:"it is for items that have succeeded late in the job that it follows"`
-	Completes  bool      `json:"completes,omitempty" doc:"it is for members that were away from a roll that has succeeded; no job runs after it"`
-	Approval   *Approval `json:"approval,omitempty" doc:"absent unless it has asked for one"`
+	Index       *int      `json:"index,omitempty" doc:"of an item: its position in the list of the run, from 0"`
+	ItemState   string    `json:"item_state,omitempty" enum:"open,succeeded,done,skipped,failed,lost,cancelled,not_started,awaited,away" doc:"of an item: where it stands in the run"`
+	Earlier     string    `json:"earlier,omitempty" doc:"of an item that this execution does not run: the id under which it last ran"`
+	Chosen      bool      `json:"chosen,omitempty" doc:"a person has chosen its items"`
+	ChosenItems []string  `json:"chosen_items,omitempty" doc:"those items or members, unless it has started; may be absent in lists"`
+	PartOfList  bool      `json:"part_of_list,omitempty" doc:"its run, or the first of its chain, was started for chosen items"`
+	FollowUp    bool      `json:"follow_up,omitempty" doc:"it is for items that have succeeded late in the job that it follows"`
+	Completes   bool      `json:"completes,omitempty" doc:"it is for members that were away from a roll that has succeeded; no job runs after it"`
+	Approval    *Approval `json:"approval,omitempty" doc:"absent unless it has asked for one"`
 }
 
 // Child is an execution that this one triggered.
@@ -189,34 +190,35 @@ func Slots(r *orrerypb.ExecutionRecord) []Execution {
 // common returns the fields that all elements of an execution share.
 func common(r *orrerypb.ExecutionRecord) Execution {
 	base := Execution{
-		JobName:    r.GetJobName(),
-		Scope:      r.GetScope(),
-		Group:      int64(r.GetId()),
-		Cause:      orrery.CauseKind(r.GetCause()).String(),
-		Reason:     r.GetReason(),
-		CreatedAt:  wire.Time(r.GetCreatedNs()),
-		Due:        wire.Time(r.GetDueNs()),
-		SkippedTo:  wire.Time(r.GetSkippedToNs()),
-		Blocker:    FormatID(r.GetBlocker()),
-		Skips:      r.GetSkips(),
-		JobVersion: r.GetJobVersion(),
-		Date:       orrery.Date(r.GetDate()).String(),
-		Backfill:   FormatID(r.GetBackfill()),
-		Pause:      r.GetPause(),
-		By:         r.GetAuthor().GetWho(),
-		Repairs:    FormatID(r.GetRepairs()),
-		RepairedBy: FormatID(r.GetRepairedBy()),
-		Owed:       r.GetOwed(),
-		Dismissed:  r.GetDismissed(),
-		Marked:     r.GetMarked(),
-		Results:    r.GetResults(),
-		Booking:    cmp.Or(r.GetBooking(), r.GetRepairsBooking()),
-		Source:     r.GetSource(),
-		Chosen:     r.GetChosen(),
-		PartOfList: r.GetPartOfList(),
-		FollowUp:   r.GetFollowUp(),
-		Completes:  r.GetCompletes(),
-		Approval:   ApprovalOf(r),
+		JobName:     r.GetJobName(),
+		Scope:       r.GetScope(),
+		Group:       int64(r.GetId()),
+		Cause:       orrery.CauseKind(r.GetCause()).String(),
+		Reason:      r.GetReason(),
+		CreatedAt:   wire.Time(r.GetCreatedNs()),
+		Due:         wire.Time(r.GetDueNs()),
+		SkippedTo:   wire.Time(r.GetSkippedToNs()),
+		Blocker:     FormatID(r.GetBlocker()),
+		Skips:       r.GetSkips(),
+		JobVersion:  r.GetJobVersion(),
+		Date:        orrery.Date(r.GetDate()).String(),
+		Backfill:    FormatID(r.GetBackfill()),
+		Pause:       r.GetPause(),
+		By:          r.GetAuthor().GetWho(),
+		Repairs:     FormatID(r.GetRepairs()),
+		RepairedBy:  FormatID(r.GetRepairedBy()),
+		Owed:        r.GetOwed(),
+		Dismissed:   r.GetDismissed(),
+		Marked:      r.GetMarked(),
+		Results:     r.GetResults(),
+		Booking:     cmp.Or(r.GetBooking(), r.GetRepairsBooking()),
+		Source:      r.GetSource(),
+		Chosen:      r.GetChosen(),
+		ChosenItems: chosenItems(r),
+		PartOfList:  r.GetPartOfList(),
+		FollowUp:    r.GetFollowUp(),
+		Completes:   r.GetCompletes(),
+		Approval:    ApprovalOf(r),
 	}
 	base.Trigger, base.Caller = TriggerOf(r.GetBooking(), r.GetSource(), r.GetAuthor())
 	base.Values = FromValues(r.GetValues())

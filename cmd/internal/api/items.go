@@ -87,6 +87,20 @@ func commonToItems(r *orrerypb.ExecutionRecord) Execution {
 	return base
 }
 
+// chosenItems returns the items or members that a person has chosen for an execution that has not started.
+func chosenItems(r *orrerypb.ExecutionRecord) (names []string) {
+	if !r.GetChosen() || HasItems(r) {
+		return nil
+	}
+	if len(r.Members) > 0 {
+		return r.Members
+	}
+	for _, item := range r.Rerun {
+		names = append(names, item.Text)
+	}
+	return names
+}
+
 // rowStates translates the state of a row to those that all clients know.
 var rowStates = map[items.State]struct{ state, reason string }{
 	items.Succeeded:  {"succeeded", ""},

@@ -44,6 +44,12 @@ func questionOf(record *orrerypb.ExecutionRecord) string {
 		return ""
 	}
 	text, a := explain.FromRecord(record, orrery.Job{}).Text, record.GetApproval()
+	if who := record.GetAuthor().GetWho(); who != "" {
+		text += " It was started by " + oneLine(who, maxOrigin) + "."
+	}
+	if record.GetRepairs() != 0 {
+		text += fmt.Sprintf(" It repeats what execution %d has not done.", record.GetRepairs())
+	}
 	if record.GetOwnDate() {
 		text += " It is for " + orrery.Date(record.GetDate()).String() + "."
 	}

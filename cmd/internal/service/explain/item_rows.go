@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -14,7 +13,7 @@ import (
 
 // This file is about the items of a run that an execution has no slot for, and about what to do next.
 
-// aboutOthers names the items that an execution has marked, and those that it leaves undone, in a sentence each.
+// aboutOthers names the items of a run that were marked, and those that an execution leaves undone, in a sentence each.
 func (c Cluster) aboutOthers(r *orrerypb.ExecutionRecord, job orrery.Job) (sentences []string) {
 	add := func(heading string, rows []*orrerypb.ItemRow, advice string) {
 		if len(rows) > 0 {
@@ -22,10 +21,9 @@ func (c Cluster) aboutOthers(r *orrerypb.ExecutionRecord, job orrery.Job) (sente
 		}
 	}
 	others := r.GetOthers()
-	marked := slices.DeleteFunc(slices.Clone(others), func(row *orrerypb.ItemRow) bool { return row.Execution != r.Id })
 	hasRun := func(s items.State) bool { return s.Left() && s != items.NotStarted }
-	add("Marked as done", items.Filter(marked, items.Done.Is), "")
-	add("Skipped", items.Filter(marked, items.Skipped.Is), "")
+	add("Marked as done", items.Filter(others, items.Done.Is), "")
+	add("Skipped", items.Filter(others, items.Skipped.Is), "")
 	add("Did not succeed earlier", items.Filter(others, hasRun), "")
 	add("Never started", items.Filter(others, items.NotStarted.Is), "")
 	if awaited := items.Filter(others, items.Awaited.Is); len(awaited) > 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -74,10 +75,17 @@ func warnFollowers(work api.Unstarted, before, after orrery.Job) []string {
 		warnings = append(warnings,
 			"needs: names other jobs, so any of "+runs.String()+" that is chained keeps the former definition")
 	}
+	if work.Runs > 0 && before.FansOut() && !jobs.FansOutOver(&after, before.Each.IsZero()) {
+		warnings = append(warnings,
+			"it no longer fans out as before, so any of "+runs.String()+" that is for some items keeps the former definition")
+	}
 	if warnings == nil {
 		warnings = []string{work.String() + " will run the new definition"}
 	} else {
 		warnings[len(warnings)-1] += "; any other waiting work follows the edit"
+	}
+	if work.Runs > 0 && before.Approval.Required && !after.Approval.Required {
+		warnings = append(warnings, "approval: is removed, so "+runs.String()+" will start without one")
 	}
 	if after.Ephemeral && work.Runs+work.Bookings > 1 {
 		warnings = append(warnings, "ephemeral: the first success deletes the job, and cancels the rest of "+work.String())

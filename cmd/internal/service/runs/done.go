@@ -42,6 +42,7 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 	parts, done, err = repair(c.Unless(invalid), r)
 	if err == nil && needsRepair(old) {
 		warnOfUnstarted(c, old, r)
+		warnOfBypass(c, old)
 		c.Warn("", explain.LossesOf(c, old).AboutDone()...)
 	}
 	if err != nil || m.Force {

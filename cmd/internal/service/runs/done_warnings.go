@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -98,4 +99,12 @@ func warnOfUnstarted(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrery
 	c.Warn("", fmt.Sprintf(
 		"%d never started, and will not: %s. If that work is still needed, use orrery job run %s --item NAME.",
 		len(rows), api.ListItems(rows), old.GetJobName()))
+}
+
+// warnOfBypass warns if the execution that was marked as done has asked for an approval in vain.
+func warnOfBypass(c *gateway.Client, old *orrerypb.ExecutionRecord) {
+	if old.Approval != nil && gate.ApprovalStateOf(old) != gate.Approved {
+		c.Warn("", fmt.Sprintf(
+			"Execution %d was never approved, but the jobs after it take it as done. The audit log records that.", old.Id))
+	}
 }

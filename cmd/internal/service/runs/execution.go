@@ -177,6 +177,9 @@ func CancelItems(c *gateway.Client, t Target) ([]api.Execution, error) {
 	if err := c.Unless(invalid).Cancel(execution, names...); err != nil {
 		return nil, err
 	}
+	if x, _ := c.PeekExecution(execution); x.GetProgress().GetCanary() && x.Progress.Waiting+x.Progress.Due > 0 {
+		c.Warn("", fmt.Sprintf("The next takes the place of a cancelled canary. To stop all: orrery execution cancel %d.", x.Id))
+	}
 	return readAfter(c, execution, "changed")
 }
 

@@ -22,6 +22,7 @@ func Retry(
 ) (parts []api.Execution, done gateway.Written, err error) {
 	r := &orrerypb.Repair{}
 	old, invalid := t.prepare(c, r)
+	warnOfLaterRoll(c, old)
 	switch {
 	case mayRepair(old, r):
 		r.Values, invalid = valuesOfRetry(c, old, changed)

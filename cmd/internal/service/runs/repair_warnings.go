@@ -37,6 +37,17 @@ func warnOfItems(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[s
 	}
 }
 
+// warnOfLaterRoll warns if the retry of a roll may bring back what a later one has replaced. old may be nil.
+func warnOfLaterRoll(c *gateway.Client, old *orrerypb.ExecutionRecord) {
+	if !items.IsRoll(old) {
+		return
+	}
+	view, _ := c.PeekJob(old.JobName) // the leader says that it is gone
+	if items.IsOvertaken(old, view.GetState()) {
+		c.Warn("", "A later roll has succeeded, and this retry has the values of the earlier one. Cancel it if it would undo that.")
+	}
+}
+
 // countSucceeded counts the items or members that have succeeded in an execution, or in those that it repairs.
 func countSucceeded(x *orrerypb.ExecutionRecord) int {
 	if len(x.GetOthers()) > 0 {

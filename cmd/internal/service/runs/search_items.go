@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -22,8 +23,9 @@ func (q Query) selectByItemName(r *orrerypb.ExecutionRecord) []api.Execution {
 	if q.listsItems() {
 		return slices.DeleteFunc(q.selectItems(r), func(x api.Execution) bool { return !hasText(x.Item) })
 	}
-	for slot := range r.GetSlots() {
-		if hasText(api.ItemName(r, slot)) {
+	for _, row := range items.Rows(r) {
+		isOwn := row.Execution == r.Id || items.StateOf(row) == items.Away
+		if isOwn && hasText(row.Text) {
 			return q.selectItems(r)
 		}
 	}

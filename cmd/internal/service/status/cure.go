@@ -82,6 +82,7 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		if k.Execution != 0 {
 			x, _ = s.c.PeekExecution(k.Execution)
 		}
+		a.Cure.Advice = cmp.Or(a.Cure.Advice, cautionForValues(x, view.GetState()))
 	}
 	if details && a.Cure.Advice == "" && k.Stuck == nil {
 		a.Cure.Advice = cmp.Or(s.cautionForBookings(k), s.cautionFor(k, job, x))

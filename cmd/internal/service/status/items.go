@@ -19,12 +19,29 @@ func whyItemsAreLeft(k *concern, x *orrerypb.ExecutionRecord) string {
 		return "its roll has left out members that were away"
 	case k.leftMembersOut():
 		return "its roll has left out members that were away: " + nameItems(x, items.Away.Is)
+	case p == nil && len(x.GetOthers()) > 0 && x.Problem == "":
+		return "its retry never started (" + x.Reason + "); not done: " + nameItems(x, isUnsettled)
 	case p == nil || orrery.Reason(x.GetReason()) != orrery.ReasonIncomplete:
 		return ""
 	case items.OnlyAwaits(p) && k.Culprit != k.Job:
 		return "it awaits items from " + k.Culprit + ": " + nameItems(x, items.Awaited.Is)
 	}
-	return api.ProgressOf(x).Text + "; not done: " + nameItems(x, func(s items.State) bool { return !s.Settled() })
+	return api.ProgressOf(x).Text + "; not done: " + nameItems(x, isUnsettled)
+}
+
+func isUnsettled(s items.State) bool { return !s.Settled() }
+
+// cautionForValues says why the retry of an execution may have values that nobody wants any more, or returns "". Either
+// argument may be nil.
+func cautionForValues(x *orrerypb.ExecutionRecord, job *orrerypb.JobState) string {
+	switch {
+	case x.GetRepairedBy() != 0:
+	case items.IsOvertaken(x, job):
+		return "a later roll has succeeded, which this one may undo: dismiss it, or else retry"
+	case x.GetRepairs() != 0 && x.Approval.GetRejected() && x.Given != nil && x.SharedGiven == nil:
+		return "its rejected retry hands on its values: give others with -p when you retry"
+	}
+	return ""
 }
 
 // nameItems names the first items of a run that meet a condition.
