@@ -198,6 +198,12 @@ func TestAFollowUpWaitsForItsJobAndFollowsARename(t *testing.T) {
 	p.expect("enable load", "load:b(fb) load:c(fc) report/la/lb/lc")
 }
 
+func TestAJobThatIsCreatedAgainHasEachRowOnce(t *testing.T) {
+	p := brokenETL(t)
+	p.runAll("delete report", "delete load", etl[1], etl[2])
+	p.expect("retry 1", "extract:b extract:c load:a(ea) load:b(eb) load:c(ec) report/la/lb/lc")
+}
+
 func TestNoFollowUpContinuesWhatWasStopped(t *testing.T) {
 	p := newPipeline(t, etl[0], etl[1]+" parallel=1 stop_after=1")
 	p.failing = []string{"extract:c", "load:a"}
