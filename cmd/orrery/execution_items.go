@@ -23,13 +23,18 @@ import (
 func executionItemsCommand() *cobra.Command {
 	s := outputFlags{withCSV: true}
 	var states string
+	var wholeRun bool
 	cmd := withExecution(&cobra.Command{
 		Use:     "items JOB | [JOB] ID",
 		Short:   "List the items or members of an execution, failed ones first",
 		Long:    "List the items of an execution, or else its members. Failed ones come first. JOB alone selects the job's\nlatest execution.",
 		Example: "  orrery execution items invoice\n  orrery execution items 17 --state failed,lost -o csv",
 	}, byJob, func(cmd *cobra.Command, c *client.Client, _, id string) error {
-		fetch := func(ctx context.Context) ([]api.Execution, error) { return c.Items(ctx, id, states) }
+		list := c.Items
+		if wholeRun {
+			list = c.AllItems
+		}
+		fetch := func(ctx context.Context) ([]api.Execution, error) { return list(ctx, id, states) }
 		if s.format != "csv" {
 			return show(cmd, s, fetch, func(all []api.Execution) printer.Table {
 				return itemTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
@@ -45,6 +50,7 @@ func executionItemsCommand() *cobra.Command {
 		return printer.WriteCSV(cmd.OutOrStdout(), executionCSV(items))
 	})
 	s.addFlags(cmd, true)
+	cmd.Flags().BoolVar(&wholeRun, "all", false, "for a repair, also those that were done or skipped before it")
 	cmd.Flags().StringVar(
 		&states, "state", "", "filter by state, comma-separated: waiting, "+strings.Join(executionStates, ", "),
 	)
@@ -77,7 +83,7 @@ func itemTable(all []api.Execution, forPeople bool) printer.Table {
 			why = "it was marked as done"
 		}
 		if x.Earlier != "" {
-			why += "; see " + x.Earlier
+			why = strings.TrimPrefix(why+"; see "+x.Earlier, "; ")
 		}
 		if forPeople {
 			x.State = stateForPeople(x)
@@ -97,6 +103,9 @@ func itemsCell(x api.Execution) string {
 		return "-"
 	}
 	cell := fmt.Sprintf("%d/%d", p.Succeeded, p.Total)
+	if p.Total == 0 && p.Settled > 0 {
+		cell = fmt.Sprintf("%d done", p.Settled)
+	}
 	add := func(n int, state string) {
 		if n > 0 {
 			cell += fmt.Sprintf(", %d %s", n, state)
@@ -122,9 +131,9 @@ func withItem(cmd *cobra.Command, run func(cmd *cobra.Command, c *client.Client,
 	})
 }
 
-// findItem returns the id of an item of an execution.
+// findItem returns the id of an item of an execution or, if it has only run in an earlier one, its id there.
 func findItem(ctx context.Context, c *client.Client, id, name string) (string, error) {
-	items, err := c.Items(ctx, id, "")
+	items, err := c.AllItems(ctx, id, "")
 	if err != nil {
 		return "", err
 	}
@@ -134,15 +143,15 @@ func findItem(ctx context.Context, c *client.Client, id, name string) (string, e
 	var names []string
 	for _, x := range items {
 		if x.Item == name {
-			return x.ID, nil
+			return cmp.Or(x.Earlier, x.ID), nil
 		}
 		names = append(names, x.Item)
 	}
 	if i := slices.IndexFunc(items, func(x api.Execution) bool { return hasName(x, name) }); i >= 0 {
-		return items[i].ID, nil
+		return cmp.Or(items[i].Earlier, items[i].ID), nil
 	}
 	advice := "list them with orrery execution items " + id
-	if repaired := items[0].Repairs; repaired != "" {
+	if repaired := items[0].Repairs; repaired != "" && items[0].Index == nil { // from an older member
 		advice = "it has only those that did not succeed in execution " + repaired
 	} else if near := orrery.Nearest(name, names); near != "" {
 		advice = "did you mean " + near + "?"

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -46,8 +47,8 @@ func findUndoneItem(ctx context.Context, c *client.Client, job, item string) (id
 	case len(ids) == 0: // the server says what is wrong
 		return latestID(ctx, c, job)
 	case len(ids) > 1:
-		return "", orrery.Invalidf("executions %s have left %q undone: expected one of these IDs",
-			api.ListNames(ids), item)
+		return "", orrery.Invalidf("executions %s have left %q undone: expected one of these IDs; "+
+			"to retry it in all: orrery execution retry %s --item NAME", api.ListNames(ids), item, strings.Join(ids, " "))
 	}
 	return ids[0], nil
 }

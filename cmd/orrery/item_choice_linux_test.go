@@ -85,6 +85,55 @@ func TestRepairedItemsReachTheNextJobs_long(t *testing.T) {
 	s.do("job run etl-load --item new -p rows=7 --wait", "only these items, in etl-index")
 }
 
+func TestAnItemKeepsItsCorrectedValue_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`
+- name: extract
+  schedule: "@manually"
+  each: {t: [a, b, c]}
+  command: test ! -e DIR/$t && echo "file=$t.csv" >> "$ORRERY_RESULTS"
+- name: load
+  needs: [{job: extract}]
+  each: {t: {from: extract}}
+  params: {file: {}}
+  command: test $t = c -o -e DIR/ready && echo $t:$file | tee -a DIR/loaded`)
+	s.write("c", "")
+	s.do("job run extract")
+	s.until("execution list load", `failed +0/2, 2 failed, 1 awaited`)
+	s.pipe("", "job retry load -p file=both --wait", exitFailed)
+	s.remove("c")
+	s.do("job retry extract --wait")
+	s.until("execution list load", `failed +1/1, 2 left`)
+	s.pipe("", "job retry load --item a -p file=own --wait", exitFailed)
+	s.write("ready", "")
+	s.pipe("", "job retry load", exitConflict, "a and b last ran with different values")
+	s.do("job retry load --item a --wait")
+	s.do("job retry load --wait")
+	s.untilFile("loaded", "c:c.csv", "a:own", "b:both")
+	s.do("execution logs load --item c", "c:c.csv")
+	s.do("execution items load --all", `a +succeeded`, `b +succeeded`, `c +succeeded`)
+}
+
+func TestWhatMaySurpriseAroundARollIsSaid_long(t *testing.T) {
+	s := newSession(t)
+	const roll = `{name: roll, params: {v: {}}, targets: all, parallel: 1, command: test $v != 1`
+	s.apply(roll + "}")
+	first := s.id("job run roll -p v=1")
+	s.pipe("", "execution wait "+first, exitFailed)
+	s.do("job run roll -p v=2 --wait")
+	s.do("job attention roll -o json", "a later roll has succeeded")
+	s.apply(roll + ", approval: true}")
+	s.do("execution retry "+first+" -p v=3", "A later roll has succeeded")
+	s.do("execution reject roll", "retry_of")
+	s.do("job attention roll -o json", `never started \(rejected\); not done`, "rejected retry hands on its values")
+	second := s.id("job run roll -p v=4")
+	s.do("execution reject roll")
+	s.do("execution done "+second, "was never approved")
+	s.do("job run roll -p v=5")
+	s.pipe(`{name: roll, params: {v: {}}, command: echo $v}`, "job apply -f -", 0,
+		"approval: is removed", "no longer fans out")
+}
+
 func TestOneItemIsCancelled_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`{name: nap, params: {list: {}}, each: {n: {from: list}}, parallel: [1, 2], command: test $n = z || sleep $n}`)

@@ -46,6 +46,27 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		"It did not start: a parameter was missing or wrong. That is never retried." + output +
 			"parameter rows: missing: no job in needs has the result rows, and there is no default",
 	},
+	orrery.ReasonIncomplete: {
+		func(a *reasonAgent) {
+			a.putAndRun("false", fields{"each": fields{"n": []string{"x", "y"}}})
+			a.awaitReason(orrery.ReasonExit)
+			a.must("POST", "/v1/executions/1/items:done", fields{"items": []string{"x"}})
+		},
+		"1 of 2 items done or skipped, 1 left for a retry. Marked as done: x. Did not succeed earlier: y. " +
+			"To run only the items that did not succeed: orrery execution retry 2. It is a repair of execution N.",
+	},
+	orrery.ReasonRejected: {
+		func(a *reasonAgent) {
+			a.putAndRun("true", fields{"approval": true})
+			a.must("POST", "/v1/executions/1/reject", fields{"note": "no"})
+		},
+		`It was rejected by a user at TIME, with the note "no". To ask again, run orrery execution retry 1.`,
+	},
+	orrery.ReasonUnapproved: {
+		func(a *reasonAgent) { a.putAndRun("true", fields{"approval": fields{"within": "1s"}}) },
+		"It was skipped: nobody had approved it by TIME. To ask again, run orrery execution retry 1.\n" +
+			"The job sets approval.within: 1s.",
+	},
 	orrery.ReasonResults: {
 		func(a *reasonAgent) { a.putAndRun(`echo rows > "$ORRERY_RESULTS"`, nil) },
 		"Attempt 1 of 1 failed on n1: its results could not be read." + noRetries + output +

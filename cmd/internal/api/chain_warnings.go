@@ -17,11 +17,11 @@ func ChainWarnings(
 ) []string {
 	all := job.WaitWarnings(cfg, now, find)
 	for _, need := range job.Needs {
-		if job.MemberOf != need.Job && !orrery.TakesList(job, need.Job) {
+		if job.MemberOf != need.Job && !orrery.TakesList(job, need.Job) && jobs.Followed(&job) == "" {
 			continue
 		}
 		if parent, known := find(need.Job); known {
-			all = slices.Concat(all, warnOfList(job, parent), warnOfMember(job, parent, cfg))
+			all = slices.Concat(all, warnOfList(job, parent), warnOfObjects(job, parent), warnOfMember(job, parent, cfg))
 		}
 	}
 	return all
@@ -41,6 +41,21 @@ func warnOfList(job, parent orrery.Job) []string {
 			"to follow its items, write from: %[2]s", field, parent.Name, result)}
 	}
 	return nil
+}
+
+// warnOfObjects reports the parameters of a job that follows items which read the results of another parent's items.
+func warnOfObjects(job, parent orrery.Job) (all []string) {
+	followed := jobs.Followed(&job)
+	if followed == "" || followed == parent.Name || parent.Each.IsZero() {
+		return nil
+	}
+	for _, name := range job.Params.Names() {
+		if strings.HasPrefix(job.Params[name].From, parent.Name+".") {
+			all = append(all, fmt.Sprintf("params.%s.from: reads the results of all items of %s; "+
+				"only those of %s, which the job follows, are each item's own", name, parent.Name, followed))
+		}
+	}
+	return all
 }
 
 // warnOfMember reports a job that asks for the member of a parent that may have several.

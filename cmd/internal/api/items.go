@@ -89,7 +89,7 @@ func commonToItems(r *orrerypb.ExecutionRecord) Execution {
 
 // chosenItems returns the items or members that a person has chosen for an execution that has not started.
 func chosenItems(r *orrerypb.ExecutionRecord) (names []string) {
-	if !r.GetChosen() || HasItems(r) {
+	if (!r.GetChosen() && !r.GetPartOfList()) || HasItems(r) {
 		return nil
 	}
 	if len(r.Members) > 0 {

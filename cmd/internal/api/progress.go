@@ -168,6 +168,9 @@ func (x *Execution) setUnstarted(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRe
 	case orrery.State(s.GetState()) == orrery.StateQueued:
 		x.Wait = waitTurn
 		x.WaitsFor = "it waits for its turn"
+	case s.GetItem().GetHome() != "":
+		x.Wait = string(gate.ForMember)
+		x.WaitsFor = "it waits for " + s.Item.Home + ", where it has to run"
 	case p.GetItems():
 		x.Wait = string(gate.ForMember)
 		x.WaitsFor = "it waits for a free member or resources"

@@ -180,6 +180,16 @@ func runsAListAgain(m *member, b *browsertest.Tab) {
 	b.Says("Run tenants now?")
 	b.Press("Run")
 	m.until("the chain has run again", func() bool { return len(executionsOf(m, "export", "cause=chain")) == 2 })
+
+	m.ask("POST", "v1/jobs:apply", `[{name: ship, schedule: "@manually", each: {to: [eu, us]}, approval: true, command: echo $to}]`)
+	m.ask("POST", "v1/jobs/ship/items:run", `{"items": ["us"]}`)
+	id := executionsOf(m, "ship", "")[0].ID
+	m.ask("POST", "v1/executions/"+id+"/reject", "{}")
+	goTo(b, "executions/"+id)
+	b.Says("Only for")
+	b.Press("Run again")
+	b.Wait(`document.querySelector("dialog textarea")?.value === "us"`)
+	inspect(b, "item-run-unstarted")
 }
 
 func TestAMemberThatWasAwayIsListed_long(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"mime/multipart"
 	"net/http"
 	"net/url"
@@ -290,6 +291,13 @@ func (c *Client) Execution(ctx context.Context, job, id string) (x api.Execution
 // ones come first.
 func (c *Client) Items(ctx context.Context, id, states string) (items []api.Execution, err error) {
 	return items, c.get(ctx, "/v1/executions/"+url.PathEscape(id)+"/items", query("state", states), &items)
+}
+
+// AllItems is like Items, with those that earlier executions of the run have settled. An older member leaves them out.
+func (c *Client) AllItems(ctx context.Context, id, states string) (items []api.Execution, err error) {
+	q := url.Values{"all": {"true"}}
+	maps.Copy(q, query("state", states))
+	return items, c.get(ctx, "/v1/executions/"+url.PathEscape(id)+"/items", q, &items)
 }
 
 // Cancel ends a running execution and prevents further attempts.

@@ -39,8 +39,8 @@ func TestCallsAreRequests(t *testing.T) {
 		"POST /v1/jobs/a/disable": func(ctx context.Context, c *Client) {
 			c.SetEnabled(ctx, "a", false)
 		},
-		"POST /v1/jobs/a/run":         func(ctx context.Context, c *Client) { c.Run(ctx, "a") },
-		"GET /v1/jobs/a/next?count=3": func(ctx context.Context, c *Client) { c.Next(ctx, "a", 3) },
+		"POST /v1/jobs/a/run?strict=true": func(ctx context.Context, c *Client) { c.Run(ctx, "a") },
+		"GET /v1/jobs/a/next?count=3":     func(ctx context.Context, c *Client) { c.Next(ctx, "a", 3) },
 		`POST /v1/jobs:plan {"jobs":null,"prune":true}`: func(ctx context.Context, c *Client) {
 			c.Plan(ctx, api.Declaration{Prune: true})
 		},
@@ -98,7 +98,7 @@ func TestCallsAreRequests(t *testing.T) {
 			c.Output(ctx, "a", "7", io.Discard)
 		},
 
-		"POST /v1/jobs/a/run?date=2027-05-06": func(ctx context.Context, c *Client) {
+		"POST /v1/jobs/a/run?date=2027-05-06&strict=true": func(ctx context.Context, c *Client) {
 			c.RunWith(ctx, "a", "2027-05-06", nil)
 		},
 		"GET /v1/calendars": func(ctx context.Context, c *Client) {

@@ -92,6 +92,9 @@ func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string
 	if !r.GetProgress().GetItems() {
 		return "its turn on a member that is full, paused or absent"
 	}
+	if homes := dueHomes(r); len(homes) > 0 {
+		return api.ListNames(homes) + ", where it has to run (member_of)"
+	}
 	short := cmp.Or(c.lacksFile(r, job), c.lacksWorker(c.placement(job)), c.placement(job).Shortfall(c.Members))
 	if short != "" && len(c.Members) > 0 {
 		return "a member: " + short
@@ -100,6 +103,17 @@ func (c Cluster) lackOfItems(r *orrerypb.ExecutionRecord, job orrery.Job) string
 		return "a free member, or for its resources"
 	}
 	return "a free member"
+}
+
+// dueHomes returns the members that the items ask for which have their turn, and no attempt.
+func dueHomes(r *orrerypb.ExecutionRecord) (homes []string) {
+	for _, s := range r.GetSlots() {
+		if s.N == 0 && orrery.State(s.State) == orrery.StateBackoff && s.Item.GetHome() != "" {
+			homes = append(homes, s.Item.Home)
+		}
+	}
+	slices.Sort(homes)
+	return slices.Compact(homes)
 }
 
 // Item explains one item of an execution. The error has code NotFound if there is no such part.

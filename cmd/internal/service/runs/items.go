@@ -52,7 +52,7 @@ func Items(c *gateway.Client, id string, q ItemQuery) ([]api.Execution, error) {
 	}
 	text := strings.ToLower(q.Text)
 	list := api.Items
-	if q.All {
+	if q.All || (api.HasItems(record) && len(record.Slots) == 0) { // it has run none itself
 		list = api.AllItems
 	}
 	all := slices.DeleteFunc(list(record), func(x api.Execution) bool {

@@ -25,7 +25,7 @@ func Retry(
 	warnOfLaterRoll(c, old)
 	switch {
 	case mayRepair(old, r):
-		r.Values, invalid = valuesOfRetry(c, old, changed)
+		r.Values, invalid = valuesOfItems(c, old, r, changed)
 		warnOfLosses(c, old)
 		if len(r.Items) == 0 {
 			warnOfItems(c, old, changed)

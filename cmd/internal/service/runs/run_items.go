@@ -80,7 +80,7 @@ func checkHasList(c *gateway.Client, view *orrerypb.JobView, r Request) error {
 	}
 	job := gateway.DefinitionOf(view)
 	err := orrery.Invalidf("job %q takes its items from %s, so a run by itself has none: "+
-		"repeat what has failed with orrery job retry %[1]s, name items with orrery job run %[1]s --item NAME, "+
+		"repeat what has failed with orrery job retry %[1]s, name items with orrery job run %[1]s --item NAME and -p for their values, "+
 		"or run the first job of its chain", job.Name, job.Each.From)
 	if r.Strict {
 		return err

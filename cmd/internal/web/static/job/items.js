@@ -54,12 +54,13 @@ export function describeFanOut(job) {
 
 /**
  * formerItems returns the items that a new run must be given to repeat an execution; none if it finds them by itself,
- * or if the execution has not begun.
+ * or if the execution never got them.
  * @param {Job} job
  * @param {Execution} [x]
  * @returns {Promise<string[]>}
  */
 export async function formerItems(job, x) {
+  if (x?.chosen_items) return x.chosen_items;
   if (!x?.progress || (!x.part_of_list && listParents(job).length === 0)) return [];
   /** @type {Execution[]} */
   const all = await get(`v1/executions/${x.group}/items`, { all: true, output_size_limit: 1 });

@@ -351,6 +351,7 @@ function facts({ part, parts }, around) {
       approval?.state === "rejected" ? "Rejected by" : "Approved by",
       approval?.by && [approval.by, ", ", at(approval.at ?? ""), approval.note && [": ", h("q", null, approval.note)]]
     ],
+    ["Only for", part.chosen_items?.join(", ")],
     ["Key", part.booking && h("code", null, part.booking)],
     ["Repairs", part.repairs && links([{ job_name: job, execution: part.repairs }])],
     ["Repaired by", part.repaired_by && links([{ job_name: job, execution: part.repaired_by }])],
