@@ -309,6 +309,7 @@ func (s *Scheduler) Withdraw(p *Part) {
 	s.free(p)
 	p.State = Idle
 	p.N = p.N - 1
+	r.older = r.older && slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.N > 0 }) // or it has not begun
 	p.retryAt = s.Now
 	p.retryBy = s.Now
 	p.Member = cmp.Or(p.former, p.Member)
