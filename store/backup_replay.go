@@ -58,7 +58,7 @@ func (c backupTransaction) replayEnd(seen *orrerypb.ExecutionRecord) {
 	if x == nil {
 		return
 	}
-	reason := ifElse(hasSlots(seen) || seen.Marked, restore.HasRun, restore.Cancelled)
+	reason := ifElse(hasSlots(seen) || seen.Marked || seen.Progress.GetSettled() > 0, restore.HasRun, restore.Cancelled)
 	c.nameExecution(restore.Skip, seen, reason)
 	if key, b := c.bookingOf(x); b != nil {
 		c.noteEnded(x.Uid, key, reason)

@@ -16,6 +16,7 @@ func (c *transaction) closeIfDone(x *execution) {
 			return
 		}
 		c.gather(x)
+		c.stopAwaited(x)
 	}
 	var worst *orrerypb.SlotRecord // nil: each was cancelled alone
 	for _, slot := range x.Slots {
@@ -75,6 +76,7 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	j := c.job(x.Uid)
 	c.setSkipsApart(j)
 	c.adoptFormer(j)
+	c.leaveArrivals(x, reason)
 	x.Outcome = uint32(outcome)
 	x.Reason = string(reason)
 	x.ClosedNs = c.At
@@ -105,7 +107,6 @@ func (c *transaction) close(x *execution, outcome orrery.Outcome, reason orrery.
 	}
 	settled := c.trackWork(j, x)
 	end := c.endOf(j, x, settled)
-	c.leaveAwayUndone(j, x)
 	c.countEnd(j, x)
 	c.countDay(outcome)
 	c.s.endCounts.add(c.At, endKind{x.Scope, outcome})

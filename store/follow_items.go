@@ -194,6 +194,28 @@ func (c *transaction) needsFollowUp(tree *orrerypb.TreeRecord, x *execution) boo
 	return parent != nil && len(awaited) < int(x.Progress.Awaited)
 }
 
+// stopAwaited makes stop_after and a canary count for the items that a closing execution still awaits. The losses that
+// have stopped them at an earlier end may have been taken back.
+func (c *transaction) stopAwaited(x *execution) {
+	if p := x.Progress; p.Awaited > 0 {
+		p.Stopped = (p.Stopped && p.Unstarted > 0) || c.failedTooOften(x)
+	}
+}
+
+// leaveArrivals notes the items of a follow-up that ends before its start as not started. They then need a retry, so no
+// other follow-up runs what a person has cancelled or rejected.
+func (c *transaction) leaveArrivals(x *execution, reason orrery.Reason) {
+	if !x.FollowUp || x.Progress != nil || reason == orrery.ReasonResumed || c.restoring {
+		return
+	}
+	plan, _ := c.planItems(x) // with an error, it had none
+	for _, item := range plan.items {
+		if row := rowAt(x.Others, item.Index); row != nil {
+			row.State = string(items.NotStarted)
+		}
+	}
+}
+
 // followUp creates the follow-ups that the end of an execution calls for.
 func (c *transaction) followUp(ended *execution) {
 	for items.HasRows(ended.ExecutionRecord) {

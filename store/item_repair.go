@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -102,11 +103,29 @@ func missesMembers(x *orrerypb.ExecutionRecord) bool { return items.Count(x.Othe
 
 // leaveAwayUndone lists a roll that has succeeded without some members as missed.
 func (c *transaction) leaveAwayUndone(j *job, x *execution) {
-	if x.Outcome == uint32(orrery.OutcomeSucceeded) && missesMembers(x.ExecutionRecord) && !j.Deleted && !x.gone {
+	if missesMembers(x.ExecutionRecord) && !x.gone {
 		u := c.undoneBy(j, x)
 		u.Reason = items.ReasonAway
 		c.leaveUndone(j, u)
 	}
+}
+
+// recallRows completes the rows of a closed repair of release 1.1.0, as far as the history has the executions before it.
+func (c *transaction) recallRows(x *execution) {
+	lacksRows := func() bool { return len(x.Slots)+len(x.Others) < int(x.Total) }
+	if x.Progress == nil || x.PartOfList || len(x.Others) > 0 || !lacksRows() || !c.Has(feature.ItemRows) {
+		return
+	}
+	for repair := x; lacksRows(); {
+		earlier := c.execution(repair.Repairs)
+		if earlier == nil || earlier.RepairedBy != repair.Id {
+			break
+		}
+		x.Others = append(x.Others, items.Filter(items.Rows(earlier.ExecutionRecord), items.Succeeded.Is)...)
+		repair = earlier
+	}
+	items.Sort(x.Others)
+	items.CountOthers(x.Progress, x.Others)
 }
 
 // rowsToRetry returns the rows of an execution that its repair runs, unless a person chooses.

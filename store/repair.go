@@ -174,6 +174,7 @@ func (c *transaction) brokenAfter(x *execution) (broken []*execution) {
 // newRepair returns an execution in the place of another, and reopens its tree. Executions of
 // earlier releases, and executions without dependents, get a new tree.
 func (c *transaction) newRepair(old *execution) *execution {
+	c.recallRows(old)
 	x := c.newExecution(c.job(old.Uid), orrery.CauseRepair)
 	x.Repairs = old.Id
 	x.Author = c.Author

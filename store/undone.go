@@ -18,7 +18,9 @@ func (c *transaction) trackWork(j *job, x *execution) (settled bool) {
 		return false
 	}
 	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
-		return c.settleUndone(j, x)
+		settled = c.settleUndone(j, x)
+		c.leaveAwayUndone(j, x)
+		return settled
 	}
 	switch former := c.continuedUndone(j, x); {
 	case former != nil:

@@ -94,6 +94,7 @@ func (t *checker) planOf(x *execution) *itemPlan {
 func (x *execution) treat(one item) (_ item, runs bool) {
 	switch chooses := x.repairs != nil && x.named != nil; {
 	case one.state == itemDone, chooses && !one.among(x.named), !chooses && one.settled():
+	case one.state == itemAway && !chooses && !x.completes:
 	case x.marked.GetSkip():
 		one.state = itemLetGo
 	case x.marked != nil:
@@ -223,7 +224,7 @@ func (t *checker) rowsOf(x *execution) []item {
 	if x == nil {
 		return nil
 	} else if !x.hasOwnRows() {
-		return t.rowsOf(x.repairs)
+		return t.rowsOfUnstarted(x)
 	}
 	plan, last := t.planOf(x), x.lastAttempts()
 	rows := slices.Concat(plan.slots, plan.others)
@@ -231,6 +232,20 @@ func (t *checker) rowsOf(x *execution) []item {
 		rows[slot].endWith(last[slot], x.closed)
 	}
 	slices.SortFunc(rows, func(a, b item) int { return cmp.Compare(a.index, b.index) })
+	return rows
+}
+
+// rowsOfUnstarted returns the rows that an execution has taken over. Those that a follow-up was to run need a retry.
+func (t *checker) rowsOfUnstarted(x *execution) []item {
+	rows := t.rowsOf(x.repairs)
+	if !x.followsUp || !x.closed.happened() || x.reason == orrery.ReasonParameters {
+		return rows
+	}
+	for i, one := range rows {
+		if slices.ContainsFunc(t.planOf(x).slots, func(slot item) bool { return slot.index == one.index }) {
+			rows[i].state = itemLeft
+		}
+	}
 	return rows
 }
 
@@ -258,7 +273,7 @@ func (x *execution) stillAway() (rows []item) {
 	switch {
 	case x.away != nil:
 		return x.memberRows()[len(x.chosen):]
-	case x.repairs == nil, x.markedWhole(), x.completes && x.named == nil, x.hasItems():
+	case x.repairs == nil, x.completes && x.named == nil, x.hasItems():
 		return nil
 	}
 	return slices.DeleteFunc(x.repairs.stillAway(), func(one item) bool { return one.among(x.named) })

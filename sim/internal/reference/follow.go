@@ -97,10 +97,24 @@ func (s *Scheduler) followUp(last *Run) {
 func (r *Run) needsFollowUp() bool {
 	parent := r.Job.followedAmong(r.tree.handing)
 	began := len(r.Parts) > 0 || r.Reason == "incomplete"
-	return began && r.failed() && !r.halted && !r.Job.deleted &&
+	halted := r.halted || (len(r.Parts) > 0 && r.hasFailedEnough())
+	return began && r.failed() && !halted && !r.Job.deleted &&
 		slices.ContainsFunc(r.aside, func(p *Part) bool {
 			return p.standing == awaited && parent.rowOf(p.Item).settled()
 		})
+}
+
+// leaveArrivals makes the items of a follow-up that never began wait for a retry.
+func (r *Run) leaveArrivals() {
+	if !r.repair.FollowUp || len(r.Parts) > 0 || r.Reason == "parameters" {
+		return
+	}
+	parent := r.Def.followedAmong(r.tree.handing)
+	for i, p := range r.aside {
+		if p.standing == awaited && parent.rowOf(p.Item).succeeded() {
+			r.aside[i] = &Part{Item: p.Item}
+		}
+	}
 }
 
 // perItem reports whether each item of a run has its own value for a parameter.

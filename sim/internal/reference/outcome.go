@@ -51,6 +51,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	r.Phase = Closed
 	r.Outcome = outcome
 	r.Reason = reason
+	r.leaveArrivals()
 	s.Closed = append(s.Closed, r)
 	s.open = without(s.open, r)
 	j.open = without(j.open, r)

@@ -32,7 +32,7 @@ func (r *Run) rows() []*Part {
 	if r.marks != nil {
 		all = r.marks.rows()
 		for i, p := range all {
-			if !p.settled() {
+			if !p.settled() && (p.standing != away || r.completes) {
 				all[i] = p.markedDone(r.results)
 			}
 		}
@@ -118,7 +118,7 @@ func (s *Scheduler) NoteAway(r *Run, members []string) (err error) {
 }
 
 func (r *Run) lacksMembers() bool {
-	return r.marks == nil && slices.ContainsFunc(r.aside, func(p *Part) bool { return p.standing == away })
+	return slices.ContainsFunc(r.rows(), func(p *Part) bool { return p.standing == away })
 }
 
 // CancelItems ends some parts of an open run without a retry. The others continue.

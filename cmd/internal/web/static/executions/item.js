@@ -77,7 +77,8 @@ function markDone(x) {
   const results = valueLines("Results to hand on");
   return ask(`Mark ${nameOf(x)} as done?`,
     [
-      h("p", null, "It counts as a success without running, and goes on to the next job. The others stay as they are."),
+      h("p", null,
+        "It counts as a success without running, and continues in the next job. The others stay as they are."),
       results.node,
     ],
     { does: "Mark as done", act: async () => repair(x.job_name, `${x.id}/items:done`, { values: results.values() }) });

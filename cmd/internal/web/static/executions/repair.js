@@ -139,7 +139,9 @@ async function neverStarted(x) {
   /** @type {Execution[]} */
   const all =
     await get(`v1/executions/${x.group}/items`, { state: "failed,lost,cancelled,skipped", output_size_limit: 1 });
-  const never = all.filter((one) => !one.attempt && !one.marked && (!one.earlier || one.state === "skipped"));
+  const never =
+    all.filter((one) => one.reason !== "away")
+      .filter((one) => !one.attempt && !one.marked && (!one.earlier || one.state === "skipped"));
   if (never.length === 0) return null;
   const names = never.slice(0, named).map(({ item = "" }) => item.slice(0, 60)).join(", ");
   const warning = [
