@@ -324,8 +324,11 @@ func (c *cluster) stop() error {
 func (c *cluster) stopSupervisors() error {
 	for end := time.Now().Add(stopTimeout); ; {
 		late, running := time.Now().After(end), false
+		var dirs []string
 		for _, m := range c.members {
-			dir := supervisor.Dir(c.path(m, ""), 1)
+			dirs = append(dirs, supervisor.Dirs(c.path(m, ""))...) // a restarted agent may have a second one
+		}
+		for _, dir := range dirs {
 			running = running || supervisor.IsRunning(dir)
 			if late {
 				_ = supervisor.Kill(dir)

@@ -272,6 +272,7 @@ func TestTheTour_long(t *testing.T) {
 			return status == http.StatusOK
 		})
 	}
+	s.startLongJob() // so the restarted agent needs a second supervisor
 	killLeader()
 	killed := s.printed(`Killed the leader (server-\d)`)
 	before := s.count("take-orders", "succeeded")
@@ -286,7 +287,8 @@ func TestTheTour_long(t *testing.T) {
 		return regexp.MustCompile("count-stock|update-prices").MatchString(s.orrery(queue...))
 	})
 
-	s.startLongJob()
+	s.orrery("job", "run", "long")
+	s.until("it runs twice on all members", func() bool { return s.count("long", "running") == 8 })
 	killLeader() // so one job has no agent that could end it
 	s.stop(syscall.SIGINT)
 }

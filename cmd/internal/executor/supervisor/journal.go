@@ -38,6 +38,18 @@ func Dir(dataDir string, number int) string {
 	return dir
 }
 
+// Dirs returns the directory of a member's first supervisor, and those of the others that it has had.
+func Dirs(dataDir string) []string {
+	dirs := []string{Dir(dataDir, 1)}
+	entries, _ := os.ReadDir(dirs[0]) // it may never have had one
+	for _, entry := range entries {
+		if number, err := strconv.Atoi(entry.Name()); err == nil {
+			dirs = append(dirs, Dir(dataDir, number))
+		}
+	}
+	return dirs
+}
+
 // The files in a supervisor's directory.
 const (
 	lockFile    = "lock"
