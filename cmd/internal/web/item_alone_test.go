@@ -123,7 +123,7 @@ func settlesItems(m *member, b *browsertest.Tab) {
 	b.Press("Skip it")
 	inspect(b, "item-skip")
 	b.Press("Skip")
-	chooseItem(b, wantItems(m, "bill", "closed:skipped globex:succeeded hooli:skipped"), "hooli")
+	chooseItem(b, wantItems(m, "bill", "closed:skipped hooli:skipped"), "hooli")
 	b.Press("Mark it as done")
 	b.Fill("Results to hand on, as lines of name=value", "amount=7")
 	b.Press("Mark as done")

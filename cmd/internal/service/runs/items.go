@@ -51,11 +51,11 @@ func Items(c *gateway.Client, id string, q ItemQuery) ([]api.Execution, error) {
 		return nil, err
 	}
 	text := strings.ToLower(q.Text)
-	list := api.Items
-	if q.All || (api.HasItems(record) && len(record.Slots) == 0) { // it has run none itself
-		list = api.AllItems
+	list := api.Items(record)
+	if q.All || len(list) == 0 { // a follow-up for skipped items has none of its own
+		list = api.AllItems(record)
 	}
-	all := slices.DeleteFunc(list(record), func(x api.Execution) bool {
+	all := slices.DeleteFunc(list, func(x api.Execution) bool {
 		return (len(q.States) > 0 && !slices.Contains(q.States, x.State)) ||
 			!strings.Contains(strings.ToLower(cmp.Or(x.Item, x.NodeName)), text)
 	})
