@@ -5,10 +5,11 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // isRoll reports whether a job fans out over members. Its runs get them by an Assign, which can say who is away.
-func isRoll(job *orrery.Job) bool { return job.FansOut() && job.Each.IsZero() }
+func isRoll(job *orrery.Job) bool { return jobs.FansOutOver(job, true) }
 
 // noteAway names, in the first place of a roll through all members, those that match and get no place. One that has
 // left is not missed, nor is one that is known to lack the executor, a resource or the user.

@@ -732,6 +732,8 @@ export interface Execution {
   earlier?: string;
   /** a person has chosen its items */
   chosen?: boolean;
+  /** those items or members, unless it has started; may be absent in lists */
+  chosen_items?: Array<string>;
   /** its run, or the first of its chain, was started for chosen items */
   part_of_list?: boolean;
   /** it is for items that have succeeded late in the job that it follows */
