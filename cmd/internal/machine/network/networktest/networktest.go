@@ -181,7 +181,7 @@ func (p *packetConn) Close() error {
 // Ports for tests are outside of the ranges that systems use for outgoing connections and port 0: Linux
 // starts at 32768, others at 49152. They are also below those that `orrery demo` picks while it is tested.
 const (
-	first  = 10_000
+	first  = 10_400 // browsers refuse port 10080
 	beyond = 20_000
 	share  = 400 // ports per process, more than its tests use at a time
 )
