@@ -92,7 +92,7 @@ func TestAScenarioIsRunAndChecked_alone(t *testing.T) {
 	// By this scenario.
 	unused := []string{
 		"no-overlap", "timely", "paused", "foretold", "backfilled", "booked",
-		"handed", "mended", "within", "in-turn", "heard", "apart", "owed-visible",
+		"handed", "mended", "within", "in-turn", "heard", "apart", "owed-visible", "items-go-on", "approved",
 	}
 	for _, v := range r.Verdicts {
 		const breaks = "one-attempt-at-a-time"
