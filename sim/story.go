@@ -14,7 +14,7 @@ import (
 )
 
 // Story summarizes a trace for people: leaders and times without one, faults and repairs, lost
-// attempts and skipped due times. Normal and very frequent events appear only as counts.
+// attempts, skipped due times and refused steps. Normal and very frequent events appear only as counts.
 type Story struct {
 	starts time.Time
 	say    func(line string)
@@ -26,6 +26,8 @@ type Story struct {
 	budgets   map[string]budget // by label
 	count     map[string]int    // events since the last line of counts, by label
 	countedAt time.Duration     // time of the last line of counts
+
+	refusals map[refusedStep]bool // the kinds that were printed
 }
 
 // budget is the print budget for one kind of event, as of a given time.
@@ -63,11 +65,12 @@ const (
 // start. Pass each record of a run to Add, then call End.
 func NewStory(starts time.Time, say func(line string)) *Story {
 	return &Story{
-		starts:  starts.UTC(),
-		say:     say,
-		leaders: map[string]bool{},
-		budgets: map[string]budget{},
-		count:   map[string]int{},
+		starts:   starts.UTC(),
+		say:      say,
+		leaders:  map[string]bool{},
+		budgets:  map[string]budget{},
+		count:    map[string]int{},
+		refusals: map[refusedStep]bool{},
 	}
 }
 
@@ -83,6 +86,8 @@ func (s *Story) Add(r Record) {
 	case restoredNote:
 		s.flush()
 		s.print(r.At, "  "+r.What)
+	case refusedStep:
+		s.refused(r, data)
 	case raft.Event:
 		s.election(r, data)
 	case *orrerypb.Event:
@@ -281,10 +286,7 @@ func (s *Story) flush() {
 	switch {
 	case len(h.texts) == 0:
 	case s.charge(h.storyEvent):
-		if h.at >= s.countedAt+countsEvery {
-			s.printCounts(h.at)
-		}
-		s.print(h.at, h.line(h.texts))
+		s.printAfterCounts(h.at, h.line(h.texts))
 	default:
 		s.count[omittedPrefix+h.label] += len(h.texts)
 	}
@@ -347,6 +349,14 @@ func (s *Story) printCounts(at time.Duration) {
 	}
 	clear(s.count)
 	s.countedAt = at
+}
+
+// printAfterCounts prints a line, and before it the counts if they are due.
+func (s *Story) printAfterCounts(at time.Duration, text string) {
+	if at >= s.countedAt+countsEvery {
+		s.printCounts(at)
+	}
+	s.print(at, text)
 }
 
 func (s *Story) print(at time.Duration, text string) {

@@ -8,7 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/internal/reference"
 	"github.com/orrery-scheduler/orrery/sim/promise"
-	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // commit takes the reference through an entry of the log, and compares the effects.
@@ -18,13 +17,9 @@ func (j *judge) commit(c *promise.Commit) {
 	}
 	e := j.effectsOf(c)
 	for i, command := range c.Entry.GetCommands() {
-		accepted := j.accepted(command, c.Answers[i])
-		if !accepted || !j.going() {
+		if !j.follow(c, i) {
 			continue
 		}
-		j.ref.Now = j.time(command.GetAtNs())
-		j.clock.note(j.ref.Now, c.At)
-		j.request(command, c.Answers[i])
 		j.decision(command, c.Answers[i], e)
 		j.matchRuns(e)
 	}
@@ -32,13 +27,32 @@ func (j *judge) commit(c *promise.Commit) {
 	j.ref.Now = j.now - j.clock.behind()
 }
 
+// follow compares the answer to a command of an entry, and carries out what a user has asked for in it. It reports
+// whether the command has taken effect.
+func (j *judge) follow(c *promise.Commit, i int) bool {
+	command, answer := c.Entry.GetCommands()[i], c.Answers[i]
+	if !j.going() {
+		return false
+	}
+	j.ref.Now = j.time(command.GetAtNs())
+	j.ref.Author = command.GetAuthor().GetWho()
+	j.compareAnswer(command, answer)
+	accepted := j.accepted(command, answer)
+	if !accepted || !j.going() {
+		return false
+	}
+	j.clock.note(j.ref.Now, c.At)
+	j.request(c, command, answer)
+	return true
+}
+
 // request carries out what a user has asked for, if the command is such a request.
-func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
+func (j *judge) request(entry *promise.Commit, c *orrerypb.Command, a *orrerypb.Answer) {
 	settle := cmp.Or(c.GetPutJob().GetSettle(), c.GetSetEnabled().GetSettle(), c.GetDeleteJob().GetSettle())
 	if !j.steady && settle.GetSkippedReason() == "paused" && settle.GetSkippedPause() == "" {
 		defer j.ref.PauseAll(j.ref.PauseAll(true)) // the edit has waited for the cluster since the schedule was paused
 	}
-	j.unreadable = j.define(c, a)
+	j.unreadable = j.define(entry, c, a)
 	switch body := c.GetBody().(type) {
 	case *orrerypb.Command_Book:
 		r := body.Book.GetRequest()
@@ -46,12 +60,7 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 			break
 		}
 		j.checkSource(j.jobs[body.Book.GetBase().GetUid()], r)
-		j.ref.Book(j.jobs[body.Book.GetBase().GetUid()], reference.Booking{
-			Key:    r.GetKey(),
-			At:     j.time(r.GetAtNs()),
-			Values: r.GetValues().GetPlain(),
-			Member: r.GetMember(),
-		})
+		j.ref.Book(j.jobs[body.Book.GetBase().GetUid()], j.bookingOf(r))
 	case *orrerypb.Command_CancelBooking:
 		j.ref.CancelBooking(j.jobs[a.GetUid()], body.CancelBooking.GetKey())
 	case *orrerypb.Command_ClearHistory:
@@ -68,14 +77,10 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 		}, delayed)
 	case *orrerypb.Command_StartBackfill:
 		r := body.StartBackfill.GetRequest()
-		j.backfills[a.GetExecution()] = j.ref.Backfill(scenario.Backfill{
-			Jobs:          r.GetNames(),
-			From:          dateOf(r.GetFromDate()),
-			To:            dateOf(r.GetToDate()),
-			Parallel:      int(r.GetParallel()),
-			LatestFirst:   r.GetLatestFirst(),
-			StopOnFailure: r.GetStopOnFailure(),
-		}, r.GetValues().GetPlain())
+		j.backfills[a.GetExecution()] = j.ref.Backfill(backfillOf(r), r.GetValues().GetPlain())
+	case *orrerypb.Command_RenameJob:
+		to := body.RenameJob.GetTo()
+		j.ignoresTerm[to] = j.ignoresTerm[to] || j.ignoresTerm[body.RenameJob.GetJob()]
 	case *orrerypb.Command_Holds:
 		j.ref.Take(reference.Subject{Kind: reference.Hold})
 	case *orrerypb.Command_Release:
@@ -104,9 +109,9 @@ func (j *judge) request(c *orrerypb.Command, a *orrerypb.Answer) {
 			manual.GetItems()...)
 	} else if repair := c.GetRepair(); repair != nil {
 		j.ref.Repair(j.runs[id], repairOf(repair))
-	} else if answer := c.GetApprove(); answer != nil && a.GetChanged() {
+	} else if answer := c.GetApprove(); answer != nil {
 		j.check(j.ref.Answer(j.runs[id], !answer.GetReject()), "%s was answered", j.name(j.runs[id]))
-	} else if c.GetCancel().GetReason() == "user" && a.GetChanged() {
+	} else if c.GetCancel().GetReason() == "user" {
 		j.ref.Cancel(j.runs[c.GetCancel().GetExecution()])
 	}
 }
@@ -288,7 +293,7 @@ func (j *judge) assign(item *orrerypb.AssignItem, e *effects) {
 	slots := item.GetSlots()
 	switch {
 	case r == nil || r.Phase == reference.Closed || !j.going():
-	case item.GetJobVersion() != 0 && item.GetJobVersion() != j.versions[r.Def]: // it has followed an edit since
+	case item.GetJobVersion() != 0 && item.GetJobVersion() != r.Def.Number: // it has followed an edit since
 	case len(slots) == 0:
 		if r.Phase == reference.Ready {
 			j.ref.Take(reference.Subject{Kind: reference.Miss, Job: r.Job, Run: r})

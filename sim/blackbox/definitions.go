@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/sim/internal/reference"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -197,4 +198,24 @@ func (ns *numberedScheduler) definitionOf(w *orrerypb.Named) scenario.Definition
 		d.Runs = int(scope.GetQuotas()["runs"])
 	}
 	return d
+}
+
+func (ns *numberedScheduler) bookingOf(w *orrerypb.BookRequest) reference.Booking {
+	return reference.Booking{
+		Key:    w.GetKey(),
+		At:     ns.time(w.GetAtNs()),
+		Values: w.GetValues().GetPlain(),
+		Member: w.GetMember(),
+	}
+}
+
+func backfillOf(w *orrerypb.StartBackfillRequest) scenario.Backfill {
+	return scenario.Backfill{
+		Jobs:          w.GetNames(),
+		From:          dateOf(w.GetFromDate()),
+		To:            dateOf(w.GetToDate()),
+		Parallel:      int(w.GetParallel()),
+		LatestFirst:   w.GetLatestFirst(),
+		StopOnFailure: w.GetStopOnFailure(),
+	}
 }

@@ -40,13 +40,14 @@ func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *t
 	}
 	for i := range h.Commits {
 		c := &h.Commits[i]
+		ns.ref.LimitEffort()
 		for k, command := range c.Entry.GetCommands() {
 			if command.GetRequestId() == "" || c.Entry.GetTerm() != c.Term || !ns.accepted(command, c.Answers[k]) {
 				continue
 			}
 			ns.ref.Now = ns.time(command.GetAtNs())
 			list(c.At)
-			if ns.define(command, c.Answers[k]) != nil {
+			if ns.define(c, command, c.Answers[k]) != nil {
 				return all
 			}
 			if name := command.GetPutJob().GetJob().GetName(); name != "" && listed[name] == 0 {

@@ -20,10 +20,10 @@ func (n notice) receiver() string {
 }
 
 // notifications requires that the cluster has sent the notifications of the reference, and no others. Only the model
-// records them. Whether a run is missed or a recovery depends on all earlier ones, so nothing may have been recalled.
+// records them.
 func (j *judge) notifications() {
 	h := j.history
-	if h.API || j.recall.ever {
+	if h.API {
 		return
 	}
 	sent, due := map[notice]bool{}, map[notice]bool{}
@@ -42,21 +42,30 @@ func (j *judge) notifications() {
 		}
 	}
 	for _, n := range j.ref.Notices {
-		want := notice{n.Job.Name, j.ids[n.Run], n.Kind, n.Own}
+		want := notice{n.Name, j.ids[n.Run], n.Kind, n.Own}
 		due[want] = true
-		if !sent[want] && !dropped[want.execution] && !h.Stopped && n.At < h.Healed && n.Kind != "before" {
+		owed := !dropped[want.execution] && !h.Stopped && n.At < h.Healed && n.Kind != "before"
+		if owed && !sent[want] && j.knows(want) {
 			j.now = n.At
 			j.breach("%s: the notification %q about execution %d never went to %s",
 				want.job, want.kind, want.execution, want.receiver())
 		}
 	}
 	for _, e := range h.Effects {
-		if got := noticeOf(e); !due[got] {
+		if got := noticeOf(e); !due[got] && j.knows(got) {
 			j.now = e.At
 			j.breach("%s: the notification %q about execution %d went to %s without a reason",
 				got.job, got.kind, got.execution, got.receiver())
 		}
 	}
+}
+
+// knows reports whether the reference can tell if a notification is due.
+func (j *judge) knows(n notice) bool {
+	if r := j.runs[n.execution]; r != nil {
+		return r.KnowsNotice(n.kind, n.own)
+	}
+	return !j.recall.late[n.job]
 }
 
 func noticeOf(e promise.Effect) notice {

@@ -2,6 +2,7 @@ package blackbox
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,9 +20,11 @@ type numberedScheduler struct {
 	runs      map[uint64]*reference.Run
 	ids       map[*reference.Run]uint64
 	backfills map[uint64]*reference.Backfill
-	versions  map[*reference.Version]uint64
-	requests  map[string]bool // that were accepted
-	version   int             // of the state, whose rules a definition gets
+	edited    map[*reference.Job]time.Duration // when each was last written, in real time
+	requests  map[string]bool                  // that were accepted
+	version   int                              // of the state, whose rules a definition gets
+
+	writesPaused bool
 }
 
 // epoch is how much earlier the times of the reference begin than those of a history, so that no due time is 0.
@@ -46,7 +49,7 @@ func newNumberedScheduler(
 		runs:      map[uint64]*reference.Run{},
 		ids:       map[*reference.Run]uint64{},
 		backfills: map[uint64]*reference.Backfill{},
-		versions:  map[*reference.Version]uint64{},
+		edited:    map[*reference.Job]time.Duration{},
 		requests:  map[string]bool{},
 	}
 }
@@ -72,16 +75,17 @@ func memberOf(m promise.Member) *reference.Member {
 }
 
 // define carries out a command that the cluster has accepted, if it writes a definition or pauses the schedule.
-func (ns *numberedScheduler) define(c *orrerypb.Command, a *orrerypb.Answer) (err error) {
+func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, a *orrerypb.Answer) (err error) {
 	switch body := c.GetBody().(type) {
 	case *orrerypb.Command_PutJob:
-		w := body.PutJob.GetJob()
-		former := reference.FormerRules{Rules: int(w.GetFormerRules()), Until: dateOf(w.GetFormerUntil())}
-		ns.jobs[a.GetUid()], err = ns.ref.PutKeeping(ns.jobOf(w), former)
+		ns.jobs[a.GetUid()], err = ns.put(entry, body.PutJob.GetJob())
+	case *orrerypb.Command_WriteJobs:
+		ns.ref.Together(func() { err = ns.writeList(entry, body.WriteJobs) })
+	case *orrerypb.Command_RenameJob:
+		ns.ref.Rename(ns.jobs[a.GetUid()], body.RenameJob.GetTo())
 	case *orrerypb.Command_SetEnabled:
-		job := ns.jobs[a.GetUid()]
-		if a.GetChanged() {
-			ns.ref.Enable(job, body.SetEnabled.GetEnabled())
+		if job, enabled := ns.jobs[a.GetUid()], body.SetEnabled.GetEnabled(); a.GetChanged() || job.Disabled == enabled {
+			ns.ref.Enable(job, enabled)
 		}
 	case *orrerypb.Command_DeleteJob:
 		ns.ref.Delete(ns.jobs[a.GetUid()])
@@ -90,7 +94,9 @@ func (ns *numberedScheduler) define(c *orrerypb.Command, a *orrerypb.Answer) (er
 		ns.version = max(ns.version, int(body.RaiseVersion.GetVersion()))
 		ns.ref.Former = ns.version < version
 	case *orrerypb.Command_SetPaused:
-		if !body.SetPaused.GetWrites() {
+		if body.SetPaused.GetWrites() {
+			ns.writesPaused = body.SetPaused.GetPaused()
+		} else {
 			ns.ref.Pause(body.SetPaused.GetPaused())
 		}
 	case *orrerypb.Command_WriteNamed:
@@ -103,12 +109,43 @@ func (ns *numberedScheduler) define(c *orrerypb.Command, a *orrerypb.Answer) (er
 			ns.ref.Resume(d.Name, d.Missed)
 		default:
 			err = ns.ref.Define(d)
+			if scope := body.WriteNamed.GetNamed().GetTeam(); scope != nil {
+				ns.ref.SetQuotas(d.Name, int(scope.GetQuotas()["jobs"]), int(scope.GetQuotas()["bookings"]))
+			}
 		}
 	}
-	if job := ns.jobs[a.GetUid()]; job != nil && (c.GetPutJob() != nil || c.GetSetEnabled() != nil) {
-		ns.versions[job.Version] = a.GetVersion()
-	}
 	return err
+}
+
+func (ns *numberedScheduler) put(entry *promise.Commit, w *orrerypb.Job) (*reference.Job, error) {
+	former := reference.FormerRules{Rules: int(w.GetFormerRules()), Until: dateOf(w.GetFormerUntil())}
+	job, err := ns.ref.PutKeeping(ns.jobOf(w), former)
+	if err == nil {
+		ns.edited[job] = entry.At
+	}
+	return job, err
+}
+
+// writeList writes and deletes the jobs of a list. Only the events have the numbers of the new ones.
+func (ns *numberedScheduler) writeList(entry *promise.Commit, list *orrerypb.WriteJobs) error {
+	for _, put := range list.GetPuts() {
+		job, err := ns.put(entry, put.GetJob())
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(entry.Events, func(e *orrerypb.Event) bool {
+			return e.GetKind() == "job_put" && e.GetJob() == job.Name && ns.jobs[e.GetUid()] == nil
+		})
+		if i >= 0 && job.Number == 1 {
+			ns.jobs[entry.Events[i].GetUid()] = job
+		}
+	}
+	for _, d := range list.GetDeletes() {
+		if job := ns.ref.Job(d.GetName()); job != nil {
+			ns.ref.Delete(job)
+		}
+	}
+	return nil
 }
 
 // accepted reports whether a command has had its effect now. A request that is repeated only gets its

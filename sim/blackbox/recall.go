@@ -19,8 +19,9 @@ type recall struct {
 	on      bool
 	current bool // the state has the latest version
 	stepped bool
-	ever    bool // runs were recalled, so that the reference does not know all that was notified
-	outbox  int  // runs that are due after their parents
+	outbox  int // runs that are due after their parents
+
+	late map[string]bool // the jobs that were reported as late meanwhile
 }
 
 func (j *judge) startRecall() {
@@ -47,13 +48,8 @@ func (j *judge) recallCommit(c *promise.Commit) bool {
 	if !j.recall.on {
 		return false
 	}
-	for i, command := range c.Entry.GetCommands() {
-		accepted := j.accepted(command, c.Answers[i])
-		if accepted && j.going() {
-			j.ref.Now = j.time(command.GetAtNs())
-			j.clock.note(j.ref.Now, c.At)
-			j.request(command, c.Answers[i])
-		}
+	for i := range c.Entry.GetCommands() {
+		j.follow(c, i)
 	}
 	if !j.going() {
 		return true
@@ -82,6 +78,9 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 	case "clock_set":
 		j.ref.RecallStep(time.Duration(e.GetForNs()))
 		j.clock.recent = []stamp{{j.now, j.now - j.ref.Now - time.Duration(e.GetForNs())}}
+	case "late":
+		job.Recalled = true
+		j.recall.late[job.Name] = true
 	case "outbox_added":
 		j.recall.outbox++
 	case "outbox_settled":
@@ -130,7 +129,6 @@ func (j *judge) recallRun(c *promise.Commit, e *orrerypb.Event, cause reference.
 		r = j.ref.RecallRun(m)
 		j.runs[e.GetExecution()] = r
 		j.ids[r] = e.GetExecution()
-		j.recall.ever = true
 	}
 	if e.GetKind() == "execution_created" {
 		j.ref.RecallBirth(r, dateOf(e.GetDate()), j.backfills[e.GetBackfill()])

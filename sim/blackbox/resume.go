@@ -44,7 +44,7 @@ func (j *judge) checkLate(late *orrerypb.Event, e *effects) {
 		return
 	}
 	r, reason := part.Run, reportedResult(e.commit, late).Reason
-	outdated := r.Phase == reference.Closed && j.versions[r.Job.Version]-j.versions[r.Def] >= versionsKept
+	outdated := r.Phase == reference.Closed && r.Job.Number-r.Def.Number >= versionsKept
 	if part.Provisional(int(late.GetAttempt().GetN()), reason != "") && reference.Decides(reason) && !outdated {
 		j.breach("%s stayed lost, although %s came back with its result before another attempt was assigned",
 			j.name(r), part.Member)
@@ -78,6 +78,7 @@ func (j *judge) recallResume(c *promise.Commit, e *orrerypb.Event) {
 		return
 	}
 	part.Run.Recalled = true
+	part.Run.Job.Recalled = true
 	_ = j.resumePart(part, e.GetAttempt(), false) // a run that is recalled is not judged
 	if slices.ContainsFunc(c.Entry.GetCommands(), func(command *orrerypb.Command) bool {
 		return command.GetResume().GetAttempt().GetFence() == e.GetAttempt().GetFence()

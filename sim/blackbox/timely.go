@@ -16,8 +16,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Timely judges one promise in two parts. Under any faults, the cluster creates, starts, retries and ends the same runs
-// as the reference scheduler. And whenever it is steady, it does so within limit: by default a second, or five on
+// Timely judges one promise in two parts. Under any faults, the cluster accepts the same requests as the reference
+// scheduler, and creates, starts, retries and ends the same runs.
+// And whenever it is steady, it does so within limit: by default a second, or five on
 // real machines. It is steady before the first fault, and from a fixed bound after each change among the faults if a
 // majority of the servers is healthy.
 //
@@ -29,19 +30,7 @@ func Timely(
 		limit = 5 * time.Second
 	}
 	j := newJudge(s, h, cmp.Or(limit, time.Second), zone)
-	for i := 0; i < len(h.Commits) && j.going(); i++ {
-		if c := &h.Commits[i]; c.Entry != nil && c.Entry.GetTerm() == c.Term {
-			j.advance(c.At)
-			if c.Term != j.term {
-				j.term, j.ref.Led = c.Term, j.ref.Now
-			}
-			j.commit(c)
-		}
-	}
-	j.advance(h.End)
-	if j.going() {
-		j.notifications()
-	}
+	j.replay()
 	v := promise.Conclude(string(scenario.Timely), j.judged, j.found)
 	if j.unreadable != nil {
 		v.Notes = []string{j.unreadable.Error()}
@@ -58,6 +47,7 @@ type judge struct {
 	ignoresTerm map[string]bool // the jobs whose processes may ignore TERM
 
 	askedDate map[string]string // of runs by hand, by request
+	clients   clientRequests
 
 	now     time.Duration // real time
 	term    uint64        // of the latest commit
@@ -92,6 +82,8 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 		limit:             limit,
 		ignoresTerm:       map[string]bool{},
 		askedDate:         map[string]string{},
+		clients:           clientRequestsOf(h),
+		recall:            recall{late: map[string]bool{}},
 		clock:             clusterClock{exact: !slices.ContainsFunc(h.Faults, hitsClock)},
 		periods:           steadyPeriods(s, h),
 		members:           map[string]*reference.Member{},
@@ -120,6 +112,30 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 	return j
 }
 
+// replay takes the reference through the whole history. If that panics, as it does when it takes too long, nothing is
+// known of the rest, which is a finding.
+func (j *judge) replay() {
+	defer func() {
+		if reason := recover(); reason != nil {
+			j.breach("the judge has failed: %v", reason)
+		}
+	}()
+	h := j.history
+	for i := 0; i < len(h.Commits) && j.going(); i++ {
+		if c := &h.Commits[i]; c.Entry != nil && c.Entry.GetTerm() == c.Term {
+			j.advance(c.At)
+			if c.Term != j.term {
+				j.term, j.ref.Led = c.Term, j.ref.Now
+			}
+			j.commit(c)
+		}
+	}
+	j.advance(h.End)
+	if j.going() {
+		j.notifications()
+	}
+}
+
 func (j *judge) going() bool { return j.found == nil && j.unreadable == nil }
 
 func (j *judge) breach(format string, args ...any) {
@@ -130,6 +146,7 @@ func (j *judge) breach(format string, args ...any) {
 
 // advance lets time pass until the next commit, with the processes and periods that begin and end meanwhile.
 func (j *judge) advance(to time.Duration) {
+	j.ref.LimitEffort()
 	for j.going() {
 		edge := reference.Never
 		if len(j.periods) > 0 && j.steady {
@@ -138,6 +155,7 @@ func (j *judge) advance(to time.Duration) {
 			edge = j.periods[0].from
 		}
 		next := min(edge, j.attempts.next(), to)
+		j.compareEarlyRefusals(next)
 		j.demand(next)
 		j.now = max(j.now, next)
 		j.ref.Now = j.now - j.clock.behind()

@@ -33,7 +33,9 @@ func (r *Run) proposal() string {
 		parents = append(parents, parent.number)
 	}
 	slices.Sort(parents)
-	return fmt.Sprintln(v.Su, v.Scope, v.On, v.Everywhere, v.MemberOf, v.Canary, v.Parallel, v.StopAfter,
+	// By position, since a rename keeps an approval.
+	memberOf := slices.IndexFunc(v.Schedule.Needs, func(n scenario.Need) bool { return n.Job == v.MemberOf })
+	return fmt.Sprintln(v.Su, v.Scope, v.On, v.Everywhere, memberOf, v.Canary, v.Parallel, v.StopAfter,
 		v.StopAfterPercent, values, items, parents, r.Job.Approval.SecondPerson)
 }
 
@@ -48,6 +50,7 @@ func (s *Scheduler) ask(r *Run) bool {
 	}
 	if about := r.proposal(); about != r.question.about {
 		s.notifyQuestion(r)
+		r.askedAgain = r.question.since != 0
 		r.question = question{about: about, since: s.Now}
 	}
 	return !r.question.approved

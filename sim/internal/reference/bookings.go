@@ -13,8 +13,9 @@ type Booking struct {
 	Values map[string]string
 	Member string // that has the file
 
-	date string
-	asap bool // it was made for now, not for a time
+	author string
+	date   string
+	asap   bool // it was made for now, not for a time
 }
 
 // bookings are those of one job.
@@ -31,15 +32,26 @@ const maxBookedAhead = 100
 // same key with a future time does.
 func (s *Scheduler) Book(j *Job, b Booking) {
 	j.bookings.see(b)
-	i := slices.IndexFunc(j.bookings.waiting, func(old Booking) bool { return old.Key == b.Key })
-	if j.bookings.done[b.Key] || (i >= 0 && j.bookings.waiting[i].At <= s.Now && b.At <= s.Now) {
+	if j.bookings.repeats(b, s.Now) {
 		return
 	}
 	s.CancelBooking(j, b.Key)
 	b.At, b.asap = cmp.Or(b.At, s.Now), b.At == 0
+	b.author = s.Author
 	b.date = s.dateAt(j, b.At)
 	j.bookings.waiting = append(j.bookings.waiting, b)
 	j.bookings.sort()
+}
+
+// repeats reports whether the key of a booking has run, or is about to.
+func (bs *bookings) repeats(b Booking, now time.Duration) bool {
+	i := bs.index(b.Key)
+	return bs.done[b.Key] || (i >= 0 && bs.waiting[i].At <= now && b.At <= now)
+}
+
+// index returns the position of a key among those that wait, or -1.
+func (bs *bookings) index(key string) int {
+	return slices.IndexFunc(bs.waiting, func(b Booking) bool { return b.Key == key })
 }
 
 func (bs *bookings) sort() {
@@ -110,7 +122,7 @@ func (s *Scheduler) startsBooking(j *Job) bool {
 
 func (s *Scheduler) runBooking(j *Job) {
 	b := j.bookings.take(j.bookings.waiting[0].Key)
-	r := s.create(j, Run{Cause: Booked, Due: b.At, Date: b.date, given: b.Values, file: b.Key})
+	r := s.create(j, Run{Cause: Booked, Due: b.At, Date: b.date, given: b.Values, file: b.Key, starter: b.author})
 	if b.Member != "" && j.Everywhere {
 		r.pinned = []string{b.Member} // each member has its own files
 	}
@@ -143,7 +155,7 @@ func (r *Run) seenBy() []string {
 
 // take removes a booking, and remembers its key.
 func (bs *bookings) take(key string) (b Booking) {
-	if i := slices.IndexFunc(bs.waiting, func(b Booking) bool { return b.Key == key }); i >= 0 {
+	if i := bs.index(key); i >= 0 {
 		b = bs.waiting[i]
 		bs.waiting = slices.Delete(bs.waiting, i, i+1)
 	}

@@ -2,6 +2,7 @@ package reference
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -118,6 +119,13 @@ func (d days) runs(expr *cron, due time.Time) bool {
 	}
 	return expr.names(due, d)
 }
+
+func hasCalendar(d scenario.Days, name string) bool {
+	return slices.Contains(d.Only, name) || slices.Contains(d.Except, name)
+}
+
+// writesDates matches the entries of days that are not the name of a calendar.
+var writesDates = regexp.MustCompile(`(?i)^(\d|(SUN|MON|TUE|WED|THU|FRI|SAT)L?\b)`)
 
 const week = "SUNMONTUEWEDTHUFRISAT"
 

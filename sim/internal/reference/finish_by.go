@@ -27,6 +27,7 @@ type promise struct {
 func (s *Scheduler) promise(j *Job) promise {
 	p := &j.promises
 	for j.FinishBy != "" && !j.Disabled && !j.over {
+		s.effort.spend(roundEffort)
 		if p.next.by == 0 {
 			p.next = s.promiseAfter(j, p.since)
 		}
@@ -71,7 +72,7 @@ func (s *Scheduler) promiseAfter(j *Job, after time.Duration) promise {
 		return promise{by: Never}
 	}
 	daily, _ := readCron(at.Format("5 4 15 * * *")) // it has only numbers
-	c := clock{start: s.Start, end: s.End + 3*day, zone: j.zone}
+	c := clock{start: s.Start, end: s.End + 3*day, zone: j.zone, effort: s.effort}
 	by := c.scan(&daily, due)
 	if triggered {
 		return promise{s.dateAt(j, by-1), c.scan(&daily, by-day-2*time.Hour), by, true}
@@ -108,7 +109,7 @@ func (s *Scheduler) unsettled(j *Job, p promise) bool {
 // keepPromises moves on from the promises that are kept now. What happens on their dates later no longer matters.
 func (s *Scheduler) keepPromises() {
 	for _, j := range s.promising {
-		if !j.deleted {
+		if !j.deleted && !s.writing {
 			s.promise(j)
 		}
 	}

@@ -57,10 +57,7 @@ func (r *Run) items() (all []Item, aside []*Part, err error) {
 
 // list returns the items that the definition of a run names, as far as a person has chosen them.
 func (r *Run) list(values map[string]string) (all []Item, err error) {
-	texts := slices.Clone(r.Def.Each.Items)
-	for i := range r.Def.Each.Shards {
-		texts = append(texts, strconv.Itoa(i))
-	}
+	texts := r.Def.ownList()
 	if from := r.Def.Each.From; from != "" && r.only != nil {
 		texts = r.only
 	} else if from != "" {
@@ -72,6 +69,27 @@ func (r *Run) list(values map[string]string) (all []Item, err error) {
 			return nil, err
 		}
 	}
+	rows := rowsOf(texts)
+	chosen := pick(rows, r.only)
+	for _, p := range rows {
+		if r.only == nil || slices.Contains(chosen, p) {
+			all = append(all, p.Item)
+		}
+	}
+	return all, nil
+}
+
+// ownList returns the items or shards that a definition lists itself.
+func (v *Version) ownList() []string {
+	texts := slices.Clone(v.Each.Items)
+	for i := range v.Each.Shards {
+		texts = append(texts, strconv.Itoa(i))
+	}
+	return texts
+}
+
+// rowsOf returns a row for each item of a list.
+func rowsOf(texts []string) []*Part {
 	distinct := len(slices.Compact(slices.Sorted(slices.Values(texts)))) == len(texts)
 	var rows []*Part
 	for i, text := range texts {
@@ -80,13 +98,7 @@ func (r *Run) list(values map[string]string) (all []Item, err error) {
 			rows[i].key = strconv.Itoa(i)
 		}
 	}
-	chosen := pick(rows, r.only)
-	for _, p := range rows {
-		if r.only == nil || slices.Contains(chosen, p) {
-			all = append(all, p.Item)
-		}
-	}
-	return all, nil
+	return rows
 }
 
 func (r *Run) repairsItems() bool {
@@ -241,8 +253,13 @@ func (s *Scheduler) holdsPart(p *Part) bool {
 
 // holdDeadline stops the deadline of a run while parts of it are held, and lets it continue afterwards.
 func (s *Scheduler) holdDeadline(r *Run) {
-	switch held := r.Def.Deadline > 0 && !s.Former && slices.ContainsFunc(r.Parts, s.holdsPart); {
-	case held:
+	held := slices.ContainsFunc(r.Parts, s.holdsPart)
+	r.lastHeld = min(r.lastHeld, s.Now)
+	if held {
+		r.lastHeld = Never
+	}
+	switch {
+	case held && r.Def.Deadline > 0 && !s.Former:
 		r.heldSince = cmp.Or(r.heldSince, s.Now)
 	case r.heldSince != 0:
 		r.heldFor += s.Now - r.heldSince
@@ -257,16 +274,18 @@ func (s *Scheduler) keepResources(r *Run) {
 }
 
 // absenceStep says when a part is given up whose member is not there at its turn. A retry waits for the longest
-// back-off too.
+// back-off too. A part that was held has its turn when the hold ends.
 func (s *Scheduler) absenceStep(p *Part) Step {
-	patience := s.misfireAfter()
+	patience, turn := s.misfireAfter(), p.retryBy
 	if p.N > 0 {
 		patience = max(patience, p.Run.Def.Backoff.Max)
+	} else {
+		turn = max(turn, min(p.Run.lastHeld, s.Now))
 	}
 	return Step{
 		Subject{Kind: Strand, Job: p.Run.Job, Run: p.Run, Part: p},
 		p.retryAt + patience,
-		p.retryBy + patience + 2*s.heartbeat(),
+		turn + patience + 2*s.heartbeat(),
 	}
 }
 

@@ -30,6 +30,8 @@ func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, erro
 		s.jobs = append(s.jobs, j)
 		s.named[def.Name] = j
 	}
+	j.editors = append(without(j.editors, s.Author), s.Author)
+	j.leastHistory = min(cmp.Or(j.leastHistory, v.History), v.History)
 	s.edit(j, v)
 	only := s.dueAfter(j, s.Now-day)
 	if only <= s.Now && only > max(j.decided, s.Now-min(s.misfireAfter(), j.window())) &&
@@ -37,6 +39,15 @@ func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, erro
 		j.next = only // it has just passed, and fires late
 	}
 	return j, nil
+}
+
+// Together carries out writes and deletions of jobs as one: meanwhile, a job may depend on one that does not exist.
+func (s *Scheduler) Together(write func()) {
+	s.writing = true
+	write()
+	s.writing = false
+	s.removeSpent()
+	s.settle()
 }
 
 // Enable enables or disables a job. Enabling catches up nothing.
@@ -52,6 +63,7 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job) && sameCount(j.Version, v))
 	j.over = j.over && v.Ephemeral && sameTask(j.Job, v.Job) && sameTimes(j.Job, v.Job)
 	s.editTriggers(j, v)
+	v.Number = j.Number + 1
 	j.Version = v
 	j.promises = promises{since: s.Now}
 	j.reaches = min(j.reaches, s.Now)
@@ -65,9 +77,7 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 	if v.FinishBy != "" && !slices.Contains(s.promising, j) {
 		s.promising = append(s.promising, j)
 	}
-	for i := 0; i < len(j.open) && !s.recalling; i++ {
-		s.followEdit(j.open[i])
-	}
+	s.followEdits(j)
 	s.reviewHolds(j)
 	s.removeSpent()
 }
@@ -135,8 +145,7 @@ func (s *Scheduler) cancelWaiting(j *Job, reason string) {
 // removeSpent deletes the ephemeral jobs that have succeeded, once no other job needs them.
 func (s *Scheduler) removeSpent() {
 	for _, j := range where(s.spent, func(j *Job) bool { return j.over }) {
-		if !j.deleted &&
-			!slices.ContainsFunc(s.dependents, func(other *Job) bool { return names(other.Upstream(), j) }) {
+		if !j.deleted && !s.writing && s.dependentsOf(j) == nil {
 			s.remove(j)
 			s.removeSpent()
 		}
@@ -175,14 +184,13 @@ func (s *Scheduler) Undefine(kind scenario.DefinitionKind, name string) {
 		delete(s.resources, name)
 	case scenario.KindScope:
 		delete(s.scopes, name)
+		delete(s.quotas, name)
 	}
 }
 
 // editCalendar changes only the future: a due time follows the calendar of its time.
 func (s *Scheduler) editCalendar(name string, dates []string) {
-	users := where(s.jobs, func(j *Job) bool {
-		return slices.Contains(slices.Concat(j.Days.Only, j.Days.Except), name)
-	})
+	users := where(s.jobs, func(j *Job) bool { return hasCalendar(j.Days, name) })
 	for _, j := range users {
 		s.collectDue(j)
 	}

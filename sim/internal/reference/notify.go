@@ -11,8 +11,9 @@ import (
 type Notice struct {
 	Kind string // before, after, corrected (another end), missed, slow or late
 	Job  *Job
-	Run  *Run // nil for late
-	Own  bool // to the job's own webhook, instead of the cluster's receivers
+	Name string // of the job at that time
+	Run  *Run   // nil for late
+	Own  bool   // to the job's own webhook, instead of the cluster's receivers
 	At   time.Duration
 }
 
@@ -36,10 +37,10 @@ func (t *trouble) succeeded(took time.Duration) {
 // notify adds a notice for the job's own webhook and one for the cluster's receivers, as far as they want it.
 func (s *Scheduler) notify(kind string, j *Job, r *Run, own, cluster bool) {
 	if own {
-		s.Notices = append(s.Notices, Notice{Kind: kind, Job: j, Run: r, Own: true, At: s.Now})
+		s.Notices = append(s.Notices, Notice{Kind: kind, Job: j, Name: j.Name, Run: r, Own: true, At: s.Now})
 	}
 	if cluster {
-		s.Notices = append(s.Notices, Notice{Kind: kind, Job: j, Run: r, At: s.Now})
+		s.Notices = append(s.Notices, Notice{Kind: kind, Job: j, Name: j.Name, Run: r, At: s.Now})
 	}
 }
 

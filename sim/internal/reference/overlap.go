@@ -189,6 +189,7 @@ func (s *Scheduler) settle(jobs ...*Job) {
 				s.promote(j)
 			}
 		}
+		s.effort.spend(roundEffort)
 		s.endWaits()
 		s.endBackfills()
 	}

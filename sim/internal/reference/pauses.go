@@ -105,8 +105,13 @@ func (s *Scheduler) pauseOfJob(j *Job, at time.Duration) (window, bool) {
 }
 
 func covers(p scenario.Definition, j *Job) bool {
-	named := slices.ContainsFunc(p.Jobs, func(pattern string) bool { ok, _ := path.Match(pattern, j.Name); return ok })
-	return p.Members == nil && (p.Jobs == nil || named) && cmp.Or(p.Scope, j.Scope) == j.Scope
+	return p.Members == nil && selects(p.Jobs, j.Name) && cmp.Or(p.Scope, j.Scope) == j.Scope
+}
+
+// selects reports whether the jobs of a pause include a name. Without any, they do.
+func selects(patterns []string, name string) bool {
+	matches := func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok }
+	return patterns == nil || slices.ContainsFunc(patterns, matches)
 }
 
 func (s *Scheduler) held(j *Job, at time.Duration) bool {
@@ -215,4 +220,6 @@ func (s *Scheduler) countFailure(r *Run) {
 	}
 }
 
-func (j *Job) failurePause() string { return "failing-" + j.Name }
+const failingPrefix = "failing-"
+
+func (j *Job) failurePause() string { return failingPrefix + j.Name }

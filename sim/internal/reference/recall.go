@@ -14,7 +14,15 @@ func (s *Scheduler) Recall() {
 	s.recalling = true
 	for _, r := range s.open {
 		r.Recalled = true
+		r.Job.Recalled = true
 	}
+}
+
+// KnowsNotice reports whether Notices is right about a kind of notification for a run. Whether a miss or a recovery is
+// reported depends on the earlier runs of its job, so none of those may have been recalled.
+func (r *Run) KnowsNotice(kind string, own bool) bool {
+	mayRecover := own && r.Def.wantsAlerts() && r.Outcome == Succeeded && (kind == "after" || kind == "corrected")
+	return !r.Recalled && !(r.Job.Recalled && (kind == "missed" || mayRecover))
 }
 
 // Memory is the creation of a run.

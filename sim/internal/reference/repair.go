@@ -11,14 +11,20 @@ type Repair struct {
 	FollowUp bool              // nobody has asked: it is for the items that have succeeded late in the job before
 }
 
-// Repair runs again what did not succeed: the run itself, or else the runs after it, or else the members that were
-// away. A repair takes the place of the original in its chain, and uses today's definition.
-func (s *Scheduler) Repair(r *Run, how Repair) {
+// target returns the run that a request for r is about. Single items are those of its latest repair.
+func (how Repair) target(r *Run) *Run {
 	for how.Items != nil && r.repairedBy != nil {
 		r = r.repairedBy
 	}
+	return r
+}
+
+// Repair runs again what did not succeed: the run itself, or else the runs after it, or else the members that were
+// away. A repair takes the place of the original in its chain, and uses today's definition.
+func (s *Scheduler) Repair(r *Run, how Repair) {
+	r = how.target(r)
 	broken := []*Run{r}
-	if after := s.brokenAfter(r); r.Outcome == Succeeded && how.Items == nil && (after != nil || !r.lacksMembers()) {
+	if after := s.brokenAfter(r); r.Outcome == Succeeded && how.Items == nil && !how.Done && after != nil {
 		broken = after
 	}
 	var repairs []*Run
@@ -68,6 +74,7 @@ func (s *Scheduler) replace(old *Run, how Repair) *Run {
 		parents:   old.parents,
 		tree:      old.tree,
 		inherited: old.inherited,
+		starter:   s.Author,
 		repair:    how,
 		completes: old.completes || old.Outcome == Succeeded,
 		Recalled:  old.Recalled,

@@ -13,6 +13,7 @@ import (
 func (s *Scheduler) RunByHand(j *Job, date string, values map[string]string, items ...string) {
 	s.admit(s.create(j, Run{
 		Cause: Manual, Date: cmp.Or(date, s.dateAt(j, s.Now)), given: values, only: items, pinned: items,
+		starter: s.Author,
 	}))
 	s.settle(j)
 }
@@ -79,19 +80,8 @@ func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string
 	if s.recalling {
 		return b
 	}
-	first, _ := time.Parse(time.DateOnly, request.From) // the caller has checked it
 	for _, j := range b.jobs {
-		var dues []time.Duration
-		since, past := first.Sub(s.Start)-2*day, *j
-		if request.From < s.dateAt(j, j.created) {
-			past.reaches = since
-		}
-		for due := s.scheduledAfter(&past, since); due <= s.Now &&
-			s.dateAt(j, due) <= request.To; due = s.scheduledAfter(&past, due) {
-			if s.dateAt(j, due) >= request.From {
-				dues = append(dues, due)
-			}
-		}
+		dues := s.pastDues(j, request)
 		if request.LatestFirst {
 			slices.Reverse(dues)
 		}
@@ -102,6 +92,7 @@ func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string
 				Date:     s.dateAt(j, due),
 				given:    j.declared(values),
 				backfill: b,
+				starter:  s.Author,
 			}))
 		}
 	}
@@ -110,6 +101,24 @@ func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string
 	}
 	s.settle(b.jobs...)
 	return b
+}
+
+// pastDues returns the due times of a job that a backfill asks for. It stops once they are too many.
+func (s *Scheduler) pastDues(j *Job, request scenario.Backfill) (dues []time.Duration) {
+	first, _ := time.Parse(time.DateOnly, request.From) // the caller has checked it
+	midnight := time.Date(first.Year(), first.Month(), first.Day()-daysOf(j.ForDate), 0, 0, 0, 0, j.zone)
+	since, past := midnight.Sub(s.Start)-3*time.Hour, *j // DST may skip or repeat midnight
+	if request.From < s.dateAt(j, j.created) {
+		past.reaches = since
+	}
+	due := s.scheduledAfter(&past, since)
+	for due <= s.Now && s.dateAt(j, due) <= request.To && len(dues) <= maxBackfilled {
+		if s.dateAt(j, due) >= request.From {
+			dues = append(dues, due)
+		}
+		due = s.scheduledAfter(&past, due)
+	}
+	return dues
 }
 
 // CancelBackfill cancels the runs of a backfill that have not started, and with running the others too.

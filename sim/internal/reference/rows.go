@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // A run accounts for its whole list, also for the items or members that it does not run. Each has a row: a [Part] of
@@ -69,12 +70,13 @@ func totalOf(rows []*Part) (total int) {
 	return total
 }
 
-// pick returns the rows that have some names, or else those indexes.
+// pick returns the rows that have some names, or else those indexes. Among numbers, an index needs a #.
 func pick(rows []*Part, names []string) (picked []*Part) {
+	numbers := slices.ContainsFunc(rows, func(p *Part) bool { return strings.Trim(p.name(), "0123456789") == "" })
 	for _, name := range names {
 		found := where(rows, func(p *Part) bool { return p.name() == name })
-		if found == nil {
-			found = where(rows, func(p *Part) bool { return strconv.Itoa(p.Index) == name })
+		if index, marked := strings.CutPrefix(name, "#"); found == nil && (marked || !numbers) {
+			found = where(rows, func(p *Part) bool { return strconv.Itoa(p.Index) == index })
 		}
 		picked = append(picked, found...)
 	}

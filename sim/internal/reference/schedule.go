@@ -24,6 +24,7 @@ type clock struct {
 	gap    scenario.Gap
 	repeat scenario.Repeat
 	days   days
+	effort *effort
 }
 
 func (s *Scheduler) clockOf(j *Job) clock {
@@ -32,7 +33,7 @@ func (s *Scheduler) clockOf(j *Job) clock {
 		first -= (first - j.reaches) / every * every
 	}
 	return clock{
-		start: s.Start, end: s.End + day, anchor: cmp.Or(j.StartsAt, first),
+		start: s.Start, end: s.End + day, anchor: cmp.Or(j.StartsAt, first), effort: s.effort,
 		zone: j.zone, gap: j.Gap, repeat: j.Repeat, days: s.daysOf(j.Days, j.ForDate).under(j.Rules, j.former),
 	}
 }
@@ -70,6 +71,7 @@ func readCrons(text string) (all []cron, err error) {
 
 // next returns the first due time after a time.
 func (sc schedule) next(c clock, after time.Duration) time.Duration {
+	c.effort.spend(dueEffort)
 	switch {
 	case sc.every > 0 && after < c.anchor:
 		return c.anchor
@@ -101,6 +103,7 @@ func (c clock) scan(expr *cron, after time.Duration) time.Duration {
 	first := c.start.Add(after).Truncate(time.Minute)
 	before := c.wall(first.Add(-time.Minute))
 	for minute := first; minute.Sub(c.start) <= c.end; minute = minute.Add(time.Minute) {
+		c.effort.spend(minuteEffort)
 		at, wall := minute.Sub(c.start), c.wall(minute)
 		for skipped := before.Add(time.Minute); skipped.Before(wall); skipped = skipped.Add(time.Minute) {
 			if expr.fixed && c.gap != scenario.GapSkip && at > after && named(skipped) {

@@ -27,6 +27,7 @@ type Scheduler struct {
 
 	Now     time.Duration // callers set it before each call
 	Led     time.Duration // when the cluster last got a new leader; callers set it
+	Author  string        // who asks, or ""; callers set it
 	Runs    []*Run        // all, in the order of their creation
 	Closed  []*Run        // in the order of their ends
 	Notices []Notice
@@ -42,6 +43,8 @@ type Scheduler struct {
 	toSettle   []*Job      // whose runs have ended since the last call of settle
 	paused     bool        // the whole schedule
 	recalling  bool        // see recall.go
+	writing    bool        // a list of jobs is half written
+	effort     *effort     // nil: no limit
 
 	Upgraded bool // an earlier release created the cluster, so jobs without a scope may run as the users of scopes
 	Former   bool // the state still has the version of an earlier release, in which no run is owed
@@ -51,6 +54,7 @@ type Scheduler struct {
 	holds     []*hold // those of them that runs are held by: in force at the last step of the kind Hold
 	resources map[string]int
 	scopes    map[string]scenario.Definition
+	quotas    map[string]quota       // by scope
 	redefined time.Duration          // when a scope was last written
 	freed     map[site]time.Duration // when some of a resource was last given back
 }
@@ -63,6 +67,7 @@ func New(c Cluster) *Scheduler {
 		calendars: map[string][]string{},
 		resources: map[string]int{},
 		scopes:    map[string]scenario.Definition{},
+		quotas:    map[string]quota{},
 		freed:     map[site]time.Duration{},
 	}
 }
@@ -75,6 +80,11 @@ type Job struct {
 
 	// An interval continues backwards to it: the job may have been created by a clock that was ahead.
 	reaches time.Duration
+
+	Recalled bool // something that happened to it was recalled, so its undone work is unknown
+
+	editors      []string // of all its versions
+	leastHistory int      // likewise
 
 	deleted bool
 	over    bool // it is ephemeral and has succeeded, but other jobs need it
@@ -103,6 +113,8 @@ type Job struct {
 // Version is one definition of a job, with the defaults filled in. A run follows edits until it has members.
 type Version struct {
 	scenario.Job
+	Number uint64 // from 1
+
 	several  bool // it asks for several members itself, whatever the cluster's settings say
 	schedule schedule
 	zone     *time.Location
@@ -134,15 +146,18 @@ type Run struct {
 	waived    []string          // what a user has released it from; see Scheduler.obstacles
 	heldSince time.Duration     // since when a hold of its parts has stopped its deadline; 0: none has
 	heldFor   time.Duration     // how long earlier holds have
+	lastHeld  time.Duration     // until when its parts were last held; Never while they are
 	keeps     bool              // it is a roll that holds the cluster's resources until it ends
 
-	question  question
-	only      []string // the items or members that a person has started it for; none: all
-	aside     []*Part  // the rows that it does not run, and that have not succeeded
-	repair    Repair   // that has created it
-	completes bool     // it repairs a roll that has succeeded, for members that were away; nothing follows it
-	halted    bool     // stop_after or a canary lets no more parts start
-	source    *Part    // only in the copy that finds the values of a part: see there
+	starter    string // who has asked for it, or ""
+	askedAgain bool   // its question is not its first
+	question   question
+	only       []string // the items or members that a person has started it for; none: all
+	aside      []*Part  // the rows that it does not run, and that have not succeeded
+	repair     Repair   // that has created it
+	completes  bool     // it repairs a roll that has succeeded, for members that were away; nothing follows it
+	halted     bool     // stop_after or a canary lets no more parts start
+	source     *Part    // only in the copy that finds the values of a part: see there
 
 	number     int           // its index in Runs
 	began      time.Duration // its deadline counts from here; Never while it waits for other jobs or for its backfill
@@ -343,6 +358,7 @@ func (s *Scheduler) Take(st Subject) {
 
 // create adds a run, which is the root of its own tree unless it has one.
 func (s *Scheduler) create(j *Job, r Run) *Run {
+	s.effort.spend(roundEffort)
 	r.Job = j
 	r.Def = cmp.Or(r.Def, j.Version)
 	r.Created = s.Now
@@ -354,6 +370,7 @@ func (s *Scheduler) create(j *Job, r Run) *Run {
 	r.tree.open++
 	r.work = s.workOf(&r)
 	r.Recalled = r.Recalled || r.tree.root.Recalled
+	j.Recalled = j.Recalled || r.Recalled || s.recalling
 	s.Runs = append(s.Runs, &r)
 	s.open = append(s.open, &r)
 	j.open = append(j.open, &r)

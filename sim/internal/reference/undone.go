@@ -27,6 +27,11 @@ func (u undone) isOwedFor(date, subject string) bool {
 	return u.owed && u.date == date && u.run.subject == subject
 }
 
+// isOf reports whether work is that of a run, unless r is nil, and for a date, unless that is "".
+func (u undone) isOf(r *Run, date string) bool {
+	return cmp.Or(r, u.run) == u.run && cmp.Or(date, u.date) == u.date
+}
+
 // continuedBy reports whether a run is the one that has left the work, or its repair.
 func (u undone) continuedBy(r *Run) bool { return u.run == r || u.run.repairedBy == r }
 
@@ -147,9 +152,7 @@ func (t *trouble) settle(r *Run) bool {
 func (s *Scheduler) Dismiss(j *Job, r *Run, date string) {
 	t := &j.trouble
 	owed := t.owes(t.late)
-	t.undone = slices.DeleteFunc(t.undone, func(u undone) bool {
-		return cmp.Or(r, u.run) == u.run && cmp.Or(date, u.date) == u.date
-	})
+	t.undone = slices.DeleteFunc(t.undone, func(u undone) bool { return u.isOf(r, date) })
 	if (owed && !t.owes(t.late)) || (r == nil && cmp.Or(date, t.late) == t.late) {
 		t.late = ""
 	}

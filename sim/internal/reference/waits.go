@@ -99,6 +99,9 @@ func (s *Scheduler) unmet(r *Run) []scenario.Need {
 			return false
 		}
 		other := s.named[n.Job]
+		if other == nil { // see Together
+			return true
+		}
 		end := other.ends[r.Date]
 		if b := r.backfill; b != nil {
 			if !slices.ContainsFunc(b.jobs, func(named *Job) bool { return s.runsAfter(other, named) }) {
@@ -113,6 +116,9 @@ func (s *Scheduler) unmet(r *Run) []scenario.Need {
 // runsAgain reports whether a job, or one before it in its chain, has a run for the date of a waiter that was due by
 // the waiter's time and has not ended.
 func (s *Scheduler) runsAgain(j *Job, waiter *Run) bool {
+	if j == nil { // see Together
+		return false
+	}
 	due := cmp.Or(waiter.Due, waiter.Created)
 	chained := func(root *Run) bool {
 		return root.Date == waiter.Date && (root.number < waiter.number || waiter.backfill != nil)
@@ -139,7 +145,7 @@ func (j *Job) undecided() time.Duration {
 // endWaits takes on the runs that no longer have to wait for other jobs.
 func (s *Scheduler) endWaits() {
 	for _, r := range where(s.open, func(r *Run) bool { return r.Phase == Waiting && !r.Def.Elsewhere }) {
-		if r.Phase == Waiting && s.awaited(r) {
+		if r.Phase == Waiting && !s.writing && s.awaited(r) {
 			s.pass(r)
 		}
 	}
@@ -165,8 +171,11 @@ func (s *Scheduler) endHold(r *Run) {
 	}
 }
 
-// jobObstacle begins the name of an obstacle that is a job of wait_for.
-const jobObstacle = "job "
+// These begin the name of an obstacle that is a job of wait_for, or a pause.
+const (
+	jobObstacle   = "job "
+	pauseObstacle = "pause "
+)
 
 // Release lets a run pass the jobs that it waits for now, and what holds it now for as long as that lasts.
 func (s *Scheduler) Release(r *Run) {
@@ -264,7 +273,7 @@ func (s *Scheduler) obstacles(r *Run) (names []string) {
 		return nil
 	}
 	for _, h := range s.holdsOf(r) {
-		names = append(names, "pause "+h.Name)
+		names = append(names, pauseObstacle+h.Name)
 	}
 	if r.Job.Disabled && r.backfill == nil {
 		names = append(names, "disabled")
@@ -305,6 +314,12 @@ func (s *Scheduler) reviewHolds(jobs ...*Job) {
 		}
 	}
 	s.settle()
+}
+
+func (s *Scheduler) followEdits(j *Job) {
+	for i := 0; i < len(j.open) && !s.recalling; i++ {
+		s.followEdit(j.open[i])
+	}
 }
 
 // followEdit moves a run that has no members to the current version of its job, unless its values would no longer fit.

@@ -1,0 +1,36 @@
+package reference
+
+import (
+	"cmp"
+	"slices"
+)
+
+// The answers that the rules of refusals.go cannot give, because they depend on what the reference does not keep.
+
+// surelyKept is how many of its latest runs and skips a job without history keeps in every release.
+const surelyKept = 20
+
+// MayBeForgotten reports whether a run may have left the history, so that a request does not find it.
+func (s *Scheduler) MayBeForgotten(r *Run) bool {
+	if r.Phase != Closed {
+		return false
+	}
+	j := r.Job
+	later := where(s.Runs[r.number+1:], func(o *Run) bool { return o.Job == j && o.Phase == Closed })
+	return j.deleted || slices.Contains(s.Closed[:j.cleared], r) || len(later) >= min(j.leastHistory, surelyKept) ||
+		s.Settings.HistoryMaxBytes != 0 || s.Now-r.ended >= cmp.Or(s.Settings.HistoryMaxAge, 30*day)
+}
+
+// MayRefuseAnswer reports whether the answer to a question may be refused although [Scheduler.CheckAnswer] accepts it:
+// it may be for an earlier question, or from a person who has had a hand in the job or in the chain.
+func (s *Scheduler) MayRefuseAnswer(r *Run, who string) bool {
+	involved := slices.Contains(r.Job.editors, who) ||
+		slices.ContainsFunc(s.Runs, func(o *Run) bool { return o.tree == r.tree && o.starter == who })
+	return r.askedAgain || (r.Job.Approval.SecondPerson && involved)
+}
+
+// MayHaveMoreUndone reports whether a job may have undone work that the reference does not list: it is stranded behind
+// another job, or a booking of it has failed.
+func (s *Scheduler) MayHaveMoreUndone(j *Job) bool {
+	return slices.Contains(s.dependents, j) || len(j.bookings.done) > 0
+}
