@@ -42,7 +42,7 @@ func (w *World) committed(m *member, c store.Committed) {
 	for _, e := range events {
 		w.note(Noted, m.name, "state", e, "%s", e.GetKind())
 		if event, ok := script.StateEvents[e.GetKind()]; ok {
-			w.nemesis.trigger(event, e.GetJob())
+			w.nemesis.trigger(event, e.GetJob(), e.GetMember())
 		}
 		if e.GetKind() == store.EventAttemptLost && orrery.Reason(e.GetReason()) == orrery.ReasonSilent {
 			w.lostInSilence(e)
@@ -116,14 +116,15 @@ func (w *World) raftNoted(m *member, e raft.Event) {
 			From:   w.now,
 			To:     -1,
 		})
+		w.nemesis.trigger(scenario.Leading, "", m.name)
 	case raft.SteppedDown:
 		w.endLeadership(m)
 	case raft.BecameCandidate:
-		w.nemesis.trigger(scenario.Electing, "")
+		w.nemesis.trigger(scenario.Electing, "", m.name)
 	case raft.SnapshotBegun:
-		w.nemesis.trigger(scenario.Snapshotting, "")
+		w.nemesis.trigger(scenario.Snapshotting, "", m.name)
 	case raft.CommitMoved:
-		w.nemesis.trigger(scenario.Committing, "")
+		w.nemesis.trigger(scenario.Committing, "", m.name)
 	}
 }
 
@@ -173,7 +174,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		note.Parents = append(note.Parents, orrery.ExecutionID(parent.GetExecution()))
 	}
 	w.history.Processes = append(w.history.Processes, note)
-	w.nemesis.trigger(scenario.Starting, p.Run.GetJob())
+	w.nemesis.trigger(scenario.Starting, p.Run.GetJob(), m.name)
 }
 
 // processEnded records the end of a process. It is called a second time if the power failed
@@ -198,7 +199,7 @@ func (w *World) processEnded(m *member, p *process.Process) {
 		Noted, m.name, "process", nil, "%s %s ended: %s", p.Run.GetJob(),
 		attemptText(p.Run.GetAttempt()), resultText(p),
 	)
-	w.nemesis.trigger(scenario.Finishing, p.Run.GetJob())
+	w.nemesis.trigger(scenario.Finishing, p.Run.GetJob(), m.name)
 }
 
 func resultText(p *process.Process) string {

@@ -136,6 +136,7 @@ func (m *member) startSupervisor() {
 	if m.supervisor == nil {
 		m.processHost = &processHost{member: m}
 		m.supervisor = process.New(m.processHost, m.world.stream("process/"+m.name), m.world.processPlan)
+		m.supervisor.OnLease = func() { m.world.nemesis.trigger(scenario.Leasing, "", m.name) }
 	}
 }
 
@@ -226,6 +227,9 @@ func (m *member) launch() {
 	}
 	m.leaveFormerCluster()
 	m.secret = m.world.secret
+	if m.agent != nil && m.namesakeOf == "" {
+		m.world.nemesis.trigger(scenario.Restarting, "", m.name)
+	}
 	m.agent = m.machine.Begin(m.newProcess(), m.release)
 	callAll(&m.onStart)
 }

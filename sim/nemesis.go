@@ -42,18 +42,25 @@ func newNemesis(w *World) *nemesis {
 	}
 	w.history.Upgrade = n.firstRelease() != store.Version
 	for _, s := range w.scenario.Steps {
-		n.AddStep(s, stream("step/"+fmt.Sprint(s.When, s.Verb, s.Job)), n.take)
+		n.AddStep(s, stream(stepStream(s)), n.take)
 	}
 	return n
+}
+
+// stepStream names the random stream of a step. Another format would change the run of every seed.
+func stepStream(s scenario.Step) string {
+	w := s.When
+	return fmt.Sprintf("step/{%s %v %v %s %s %d}%s%s", w.Kind, w.Span, w.Every, w.Event, w.Job, w.Nth, s.Verb, s.Job)
 }
 
 func (n *nemesis) take(s scenario.Step) { n.world.takeStep(n.user, s, nil) }
 
 // trigger runs the faults and steps that wait for an event, before the next step of the world. job is ""
-// for events of a server.
-func (n *nemesis) trigger(e scenario.Event, job string) {
+// for events of a member.
+func (n *nemesis) trigger(e scenario.Event, job, member string) {
 	if n != nil && !n.Stopped() {
-		n.world.urgent = append(n.world.urgent, n.Triggered(e, job, n.take)...)
+		o := script.Occurrence{Event: e, Job: job, Member: member}
+		n.world.urgent = append(n.world.urgent, n.Occurred(o, n.take)...)
 	}
 }
 
@@ -74,6 +81,8 @@ func (x executor) Server(name string) bool { return x.named[name].server }
 func (x executor) Up(name string) bool     { return x.named[name].up() }
 func (x executor) Paused(name string) bool { return x.named[name].lane.paused }
 func (x executor) Leader() string          { return x.leaderName() }
+
+func (x executor) JobsOn(name string) []string { return x.named[name].supervisor.Jobs() }
 
 func (x executor) Now() time.Duration              { return x.now }
 func (x executor) After(d time.Duration, f func()) { x.after(d, f) }

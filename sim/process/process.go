@@ -44,6 +44,8 @@ type Host interface {
 // Supervisor owns the processes of a member, and implements actors.Supervisor. Use [New] to create one. Requests take
 // effect immediately, so the next agent sees their effect.
 type Supervisor struct {
+	OnLease func() // called when the lease is granted or extended; may be nil
+
 	host      Host
 	chance    *rand.Rand
 	plan      func(*orrerypb.RunAttempt) Plan
@@ -195,6 +197,9 @@ func (s *Supervisor) End(fence orrery.Fence, reason orrery.Reason) {
 // SetLease sets the time by which every leased process must be gone. The latest call counts, whether its
 // time is later or earlier, but TERM signals already sent remain in effect.
 func (s *Supervisor) SetLease(until time.Duration) {
+	if until > s.until && s.OnLease != nil {
+		s.OnLease()
+	}
 	earlier := until < s.until
 	s.until = until
 	if !earlier {
@@ -203,6 +208,16 @@ func (s *Supervisor) SetLease(until time.Duration) {
 	for _, p := range s.sorted() {
 		s.watch(p)
 	}
+}
+
+// Jobs returns the job of each running process.
+func (s *Supervisor) Jobs() (jobs []string) {
+	for _, p := range s.sorted() {
+		if p.step == running {
+			jobs = append(jobs, p.Run.GetJob())
+		}
+	}
+	return jobs
 }
 
 // SetLeased sets whether a process ends with the lease.

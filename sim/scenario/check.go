@@ -49,7 +49,7 @@ func (c *checker) failf(line int, format string, args ...any) {
 // settings checks the required lines. If one is missing, the error is on line 1.
 func (c *checker) settings() {
 	if c.s.Members.Servers == 0 {
-		c.failf(1, "the cluster has no members; add a line such as: members 3 servers, 2 agents")
+		c.failf(1, "the cluster has no members; add a line such as: members 3 servers, 2 workers")
 	}
 	if c.s.Lasts == 0 {
 		c.failf(1, "the run has no length; add a line such as: lasts 10m")
@@ -435,7 +435,14 @@ func (c *checker) beforeCore(line int, w When, core Fault) {
 func (c *checker) target(f Fault, t Target) {
 	servers, agents := c.s.Members.Servers, c.s.Members.Agents
 	c.member(f.Line, string(t))
+	if job, _ := t.Runs(); job != "" {
+		c.jobOrFamily(f.Line, job)
+	}
 	switch {
+	case t == ThatMember && f.When.Kind != Upon:
+		c.failf(f.Line, "%s needs an event, such as: at starting %s", t, f.what())
+	case t == ThatMember && f.When.Event == Firing:
+		c.failf(f.Line, "%s is about no member; aim at the leader, or wait for %s", Firing, Assigning)
 	case servers == 0: // already reported
 	case t == Follower && servers < 2:
 		c.failf(f.Line, "there is no follower: the cluster has a single server")

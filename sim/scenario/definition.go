@@ -98,11 +98,17 @@ func readDefinition(l *line, kind DefinitionKind) Definition {
 		readKnownOptions(l, scopeOptions, &d)
 		return d
 	}
-	if d.Name == scheduler || targets.has(d.Name) || memberNumber(d.Name) > 0 {
+	if d.Name == scheduler || isReservedTarget(Target(d.Name)) {
 		l.fail(needsTime(string(Pause)))
 	}
 	readAtLeastOne(l, "pause "+d.Name, pauseOptions, &d)
 	return d
+}
+
+// isReservedTarget reports whether no pause can be named like t. Released scenarios can use the newer words.
+func isReservedTarget(t Target) bool {
+	newer := t == aWorker || t.Aimed()
+	return t == AnAgent || t.Member() > 0 || (targets.has(string(t)) && !newer)
 }
 
 func (l *line) definitionName(kind DefinitionKind) string {

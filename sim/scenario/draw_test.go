@@ -273,7 +273,7 @@ func drawPairs(t *rapid.T) []Pair {
 func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
 	d := Definition{
 		Kind: kind,
-		Name: rapid.SampledFrom([]string{"holidays", "calendar", "pause", "missed", "7"}).Draw(t, "name"),
+		Name: rapid.SampledFrom([]string{"holidays", "calendar", "pause", "missed", "7", "runner"}).Draw(t, "name"),
 	}
 	if kind == KindCalendar {
 		d.Dates = drawEntries(t, 1)
@@ -386,6 +386,7 @@ func drawWhen(t *rapid.T, s *Scenario, noise bool) When {
 	case Upon:
 		w.Event = drawWord(t, events)
 		w.Nth = rapid.IntRange(0, 130).Draw(t, "which")
+		w.Delay = drawOptional(t)
 		if slices.Contains(jobEvents, w.Event) && rapid.Bool().Draw(t, "of a job") {
 			w.Job = drawExistingOrFamily(t, s.Jobs)
 		}
@@ -537,7 +538,8 @@ func drawCore(t *rapid.T, s *Scenario) []Fault {
 
 // drawTargets draws names and symbolic targets that are valid everywhere.
 func drawTargets(t *rapid.T, s *Scenario) []Target {
-	known := []Target{Leader, Follower, Any, AServer, AnAgent, Minority, Majority, All, It}
+	known := []Target{Leader, Follower, Any, AServer, AnAgent, Minority, Majority, All, It, Runner}
+	known = append(known, RunnerOf(drawExistingOrFamily(t, s.Jobs)))
 	for _, m := range s.Members.Names() {
 		known = append(known, Target(m))
 	}

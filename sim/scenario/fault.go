@@ -18,6 +18,7 @@ type When struct {
 	Event Event         // Upon
 	Job   string        // Upon: only events of this job, or of this family; "" for any
 	Nth   int           // Upon: only the Nth such event, from 1; 0 for each
+	Delay time.Duration // Upon: how long after the event
 }
 
 // WhenKind is a way of giving times.
@@ -46,14 +47,19 @@ const (
 	Electing     Event = "electing"     // a server became a candidate
 	Committing   Event = "committing"   // a leader advanced its commit index
 	Snapshotting Event = "snapshotting" // a server began a snapshot
+	Leading      Event = "leading"      // a server became the leader
+	Restarting   Event = "restarting"   // an agent started, not for the first time
+
+	// A member's lease was granted or renewed. The event is about each job that has a process there.
+	Leasing Event = "leasing"
 )
 
-// jobEvents concern a job, the others a server.
+// jobEvents concern a job, the others only a member.
 var (
-	jobEvents = []Event{Firing, Assigning, Starting, Finishing, Losing}
+	jobEvents = []Event{Firing, Assigning, Starting, Finishing, Losing, Leasing}
 	events    = vocabulary[Event]{
 		kind:  "event",
-		words: append(slices.Clip(slices.Clone(jobEvents)), Electing, Committing, Snapshotting),
+		words: append(slices.Clip(slices.Clone(jobEvents)), Electing, Committing, Snapshotting, Leading, Restarting),
 	}
 )
 
@@ -105,7 +111,7 @@ const (
 	Follower Target = "follower" // a random server that does not lead
 	Any      Target = "any"      // a random member
 	AServer  Target = "server"   // a random server
-	AnAgent  Target = "agent"    // a random agent
+	AnAgent  Target = "agent"    // a random worker
 	ARemote  Target = "remote"   // a random remote worker
 	Minority Target = "minority" // random servers, fewer than half
 	Majority Target = "majority" // random servers, more than half
@@ -113,11 +119,39 @@ const (
 	It       Target = "it"       // the members last hit by the fault above
 	Rest     Target = "rest"     // all members that are not on the other side
 	AnyLink  Target = "any-link" // the link between two random members, both ways
+
+	Runner     Target = "runner"      // a random member on which a job has a process; see also [RunnerOf]
+	ThatMember Target = "that-member" // the member that the line's event is about
 )
 
 var targets = vocabulary[Target]{
-	kind:  "target",
-	words: []Target{Leader, Follower, Any, AServer, AnAgent, ARemote, Minority, Majority, All, It, Rest, AnyLink},
+	kind: "target",
+	words: []Target{
+		Leader, Follower, Any, AServer, aWorker, ARemote, Minority, Majority, All, It, Rest, AnyLink,
+		Runner, ThatMember,
+	},
+}
+
+// aWorker is the usual spelling of AnAgent in a file.
+const aWorker = "worker"
+
+const runnerOf = "runner of "
+
+// RunnerOf returns the target for a random member on which a job, or one of a family, has a process.
+func RunnerOf(job string) Target { return Target(runnerOf + job) }
+
+// Runs returns the job or family whose runner t is, "" for any job. ok is false if t is another kind of target.
+func (t Target) Runs() (job string, ok bool) {
+	if job, found := strings.CutPrefix(string(t), runnerOf); found {
+		return job, true
+	}
+	return "", t == Runner
+}
+
+// Aimed reports whether t depends on what jobs or events do: it is a runner, or ThatMember.
+func (t Target) Aimed() bool {
+	_, runs := t.Runs()
+	return runs || t == ThatMember
 }
 
 // Member returns the number of the member that t names, from 1, or 0 if t is one of the words.

@@ -144,8 +144,8 @@ func (p *parser) members(l *line) {
 	m := Members{Servers: l.count("a number of servers", 1)}
 	l.oneOf("servers", "server")
 	if l.accept(",") {
-		m.Agents = l.count("a number of agents", 0)
-		l.oneOf("agents", "agent")
+		m.Agents = l.count("a number of workers", 0)
+		l.oneOf("workers", "worker", "agents", "agent")
 	}
 	if m.Servers+m.Agents > maxMembers {
 		l.failf("%d members are too many; a simulated cluster can have %d", m.Servers+m.Agents, maxMembers)
@@ -153,9 +153,9 @@ func (p *parser) members(l *line) {
 	p.s.Members = m
 }
 
-// oneOf reads a plural or its singular.
-func (l *line) oneOf(word, singular string) {
-	if !l.accept(singular) {
+// oneOf reads a word, or another spelling of it.
+func (l *line) oneOf(word string, spellings ...string) {
+	if !slices.ContainsFunc(spellings, l.accept) {
 		l.expect(word)
 	}
 }

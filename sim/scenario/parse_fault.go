@@ -11,20 +11,30 @@ import (
 
 // at reads a line that begins with at: a time, a window or an event, and what happens then.
 func (p *parser) at(l *line) {
-	w := When{Kind: Upon, Nth: 1}
-	switch word := l.ahead(0); {
-	case ordinal.MatchString(word):
-		w.Nth = readOrdinal(l)
-		readEvent(l, &w)
-	case l.accept("every"):
-		w.Nth = 0
-		readEvent(l, &w)
-	case word != "" && (word[0] == '-' || ('0' <= word[0] && word[0] <= '9')):
-		w = When{Kind: At, Span: l.span()}
+	word := l.ahead(0)
+	isTime := word != "" && strings.ContainsAny(word[:1], "-0123456789") && !ordinal.MatchString(word)
+	switch {
+	case !isTime:
+		p.action(l, readUpon(l, 0))
+	case l.ahead(1) == "after":
+		delay := l.duration()
+		l.expect("after")
+		p.action(l, readUpon(l, delay))
 	default:
-		readEvent(l, &w)
+		p.action(l, When{Kind: At, Span: l.span()})
 	}
-	p.action(l, w)
+}
+
+// readUpon reads which events a line waits for.
+func readUpon(l *line, delay time.Duration) When {
+	w := When{Kind: Upon, Nth: 1, Delay: delay}
+	if ordinal.MatchString(l.ahead(0)) {
+		w.Nth = readOrdinal(l)
+	} else if l.accept("every") {
+		w.Nth = 0
+	}
+	readEvent(l, &w)
+	return w
 }
 
 var ordinal = regexp.MustCompile(`^[0-9]+(st|nd|rd|th)$`)
@@ -334,7 +344,12 @@ var aTarget = "a target (" + targets.list() + ", or members such as m1, m2)"
 
 func readTarget(l *line) Target {
 	word := l.word(aTarget)
-	if l.ok() && memberNumber(word) == 0 && !targets.has(word) {
+	switch {
+	case word == aWorker, Target(word) == AnAgent:
+		return AnAgent
+	case Target(word) == Runner && l.accept("of"):
+		return RunnerOf(l.name("a job's name"))
+	case l.ok() && memberNumber(word) == 0 && !targets.has(word):
 		l.failf("unknown target %s%s (targets are %s, or members such as m1, m2)",
 			quote(word), didYouMean(word, targets.words), targets.list())
 	}

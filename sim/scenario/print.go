@@ -197,10 +197,17 @@ func (w When) start() string {
 	case Sometimes:
 		return "sometimes"
 	case Upon:
-		return strings.Join(slices.DeleteFunc([]string{"at", showNth(w.Nth), string(w.Event), w.Job},
-			func(word string) bool { return word == "" }), " ")
+		words := []string{"at", showDelay(w.Delay), showNth(w.Nth), string(w.Event), w.Job}
+		return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 	}
 	return "at " + w.Span.String()
+}
+
+func showDelay(d time.Duration) string {
+	if d == 0 {
+		return ""
+	}
+	return formatDuration(d) + " after"
 }
 
 // showNth writes the ordinal of an event, or nothing for the first.

@@ -67,7 +67,7 @@ func allWords() []string {
 		overlaps.list(), queueKeeps.list(), misfires.list(), deliveries.list(),
 		onLosts.list(), gaps.list(), repeats.list(), events.list(), faultVerbs.list(), stepVerbs.list(),
 		targets.list(), promises.list(), claimVerbs.list(), offsets.list(), rates.list(), sets.list(),
-		"run-missed, keep-workers, to, term, factor, max, first, always, core, because, probe, within, of, heal, and, or, least, most, once, times, beside, server, servers, agents, |, >",
+		"run-missed, keep-workers, to, term, factor, max, first, always, core, because, probe, within, of, heal, and, or, least, most, once, times, beside, server, servers, workers, |, >",
 	} {
 		all = append(all, strings.Split(list, ", ")...)
 	}

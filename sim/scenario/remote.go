@@ -83,7 +83,7 @@ func (c *checker) remotes() {
 		case twice:
 			c.failf(r.Line, "%s is already remote on line %d", r.Member, before)
 		case memberNumber(r.Member) <= c.s.Members.Servers:
-			c.failf(r.Line, "%s is a server; only agents can be remote", r.Member)
+			c.failf(r.Line, "%s is a server; only workers can be remote", r.Member)
 		case r.Scope != "" &&
 			!slices.ContainsFunc(c.s.Definitions, func(d Definition) bool {
 				return d.Kind == KindScope && d.Name == r.Scope
@@ -107,7 +107,7 @@ func (c *checker) remoteFault(f Fault) {
 	}
 	for _, t := range f.Targets {
 		_, remote := c.s.RemoteOf(string(t))
-		if !remote && !slices.Contains([]Target{ARemote, AnAgent, Any, All, It}, t) {
+		if !remote && !t.Aimed() && !slices.Contains([]Target{ARemote, AnAgent, Any, All, It}, t) {
 			c.failf(f.Line, "%s hits only remote workers, not %s; name one, or write: %[1]s remote", f.Verb, t)
 		}
 	}

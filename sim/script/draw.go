@@ -13,7 +13,14 @@ import (
 // Draw turns a line into one concrete fault for now, with all random values drawn. It returns false
 // if there is no member to hit, or if a swarm has used up its faults.
 func (s *Script) Draw(l *Line, now time.Duration) (scenario.Fault, bool) {
+	return s.drawAbout(l, now, "")
+}
+
+// drawAbout is Draw after an event about a member.
+func (s *Script) drawAbout(l *Line, now time.Duration, member string) (scenario.Fault, bool) {
 	f := l.Fault
+	f.Targets = resolveThatMember(f.Targets, member)
+	f.Others = resolveThatMember(f.Others, member)
 	if f.Verb == scenario.Swarm {
 		if l.swarm.maxFaults > 0 && len(l.Struck) >= l.swarm.maxFaults {
 			return f, false
@@ -148,6 +155,9 @@ func (s *Script) resolve(l *Line, t scenario.Target, eligible func(string) bool)
 	can := slices.DeleteFunc(slices.Clone(s.cluster.Members()), func(name string) bool { return !eligible(name) })
 	agents := slices.DeleteFunc(slices.Clone(can), s.cluster.Server)
 	servers := without(can, agents)
+	if job, ok := t.Runs(); ok {
+		return l.sample(slices.DeleteFunc(can, func(name string) bool { return !s.runs(name, job) }), 1)
+	}
 	switch t {
 	case scenario.All:
 		return can

@@ -96,19 +96,6 @@ func (in *Injector) schedule(when scenario.When, chance *rand.Rand, act func()) 
 	}
 }
 
-// Triggered returns the faults and steps that an event triggers, as functions for the caller to run
-// as soon as possible. job is "" for events of a server.
-func (in *Injector) Triggered(e scenario.Event, job string, take func(scenario.Step)) (actions []func()) {
-	faults, steps := in.Upon(e, job)
-	for _, line := range faults {
-		actions = append(actions, in.UnlessStopped(func() { in.Strike(line) }))
-	}
-	for _, s := range steps {
-		actions = append(actions, in.UnlessStopped(func() { take(s) }))
-	}
-	return actions
-}
-
 // Stop prevents further faults and steps.
 func (in *Injector) Stop() { in.stopped = true }
 
@@ -125,10 +112,19 @@ func (in *Injector) UnlessStopped(act func()) func() {
 }
 
 // Strike draws a concrete fault from a line and injects it.
-func (in *Injector) Strike(line *Line) {
-	if f, ok := in.Draw(line, in.exec.Now()); ok && !in.stopped {
+func (in *Injector) Strike(line *Line) { in.strike(line, "") }
+
+// strike is Strike after an event about a member. If an aimed fault misses, the log says so: otherwise a run would
+// seem to have survived it.
+func (in *Injector) strike(line *Line, member string) {
+	f, ok := in.drawAbout(line, in.exec.Now(), member)
+	switch {
+	case in.stopped:
+	case ok:
 		in.Injected = append(in.Injected, f)
 		in.inject(f)
+	case slices.ContainsFunc(slices.Concat(line.Fault.Targets, line.Fault.Others), scenario.Target.Aimed):
+		in.exec.Log("skipped: " + Text(line.Fault) + " finds no member")
 	}
 }
 

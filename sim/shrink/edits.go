@@ -32,11 +32,12 @@ func (k *shrinker) pinFaults() {
 	}
 }
 
-// isRandom reports whether the time or kind of a fault depends on chance or on the run.
+// isRandom reports whether the time, kind or aim of a fault depends on chance or on the run.
 func isRandom(f scenario.Fault) bool {
 	switch f.When.Kind {
 	case scenario.At:
-		return f.When.Span.Lo != f.When.Span.Hi || f.Verb == scenario.Swarm
+		return f.When.Span.Lo != f.When.Span.Hi || f.Verb == scenario.Swarm ||
+			slices.ContainsFunc(slices.Concat(f.Targets, f.Others), scenario.Target.Aimed)
 	case scenario.Sometimes:
 		return false
 	}
@@ -501,6 +502,7 @@ var faultChanges = slices.Concat(
 // whenChanges make something happen less often, or at a fixed time.
 var whenChanges = []func(*scenario.When){
 	once, func(w *scenario.When) { exactly(w, w.Span.Lo) }, func(w *scenario.When) { exactly(w, w.Span.Hi) },
+	func(w *scenario.When) { w.Delay = 0 },
 	func(w *scenario.When) {
 		if w.Kind == scenario.Upon && w.Nth == 0 {
 			w.Nth = 1

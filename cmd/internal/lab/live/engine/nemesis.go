@@ -47,13 +47,25 @@ func (n *nemesis) begin() {
 	}
 }
 
-// trigger runs the faults and steps that wait for an event. job is "" for events of a server.
-func (n *nemesis) trigger(e scenario.Event, job string) {
+// trigger runs the faults and steps that wait for an event.
+func (n *nemesis) trigger(e scenario.Event, job, member string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, action := range n.injector.Triggered(e, job, n.take) {
+	for _, action := range n.injector.Occurred(script.Occurrence{Event: e, Job: job, Member: member}, n.take) {
 		n.After(0, action)
 	}
+}
+
+// JobsOn implements [script.Runners].
+func (n *nemesis) JobsOn(member string) (jobs []string) {
+	n.edit(func(h *promise.History) {
+		for _, p := range h.Processes {
+			if p.Member == member && p.Ended < 0 {
+				jobs = append(jobs, p.Job)
+			}
+		}
+	})
+	return jobs
 }
 
 // finish is the last heal: there are no more faults, and clients stop.

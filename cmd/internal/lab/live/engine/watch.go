@@ -82,7 +82,7 @@ func (w *world) handleProcessLine(l proclog.Line) {
 				Results:   l.Pairs(proclog.Result),
 			}
 		})
-		w.nemesis.trigger(scenario.Finishing, l.Job)
+		w.nemesis.trigger(scenario.Finishing, l.Job, l.Member)
 		return
 	}
 	p := promise.Process{
@@ -105,7 +105,7 @@ func (w *world) handleProcessLine(l proclog.Line) {
 	})
 	over := live.Gone(l.PID)
 	w.background(func() { w.awaitExit(key, over) })
-	w.nemesis.trigger(scenario.Starting, l.Job)
+	w.nemesis.trigger(scenario.Starting, l.Job, l.Member)
 }
 
 // awaitExit waits for the end of a process. If the process did not record its end, it was killed.
@@ -213,7 +213,7 @@ func (w *world) listen(m *live.Member, last uint64) uint64 {
 // handleEvent handles an event of the state.
 func (w *world) handleEvent(e api.Event) {
 	if event, ok := script.StateEvents[e.Kind]; ok {
-		w.nemesis.trigger(event, e.JobName)
+		w.nemesis.trigger(event, e.JobName, e.NodeName)
 	}
 	switch e.Kind {
 	case store.EventExecutionCreated:
