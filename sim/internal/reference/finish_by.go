@@ -31,7 +31,7 @@ func (s *Scheduler) promise(j *Job) promise {
 		if p.next.by == 0 {
 			p.next = s.promiseAfter(j, p.since)
 		}
-		if !slices.Contains(j.settled, p.next.date) && !s.kept(j, p.next) {
+		if p.next.by == Never || (!slices.Contains(j.settled, p.next.date) && !s.kept(j, p.next)) {
 			return p.next
 		}
 		p.since = p.next.by
