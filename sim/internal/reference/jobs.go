@@ -16,7 +16,8 @@ func (s *Scheduler) Put(def scenario.Job) (*Job, error) { return s.PutKeeping(de
 // PutKeeping is Put for an edit that gives a job other rules, and leaves its months so far under the former ones.
 func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, error) {
 	v := &Version{Job: s.withDefaults(def), former: former}
-	v.several = def.Everywhere || v.count() > 1 || (def.Compat == scenario.CompatDkron && v.Everywhere)
+	rolls := v.fansOut() && !v.Each.Given()
+	v.several = def.Everywhere || v.count() > 1 || rolls || (def.Compat == scenario.CompatDkron && v.Everywhere)
 	v.limitsQueue = def.QueueLimit > 0
 	v.zone = s.LoadZone(cmp.Or(v.Zone, s.Zone))
 	var err error
