@@ -1,10 +1,6 @@
 package reference
 
-import (
-	"fmt"
-	"maps"
-	"slices"
-)
+import "maps"
 
 // The rules of docs/queue.md about what items leave free.
 
@@ -71,40 +67,4 @@ func (s *Scheduler) leaveHeadroom(c claim, h headrooms, running amounts) {
 			h.left[at] = c.Run.rank()
 		}
 	}
-}
-
-// mayLeaveHeadroom reports whether items of a higher priority than a run's wait, and leave headroom.
-func (s *Scheduler) mayLeaveHeadroom(r *Run) bool {
-	waited := func(p *Part) bool { return p.waits() || p.assigned > s.Now-moment }
-	return slices.ContainsFunc(s.open, func(o *Run) bool {
-		return o.leavesHeadroom() && o.rank() > r.rank() && slices.ContainsFunc(o.Parts, waited)
-	})
-}
-
-// checkHeadroom returns an error if an item takes headroom. What other runs have got a moment ago does not count.
-func (s *Scheduler) checkHeadroom(c claim, m *Member) error {
-	if !c.leavesHeadroom() || s.redefined > s.Now-moment {
-		return nil
-	}
-	used, items := amounts{}, amounts{}
-	for _, r := range s.open {
-		var members []string
-		for _, p := range r.Parts {
-			if p.State < Idle && !r.Def.Elsewhere && (r == c.Run || p.assigned < s.Now-moment) {
-				members = append(members, p.Member)
-			}
-		}
-		s.take(used, r, members, false)
-		if r.leavesHeadroom() {
-			s.take(items, r, members, false)
-		}
-	}
-	s.take(used, c.Run, []string{m.Name}, false)
-	sizes := s.sitesWithHeadroom(c.Run, m)
-	for _, at := range []site{{m.Name, slots}, {"", s.quotaOf(c.Run)}} {
-		if size := sizes[at]; size > 0 && items[at] > 0 && size-used[at] < headroom(size) {
-			return fmt.Errorf("it had to leave %d of the %d %s free", headroom(size), size, at.resource)
-		}
-	}
-	return nil
 }

@@ -285,7 +285,7 @@ func (s *Scheduler) absenceStep(p *Part) Step {
 	return Step{
 		Subject{Kind: Strand, Job: p.Run.Job, Run: p.Run, Part: p},
 		p.retryAt + patience,
-		turn + patience + 2*s.heartbeat(),
+		s.absenceNoticed(turn + patience),
 	}
 }
 
@@ -295,11 +295,10 @@ func (s *Scheduler) GiveUp(p *Part) (err error) {
 	if p.Run.hasItems() {
 		return errors.New("an item waits for any member")
 	}
-	switch m := s.member(p.Member); {
+	switch {
 	case s.holdsPart(p):
 		err = errors.New("it was held")
-	case !m.Faulty && s.matches(p.Run, m) && !s.memberPaused(m, s.Now) &&
-		max(s.lastPauseEnd(m), s.redefined) < s.Now-2*s.heartbeat():
+	case s.knownToBeThere(p):
 		err = errors.New("it could run there")
 	}
 	s.endPart(p, cmp.Or(p.outcome, Lost), "")

@@ -112,7 +112,7 @@ func (s *Scheduler) slowStep(r *Run) Step {
 		st = r.step(Slow, r.started+r.Def.SlowAfter)
 	case listed && r.Def.wantsAll() && t.successes >= 5:
 		st.At = r.started + 10*time.Minute
-		st.By = r.started + max(10*time.Minute, 3*t.longest)
+		st.By = r.started + max(10*time.Minute, t.surelySlow())
 	}
 	return st
 }

@@ -2,7 +2,6 @@ package reference
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 )
@@ -96,31 +95,4 @@ func (r *Run) overtakenUntil() time.Duration {
 		return Never
 	}
 	return max(r.began, r.itemEnded) + overtakenFor
-}
-
-// checkItemTurn returns an error if an item takes the last room from a run or another list that was before it, and
-// needs nothing but that. It leaves out those for which something has changed only a moment ago.
-func (s *Scheduler) checkItemTurn(c claim, m *Member) error {
-	if len(s.sitesWithHeadroom(c.Run, m)) == 0 {
-		return nil
-	}
-	c.load = c.Run.load()
-	h := s.headrooms()
-	before, after := s.inUse(), s.inUse()
-	s.take(after, c.Run, []string{m.Name}, false)
-	for _, other := range s.line() {
-		r := other.Run
-		settled := max(other.By, r.itemEnded, s.redefined) < s.Now-moment
-		alike := r.Def.Uses == nil && other.count == 1 && !other.queues && slices.Contains(other.members, m) &&
-			(s.quotaOf(r) == "" || r.Def.Scope == c.Run.Def.Scope) && (c.leavesHeadroom() || !other.leavesHeadroom())
-		isFirst := other.Part == nil || (other.isItem() && other.Part.N == 0)
-		if r == c.Run || !settled || !alike || !isFirst || s.compareClaims(other, c) >= 0 {
-			continue
-		}
-		had, has := s.withHeadroom(other, h, before), s.withHeadroom(other, h, after)
-		if s.fits(r, m, had) && s.lacks(r, had) == nil && (s.choose(other, has) == nil || s.lacks(r, has) != nil) {
-			return fmt.Errorf("%v was before it in the line", r)
-		}
-	}
-	return nil
 }

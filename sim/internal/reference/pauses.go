@@ -125,17 +125,6 @@ func (s *Scheduler) memberPaused(m *Member, at time.Duration) bool {
 	return paused
 }
 
-// lastPauseEnd returns when a window of a member has last ended.
-func (s *Scheduler) lastPauseEnd(m *Member) time.Duration {
-	last := -Never
-	for _, p := range s.pauses {
-		if i := p.windowAfter(s.Now); i > 0 && p.Members != nil && m.HasTags(p.Members) {
-			last = max(last, p.windows[i-1].until)
-		}
-	}
-	return last
-}
-
 // windowAfter returns the index of the first window that ends after a time.
 func (p *pause) windowAfter(at time.Duration) int {
 	i, _ := slices.BinarySearchFunc(p.windows, at+1, func(w window, t time.Duration) int {

@@ -1,8 +1,6 @@
 package reference
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -251,7 +249,7 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 			only(p.Member)
 			c.queues = true
 		case r.Def.RetryOn == scenario.RetryOnSame && p.N > 0: // it waits for its member for a while
-			c.members, c.By = others, c.By+s.misfireAfter()+2*s.heartbeat()
+			c.members, c.By = others, s.absenceNoticed(c.By+s.misfireAfter())
 		case r.Def.RetryOn == scenario.RetryOnDifferent && p.N > 0 && len(others) > 0:
 			c.members = others
 		case hasFile && (len(r.Parts) == 1 || r.hasItems()):
@@ -268,9 +266,7 @@ func (s *Scheduler) claimOf(r *Run, p *Part) claim {
 		c.count = max(min(r.Def.count(), len(c.members)), 1)
 	}
 	c.queues = c.queues && !s.usesResources(r) && !c.leavesHeadroom()
-	for _, m := range c.members {
-		c.By = max(c.By, s.lastPauseEnd(m)+s.heartbeat()) // the leader looks at pauses of members with each heartbeat
-	}
+	c.By = s.pauseEndsNoticed(c)
 	return c
 }
 
@@ -325,9 +321,7 @@ func (s *Scheduler) placementSteps() (all []Step) {
 			s.reserve(c, true, lacks, used)
 			s.leaveHeadroom(c, h, running)
 		case members != nil && lacks == nil:
-			if c.Part != nil && c.queues && !s.fits(c.Run, c.members[0], used) {
-				c.By += s.heartbeat() // it could not start there anyway
-			}
+			c.By += s.slackIfFull(c, used)
 			all = append(all, c.Step)
 			s.take(used, c.Run, members, c.Run.holdsResources())
 			if c.Run.leavesHeadroom() {
@@ -348,35 +342,8 @@ func (s *Scheduler) placementSteps() (all []Step) {
 	return all
 }
 
-// mayWaitForFaulty reports whether a run needs a faulty member that is full, if that is still there.
-func (s *Scheduler) mayWaitForFaulty(c claim, used amounts) bool {
-	r := c.Run
-	return !c.queues && slices.ContainsFunc(s.Members, func(m *Member) bool {
-		needed := (r.Def.Everywhere && c.Part == nil) ||
-			r.Def.count() > len(c.members) || slices.Contains(r.seenBy(), m.Name) ||
-			(c.Part != nil && r.Def.RetryOn == scenario.RetryOnDifferent && len(c.members) == 1)
-		return m.Faulty && needed && c.members != nil && s.matches(r, m) && !s.fits(r, m, used)
-	})
-}
-
 // overtakenFor is how long a run that lacks several things keeps none of them from others.
 const overtakenFor = time.Minute
-
-// NoteStarved notes the runs that have been overtaken for too long. The agenda does so too, but it is not read while
-// the cluster has faults, and what is kept for a run then stays kept afterwards.
-func (s *Scheduler) NoteStarved() {
-	for _, r := range s.open {
-		waits := r.Phase == Ready || slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.State == Idle })
-		if !waits || r.Def.Uses == nil || r.starved ||
-			s.Now < r.overtakenUntil() || s.lacks(r, nil) != nil {
-			continue
-		}
-		used, members := s.inUse(), where(s.Members, func(m *Member) bool { return s.matches(r, m) })
-		lacks := s.lacks(r, used)
-		hasRoom := slices.ContainsFunc(members, func(m *Member) bool { return s.fits(r, m, used) })
-		r.starved = members != nil && (len(lacks) > 1 || (len(lacks) > 0 && !hasRoom))
-	}
-}
 
 // reserve marks what a run lacks as used up, unless it can never run or lacks its quota. Once it has been overtaken for
 // too long, that is everything that it needs.
@@ -412,120 +379,10 @@ func (s *Scheduler) Choose(st Subject) []string {
 	return s.choose(c, s.withHeadroom(c, s.headrooms(), s.inUse()))
 }
 
-// Avoidable reports whether a step of the kind Start or Retry could be taken without the faulty members.
-func (s *Scheduler) Avoidable(st Subject) bool {
-	return !st.Run.pinsParts() && st.Run.seenBy() == nil && !s.mayLeaveHeadroom(st.Run) &&
-		(st.Part == nil || st.Run.Def.RetryOn == "") && len(s.Choose(st)) >= st.Run.Def.count()
-}
-
-// moment is how long a decision may take to be carried out. What has changed since may be unknown to it.
-const moment = 100 * time.Millisecond
-
-// checkChoice returns an error unless a run, or the next attempt of a part, may be given to some members.
-func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
-	for _, m := range where(s.Members, func(m *Member) bool { return slices.Contains(names, m.Name) }) {
-		if !s.matches(r, m) {
-			return fmt.Errorf("%s does not match", m.Name)
-		}
-		if seenBy := r.homes(p); seenBy != nil && !slices.Contains(seenBy, m.Name) {
-			return fmt.Errorf("only %v have seen its file", seenBy)
-		}
-	}
-	rolling := amounts{}
-	for _, roll := range where(s.open, func(o *Run) bool { return o.keeps }) {
-		s.take(rolling, roll, nil, false)
-	}
-	if lacks := s.lacks(r, rolling); len(rolling) > 0 && lacks != nil {
-		return fmt.Errorf("a roll held %s", slices.Min(lacks))
-	}
-	c := s.claimOf(r, p)
-	steady := where(c.members, func(m *Member) bool { return !s.memberPaused(m, s.Now-moment) })
-	chosen := where(s.Members, func(m *Member) bool {
-		return slices.Contains(names, m.Name) && !m.Faulty && !s.memberPaused(m, s.Now)
-	})
-	switch {
-	case p != nil && r.pinsParts() && names[0] != p.Member:
-		return fmt.Errorf("it must stay on %s", p.Member)
-	case len(steady) == len(c.members) &&
-		slices.ContainsFunc(chosen, func(m *Member) bool { return !slices.Contains(c.members, m) }):
-		return fmt.Errorf("the choice was among %v", memberNames(c.members))
-	case p == nil && !r.Def.Everywhere && len(names) > r.Def.count():
-		return fmt.Errorf("it asks for %d", r.Def.count())
-	case len(names) < min(c.count, len(steady)), c.count > 1 && r.Def.Everywhere && len(chosen) < len(steady):
-		return fmt.Errorf("it needs %d of %v", c.count, memberNames(steady))
-	case p == nil && !c.queues && len(chosen) > 0:
-		return s.checkTurn(r, names)
-	case c.isItem() && !c.queues && len(chosen) > 0:
-		return cmp.Or(s.checkHeadroom(c, chosen[0]), s.checkItemTurn(c, chosen[0]))
-	}
-	return nil
-}
-
-// checkTurn returns an error if a run takes what one before it in the line needs. It leaves out the runs for which
-// something else has changed only a moment ago.
-func (s *Scheduler) checkTurn(r *Run, names []string) error {
-	var before, taken, after amounts
-	for _, other := range s.open {
-		if !other.aheadOf(r) || other.Phase != Ready || other.ready > s.Now-moment || s.mayLeaveHeadroom(other) {
-			continue
-		}
-		if before == nil {
-			before = s.inUse()
-			after = s.inUse()
-			taken = amounts{}
-			s.take(taken, r, names, false)
-			s.take(after, r, names, false)
-		}
-		c, needed := s.claimOf(other, nil), amounts{}
-		s.take(needed, other, memberNames(c.members), false)
-		changed := c.By > s.Now-moment
-		for at := range needed {
-			changed = changed || (taken[at] == 0 && s.freed[at] > s.Now-moment)
-		}
-		if changed || s.choose(c, before) == nil || s.lacks(other, nil) != nil {
-			continue
-		}
-		lacked := s.lacks(other, before)
-		displaced := lacked == nil && !s.keptFrom(other, before) &&
-			(s.choose(c, after) == nil || s.lacks(other, after) != nil)
-		starved := len(lacked) == 1 &&
-			slices.ContainsFunc(lacked, func(name string) bool { return taken[site{"", name}] > 0 })
-		if displaced || starved {
-			return fmt.Errorf("%v was before it in the line", other)
-		}
-	}
-	return nil
-}
-
-func (r *Run) aheadOf(other *Run) bool {
-	return r.rank() > other.rank() || (r.rank() == other.rank() && r.number < other.number)
-}
-
-// keptFrom reports whether a run cannot start because one before it in the line lacks only a resource that both use.
-func (s *Scheduler) keptFrom(r *Run, used amounts) bool {
-	cluster, _ := s.uses(r)
-	return slices.ContainsFunc(s.open, func(o *Run) bool {
-		lacks := s.lacks(o, used)
-		return o.Phase == Ready && o.aheadOf(r) && len(lacks) == 1 && cluster[lacks[0]] > 0 &&
-			s.lacks(o, nil) == nil && s.choose(s.claimOf(o, nil), used) != nil
-	})
-}
-
 // free notes that an attempt no longer holds anything.
 func (s *Scheduler) free(p *Part) {
-	held := amounts{}
-	s.take(held, p.Run, []string{p.Member}, false)
-	for at := range held {
-		s.freed[at] = s.Now
-	}
+	s.noteFreed(p)
 	if p.Run.hasItems() {
 		s.endItem(p)
 	}
-}
-
-func memberNames(members []*Member) (names []string) {
-	for _, m := range members {
-		names = append(names, m.Name)
-	}
-	return names
 }

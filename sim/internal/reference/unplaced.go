@@ -6,15 +6,11 @@ import (
 	"time"
 )
 
-// reconnectBeats is how many heartbeats a new leader may give the members before it reports that a run has none.
-const reconnectBeats = 4
-
 // unplacedStep says when a run that cannot start has waited too long for a member. It may wait for the cluster's
 // resources without a limit, and a retry for any member.
 func (s *Scheduler) unplacedStep(c claim) Step {
 	r := c.Run
 	p := c.Part
-	heartbeat := s.heartbeat()
 	cluster, _ := s.uses(r)
 	mayRun := slices.ContainsFunc(s.Members, func(m *Member) bool {
 		return s.matches(r, m) && (r.seenBy() == nil || slices.Contains(r.seenBy(), m.Name))
@@ -22,13 +18,10 @@ func (s *Scheduler) unplacedStep(c claim) Step {
 	switch {
 	case p == nil && !r.unplaced && (len(cluster) == 0 || !mayRun):
 		at := r.ready + s.misfireAfter()
-		if len(cluster) > 0 && s.redefined > r.ready { // it may have had a member until then
-			return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, s.redefined + 2*(s.misfireAfter()+heartbeat)}
-		}
-		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, max(at, s.Led+reconnectBeats*heartbeat) + heartbeat}
+		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, s.missNoticed(r, at)}
 	case p == nil && r.Cause == CatchUp && r.followsMisfire() && (len(cluster) == 0 || !mayRun):
 		at := r.Due + r.Job.window()
-		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, max(at, r.ready) + s.misfireAfter() + heartbeat}
+		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, s.windowEndNoticed(r, at)}
 	case p != nil && r.pinsParts() && r.FansOut():
 		if len(c.members) == 0 {
 			return s.absenceStep(p)
@@ -40,7 +33,7 @@ func (s *Scheduler) unplacedStep(c claim) Step {
 		if p.stranded {
 			at = max(at, p.retryBy+r.Def.Backoff.Max)
 		}
-		return Step{Subject{Kind: Strand, Job: r.Job, Run: r, Part: p}, at, at + 2*heartbeat}
+		return Step{Subject{Kind: Strand, Job: r.Job, Run: r, Part: p}, at, s.absenceNoticed(at)}
 	}
 	return r.step(Miss, Never)
 }
