@@ -229,9 +229,15 @@ func (w *World) takeStep(c *client, s scenario.Step, done func(*orrerypb.Respons
 		})
 		return
 	}
+	for _, j := range s.Writes() {
+		w.jobs.Defs[j.Name] = j
+	}
+	if s.Verb.Administers() {
+		c.ask(script.AdminRequest(w.scenario, s), script.Patience, done)
+		return
+	}
 	switch s.Verb {
 	case scenario.StepPut:
-		w.jobs.Defs[s.Job] = s.Put
 		c.ask(script.Put(script.Definition(s.Job, s.Put, w.scenario.Starts)), script.Patience, done)
 	case scenario.StepCancel:
 		c.cancel(s.Job, done)
@@ -292,6 +298,15 @@ func (v *randomClient) sendNext() {
 	} else {
 		v.cancel(cancel, nil)
 		next(nil)
+	}
+}
+
+// followRenames lets the processes of a job behave under its new name as they did under the former.
+func (w *World) followRenames(c *promise.Commit) {
+	for i, command := range c.Entry.GetCommands() {
+		if rename := command.GetRenameJob(); rename != nil && c.Answers[i].GetIndex() == c.Index {
+			w.jobs.Defs[rename.GetTo()] = w.jobs.Defs[rename.GetJob()]
+		}
 	}
 }
 

@@ -19,6 +19,7 @@ const (
 	probeStaleFrame     = "former-life-spoke"
 	probeMixedReleases  = "releases-mixed"
 	probeTorn           = "power-lost-in-a-write"
+	probeConverged      = "diverged-state-replaced"
 	probeRotten         = "record-rotten"
 	probeForeign        = "frame-" + foreign
 	probeCorrupt        = "frame-" + corrupt
@@ -45,6 +46,7 @@ var ownProbes = orrery.Probes{
 	{Name: probePausedLeader, Component: "agent", Marks: "the leader was paused"},
 	{Name: probeStaleFrame, Component: "network", Marks: "a frame arrived for an earlier incarnation of its receiver"},
 	{Name: probeMixedReleases, Component: "agent", Marks: "servers of two releases were up at the same time"},
+	{Name: probeConverged, Component: "agent", Marks: "the last state that had diverged was replaced"},
 	{Name: probeTorn, Component: "disk", Marks: "the power failed during a write"},
 	{Name: probeRotten, Component: "disk", Marks: "an agent did not start because a record on its disk was damaged"},
 	{Name: probeForeign, Component: "network", Marks: "a frame of another cluster arrived"},

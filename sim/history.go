@@ -33,12 +33,13 @@ func (w *World) committed(m *member, c store.Committed) {
 	if err != nil {
 		panic(fmt.Sprintf("sim: entry %d does not decode: %v", c.Index, err))
 	}
+	last := &w.history.Commits[len(w.history.Commits)-1]
 	if w.ignoring && len(c.Entry) > 0 { // the promises check against the original entry
-		last := &w.history.Commits[len(w.history.Commits)-1]
 		last.EntryHash = promise.EntryHash(c.Entry)
 		last.Entry, _ = wire.DecodeEntry(c.Entry)
 	}
-	w.followWorkers(&w.history.Commits[len(w.history.Commits)-1])
+	w.followWorkers(last)
+	w.followRenames(last)
 	for _, e := range events {
 		w.note(Noted, m.name, "state", e, "%s", e.GetKind())
 		if event, ok := script.StateEvents[e.GetKind()]; ok {
@@ -68,7 +69,14 @@ func (w *World) emitted(m *member, actor string, event any) {
 		return // the replica reports it once; hashes show whether the servers agree
 	case actors.Probe:
 		w.probe(string(e))
+	case actors.Compared:
+		w.resolveSplit(m, e)
 	case actors.StateHash:
+		content = binary.LittleEndian.AppendUint64(nil, e.Hash)
+		w.followDivergence(m)
+		if w.mayDiffer(m) {
+			break
+		}
 		w.history.Hashes = append(w.history.Hashes, promise.StateHash{
 			At:       w.now,
 			Member:   m.name,
@@ -76,7 +84,6 @@ func (w *World) emitted(m *member, actor string, event any) {
 			Hash:     e.Hash,
 			Restored: e.Restored,
 		})
-		content = binary.LittleEndian.AppendUint64(nil, e.Hash)
 	}
 	w.trace.add(Record{Cause: w.current, At: w.now, Kind: Emitted, Member: m.name, Actor: actor, Data: event}, content)
 	if w.cover != nil {

@@ -191,7 +191,7 @@ func (e *env) Send(to actors.Address, msg any) {
 		w.cover.add(to.Actor + "." + w.trace.nameOf(unwrap(msg)))
 	}
 	if to.Member == "" || to.Member == e.Self() {
-		e.agent.host.post(to.Actor, msg)
+		e.agent.host.post(to.Actor, e.agent.withoutStrayAnswer(msg))
 		return
 	}
 	e.agent.host.send(to, msg)
@@ -228,6 +228,7 @@ func (h raftHost) Deliver(name string, msg any) {
 	if c, ok := msg.(store.Committed); ok {
 		h.agent.member.world.committed(h.agent.member, c)
 		c.Entry = h.agent.member.world.withoutIgnoredKeys(c.Entry)
+		c.Entry = h.agent.withStrayRecord(c)
 		msg = c
 	}
 	if r, ok := msg.(store.Restore); ok {

@@ -53,7 +53,7 @@ func stepStream(s scenario.Step) string {
 	return fmt.Sprintf("step/{%s %v %v %s %s %d}%s%s", w.Kind, w.Span, w.Every, w.Event, w.Job, w.Nth, s.Verb, s.Job)
 }
 
-func (n *nemesis) take(s scenario.Step) { n.world.takeStep(n.user, s, nil) }
+func (n *nemesis) take(s scenario.Step) { n.world.takeStep(n.user, s, n.world.noteRefusal(s)) }
 
 // trigger runs the faults and steps that wait for an event, before the next step of the world. job is ""
 // for events of a member.
@@ -195,6 +195,10 @@ func (x executor) Inject(f scenario.Fault) {
 	}
 	for _, name := range script.Names(f.Targets) {
 		if f.Verb == scenario.Namesake && x.nameIsFree(name) {
+			continue
+		}
+		if f.Verb == scenario.Diverge {
+			x.diverge(x.named[name], f)
 			continue
 		}
 		if f.Verb == scenario.Remove {

@@ -65,8 +65,9 @@ type World struct {
 	connections uint64        // that remote workers have dialled
 	jobsFrom    time.Duration // when those workers are expected to be there
 
-	operator operator         // saves and restores snapshots
-	receipts map[receipt]bool // of the broker: true once the message is acknowledged
+	operator   operator         // saves and restores snapshots
+	divergence *divergence      // the latest; nil: there was none
+	receipts   map[receipt]bool // of the broker: true once the message is acknowledged
 
 	trace   *trace
 	history *promise.History

@@ -98,7 +98,7 @@ var mayImport = map[string][]string{
 	"sim/internal/reference": {"sim/scenario"},
 	"sim/blackbox":           {"proto/orrerypb", "sim/scenario", "sim/promise", "sim/internal/reference"},
 	"sim/script": {
-		".", "proto", "proto/orrerypb", "store", "netsim", "sim/scenario", "sim/promise", "sim/blackbox",
+		".", "internal/attention", "proto", "proto/orrerypb", "store", "netsim", "sim/scenario", "sim/promise", "sim/blackbox",
 	},
 	"sim/disk":    {"netsim"},
 	"sim/files":   {"netsim", "sim/disk"},

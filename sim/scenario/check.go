@@ -185,8 +185,11 @@ func newJobIndex(s *Scenario) jobIndex {
 		}
 	}
 	for _, st := range s.Steps {
-		if st.Verb == StepPut {
-			x.put[st.Job] = true
+		for _, j := range st.Writes() {
+			x.put[j.Name] = true
+		}
+		if st.Verb == StepRename {
+			x.put[st.Name] = true
 		}
 	}
 	return x
@@ -284,17 +287,7 @@ func (w *cycleSearch) report(cycle []int) {
 func (c *checker) steps() {
 	for _, st := range c.s.Steps {
 		c.when(st.Line, st.When)
-		switch st.Verb {
-		case StepPut:
-			c.schedule(st.Put)
-		case StepBackfill:
-			for _, name := range st.Backfill.Jobs {
-				c.job(st.Line, name)
-			}
-		case StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepDismiss, StepApprove, StepReject,
-			StepCancelBackfill, StepCancelBooking, StepRepair, StepPing, StepRelease, StepReleaseHeld, StepDiscardHeld:
-			c.job(st.Line, st.Job)
-		}
+		c.jobsOf(st.Line, st)
 		for _, name := range st.On {
 			c.member(st.Line, name)
 		}
@@ -313,6 +306,30 @@ func (c *checker) steps() {
 			c.failf(st.Line, "the members that have the file are missing, such as: %s on m1", st)
 		}
 	}
+}
+
+// jobsOf checks the jobs that a step writes or names.
+func (c *checker) jobsOf(line int, st Step) {
+	if st.Verb == StepPut {
+		c.schedule(st.Put)
+	} else if st.Verb.namesJob() {
+		c.job(line, st.Job)
+	}
+	for _, name := range st.Backfill.Jobs {
+		c.job(line, name)
+	}
+	for _, write := range st.Batch {
+		c.jobsOf(line, write)
+	}
+}
+
+// namesJob reports whether the steps of v are about one job that exists.
+func (v StepVerb) namesJob() bool {
+	return slices.Contains([]StepVerb{
+		StepRun, StepToggle, StepDelete, StepClear, StepCancel, StepDismiss, StepApprove, StepReject,
+		StepCancelBackfill, StepCancelBooking, StepRepair, StepPing, StepRelease, StepReleaseHeld, StepDiscardHeld,
+		StepRename, StepDetach, StepRerunEarly, StepAcknowledge, StepUnacknowledge,
+	}, v)
 }
 
 func (c *checker) when(line int, w When) {
@@ -365,6 +382,7 @@ func (c *checker) faults() {
 		c.cut(f)
 		c.remoteFault(f)
 		c.restore(f)
+		c.diverge(f)
 		for _, t := range slices.Concat(f.Targets, f.Others) {
 			c.target(f, t)
 			if t == It && !hasReferent {
@@ -377,6 +395,21 @@ func (c *checker) faults() {
 		}
 	}
 	c.core()
+}
+
+// diverge fails if a fault makes a state differ where there is none, or no majority that could correct it.
+func (c *checker) diverge(f Fault) {
+	servers := c.s.Members.Servers
+	isWorker := func(t Target) bool { return t == AnAgent || t == ARemote || t.Member() > servers }
+	switch {
+	case f.Verb != Diverge:
+	case servers < 3:
+		c.failf(f.Line, "%s needs 3 servers; the cluster has %s", f.Verb, plural(servers, "server"))
+	case slices.ContainsFunc(f.Targets, isWorker):
+		c.failf(f.Line, "%s hits only servers: a worker has no state", f.Verb)
+	case c.s.takes(StepSaveSnapshot):
+		c.failf(f.Line, "%s does not work with %s: a restore would give the wrong state to all", f.Verb, StepSaveSnapshot)
+	}
 }
 
 // core checks a heal core: there is at most one, at a fixed time, and nothing comes later.

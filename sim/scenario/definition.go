@@ -18,6 +18,8 @@ type Definition struct {
 	RunAs    []string // of a scope, which also has Members
 	Runs     int      // of a scope: its quota of runs; 0: none
 
+	MaxJobs, MaxBookings, MaxTokens int // its other quotas
+
 	// When a pause is in force: from From to Until, or for For from each time of Cron.
 
 	From  time.Duration // after the start of the run
@@ -201,6 +203,9 @@ var scopeOptions = []option[Definition]{
 	places("members", (*line).tagPair, func(d *Definition) *[]Place { return &d.Members }),
 	entryList("run-as", "a user", func(d *Definition) *[]string { return &d.RunAs }),
 	number("runs", "a number of runs", func(d *Definition) *int { return &d.Runs }),
+	number("jobs", "a number of jobs", func(d *Definition) *int { return &d.MaxJobs }),
+	number("bookings", "a number of bookings", func(d *Definition) *int { return &d.MaxBookings }),
+	number("tokens", "a number of tokens", func(d *Definition) *int { return &d.MaxTokens }),
 }
 
 // String writes d as a scenario does: calendar holidays 12-25, 12-26.

@@ -283,6 +283,7 @@ func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
 		d.Members = []Place{{Key: "team", Value: "shop"}}
 		d.RunAs = []string{"shop", "admin:admin"}
 		d.Runs = rapid.IntRange(0, 9).Draw(t, "runs")
+		d.MaxJobs, d.MaxBookings, d.MaxTokens = 2*d.Runs, 3*d.Runs, 4*d.Runs
 		return d
 	}
 	if kind == KindResource {
@@ -407,14 +408,28 @@ func drawWindow(t *rapid.T) Range {
 func drawStep(t *rapid.T, s *Scenario) Step {
 	st := Step{When: drawWhen(t, s, false), Verb: drawWord(t, stepVerbs)}
 	switch st.Verb {
-	case StepPauseScheduler, StepResumeScheduler, StepSaveSnapshot:
+	case StepPauseScheduler, StepResumeScheduler, StepSaveSnapshot, StepPauseWrites, StepResumeWrites, StepFlushArchive:
+	case StepRename:
+		st.Job, st.Name = drawExisting(t, s.Jobs), drawName(t)
+	case StepApply:
+		put := drawJob(t)
+		put.Name, put.Times = "batched", 0
+		st.Batch = []Step{{Verb: StepPut, Job: put.Name, Put: put}, {Verb: StepDelete, Job: drawExisting(t, s.Jobs)}}
+	case StepPutSecret, StepPutToken:
+		st.Name, st.Scope = "deploy", drawText(t, "shop")
+	case StepDeleteSecret, StepDeleteToken, StepUnacknowledgeProblem:
+		st.Name = "deploy"
+	case StepAcknowledgeProblem:
+		st.Name, st.For = "behind:m2", drawOptional(t)
+	case StepPutCluster:
+		st.Cluster = Cluster{MisfireAfter: drawOptional(t), NotifyWhen: drawWord(t, news)}
 	case StepPut:
 		st.Put = drawJob(t)
 		st.Put.Times = 0
 		st.Job = st.Put.Name
 	case StepPutCalendar, StepPutPause, StepPutResource, StepPutScope:
 		st.Definition = drawDefinition(t, st.Verb.kind())
-	case StepDeleteCalendar, StepDeletePause, StepResumePause, StepDeleteResource:
+	case StepDeleteCalendar, StepDeletePause, StepResumePause, StepDeleteResource, StepDeleteScope:
 		i := slices.IndexFunc(s.Definitions, func(d Definition) bool { return d.Kind == st.Verb.kind() })
 		st.Definition = Definition{Kind: st.Verb.kind(), Name: s.Definitions[i].Name}
 	case StepPutFile:
@@ -440,7 +455,7 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 		st.Job = drawExisting(t, s.Jobs)
 	}
 	switch st.Verb {
-	case StepPut, StepPutPause:
+	case StepPut, StepPutPause, StepApply, StepPutCluster:
 		// These end with options, so the clauses of these two kinds cannot follow them.
 		if st.When.Kind == Within || st.When.Kind == About {
 			st.When = When{Kind: At}
@@ -480,8 +495,9 @@ func drawFirstFault(t *rapid.T, s *Scenario) Fault {
 }
 
 func drawFault(t *rapid.T, s *Scenario) Fault {
-	// Those that restore exclude other lines: see TestRestoresRoundTrip.
-	f := Fault{Verb: rapid.SampledFrom(verbsThat(func(k faultKind) bool { return !k.has(maybeMissed) })).Draw(t, "verb")}
+	// Those that restore or diverge exclude other lines: see TestRestoresRoundTrip and testdata/good.
+	verbs := verbsThat(func(k faultKind) bool { return !k.has(maybeMissed) && k.verb != Diverge })
+	f := Fault{Verb: rapid.SampledFrom(verbs).Draw(t, "verb")}
 	f.When = drawWhen(t, s, Noisy(f.Verb))
 	kind := kindOf(f.Verb)
 	if kind.lasts && rapid.Bool().Draw(t, "lasts") {

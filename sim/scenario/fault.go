@@ -167,97 +167,6 @@ func memberNumber(name string) int {
 	return int(n)
 }
 
-// Step is a single request by a client at a given time.
-type Step struct {
-	When When // never Sometimes
-	Verb StepVerb
-	Job  string // empty unless the verb is about one job
-	Put  Job    // for StepPut; its name is Job
-	Line int
-
-	Date       string     // for StepRun, such as 2026-01-05; "": today
-	Definition Definition // for the verbs of definitions; to delete or resume, only Kind and Name, and Missed to resume
-	Backfill   Backfill   // for StepBackfill
-	Running    bool       // for StepCancelBackfill: also the running executions
-
-	Values []Pair // the parameters of a run or backfill, the results of a repair that is Done, or a message
-
-	// For StepRun, which is a booking if it has Key or Due; for StepCancelBooking; the run id of StepPing.
-	// For StepReleaseHeld and StepDiscardHeld; "": all held bookings of the job.
-	Key string
-
-	Due    time.Duration // for StepRun, after the start of the run; 0: now
-	Done   bool          // for StepRepair: it succeeds without running
-	Source string        // the path of a file, or the topic of a message
-	On     []string      // the members that have the file
-	Takes  time.Duration // how long the file grows
-
-	Start, Log bool // for StepPing; with neither, the run has ended
-	Exit       int  // with this code
-
-	Items []string // for StepRun, StepRepair and StepCancel: only these items or members, by text or index
-	Skip  bool     // for StepRepair with Done and Items: they are let go
-	By    string   // for StepRun, StepRepair, StepApprove and StepReject: the person who asks; "": nobody known
-}
-
-// StepVerb is the kind of request of a step.
-type StepVerb string
-
-// The verbs of steps. StepCancel cancels the job's running execution, StepRepair repairs its latest closed one, and
-// StepRelease releases its oldest one that waits for other jobs or is held. StepDismiss lets all its undone work go.
-// StepApprove and StepReject answer its oldest execution that waits for an approval.
-const (
-	StepRun             StepVerb = "run"
-	StepToggle          StepVerb = "toggle"
-	StepDelete          StepVerb = "delete"
-	StepClear           StepVerb = "clear"
-	StepPut             StepVerb = "put"
-	StepCancel          StepVerb = "cancel"
-	StepPauseScheduler  StepVerb = "pause scheduler"
-	StepResumeScheduler StepVerb = "resume scheduler"
-	StepPutCalendar     StepVerb = "put calendar"
-	StepDeleteCalendar  StepVerb = "delete calendar"
-	StepPutPause        StepVerb = "put pause"
-	StepDeletePause     StepVerb = "delete pause"
-	StepResumePause     StepVerb = "resume pause"
-	StepBackfill        StepVerb = "backfill"
-	StepCancelBackfill  StepVerb = "cancel backfill"
-	StepPutResource     StepVerb = "put resource"
-	StepDeleteResource  StepVerb = "delete resource"
-	StepCancelBooking   StepVerb = "cancel booking"
-	StepRepair          StepVerb = "repair"
-	StepPutFile         StepVerb = "put file"
-	StepDeleteFile      StepVerb = "delete file"
-	StepPutMessage      StepVerb = "put message"
-	StepPing            StepVerb = "ping"
-	StepPutScope        StepVerb = "put scope"
-	StepRelease         StepVerb = "release"
-	StepSaveSnapshot    StepVerb = "save snapshot"
-	StepReleaseHeld     StepVerb = "release held"
-	StepDiscardHeld     StepVerb = "discard held"
-	StepDismiss         StepVerb = "dismiss"
-	StepApprove         StepVerb = "approve"
-	StepReject          StepVerb = "reject"
-)
-
-// scheduler distinguishes the steps that pause and resume the scheduler from the faults that pause and resume members.
-const scheduler = "scheduler"
-
-var stepVerbs = vocabulary[StepVerb]{
-	kind: "verb",
-	words: []StepVerb{
-		StepRun, StepToggle, StepDelete, StepClear, StepPut, StepCancel, StepPauseScheduler, StepResumeScheduler,
-		StepPutCalendar, StepDeleteCalendar, StepPutPause, StepDeletePause,
-		StepResumePause, StepBackfill, StepCancelBackfill,
-		StepPutResource, StepDeleteResource, StepCancelBooking, StepRepair,
-		StepPutFile, StepDeleteFile, StepPutMessage, StepPing, StepPutScope,
-		StepRelease, StepSaveSnapshot, StepReleaseHeld, StepDiscardHeld, StepDismiss, StepApprove, StepReject,
-	},
-}
-
-// StepVerbs returns the verbs of all steps.
-func StepVerbs() []StepVerb { return slices.Clone(stepVerbs.words) }
-
 // Verb is what a fault does.
 type Verb string
 
@@ -311,6 +220,8 @@ const (
 
 	Restore Verb = "restore" // the latest saved snapshot replaces the state of the living cluster
 	Rebuild Verb = "rebuild" // all machines are lost; after "for" a new cluster starts, and gets that snapshot
+
+	Diverge Verb = "diverge" // the state of a server gets a record that is not in the log
 )
 
 // Way is the direction in which a clock is wrong.
@@ -410,6 +321,8 @@ var faultKinds = []faultKind{
 	{verb: Restore, takes: []part{maybeMissed}},
 	{verb: Rebuild, takes: []part{maybeMissed, maybeWorkers}, lasts: true},
 
+	{verb: Diverge, takes: []part{someMembers}},
+
 	{verb: Heal, takes: []part{maybeCore}, repairs: true},
 	{verb: Swarm, takes: []part{maybeVerbs}},
 }
@@ -417,10 +330,12 @@ var faultKinds = []faultKind{
 // faultVerbs are the verbs of faultKinds.
 var faultVerbs = vocabulary[Verb]{kind: "verb", words: verbsThat(func(faultKind) bool { return true })}
 
-// swarmVerbs are the verbs a swarm can choose: all that break something by themselves.
+// swarmVerbs are the verbs a swarm can choose: all that break something by themselves, with any number of servers.
 var swarmVerbs = vocabulary[Verb]{
-	kind:  "fault",
-	words: verbsThat(func(k faultKind) bool { return !k.repairs && k.verb != Swarm && !k.has(maybeMissed) }),
+	kind: "fault",
+	words: verbsThat(func(k faultKind) bool {
+		return !k.repairs && k.verb != Swarm && k.verb != Diverge && !k.has(maybeMissed)
+	}),
 }
 
 func verbsThat(match func(faultKind) bool) []Verb {
@@ -434,7 +349,7 @@ func verbsThat(match func(faultKind) bool) []Verb {
 }
 
 // FaultVerbs returns the faults that a swarm can choose in any cluster: all except those that only repair, those of
-// remote workers, those that need a snapshot, and swarm itself.
+// remote workers, those that need a snapshot, diverge, and swarm itself.
 func FaultVerbs() []Verb { return slices.DeleteFunc(slices.Clone(swarmVerbs.words), HitsRemotes) }
 
 // kindOf returns the description of a verb, or the zero value.

@@ -90,7 +90,8 @@ func isVerb(word string) bool {
 // isSoftVerb reports whether word is a verb that jobs can be named like, because released scenarios could.
 func isSoftVerb(word string) bool {
 	soft := []StepVerb{StepBackfill, StepRepair, StepPing, StepRelease, StepDismiss, StepApprove, StepReject}
-	return slices.Contains(soft, StepVerb(word)) || HitsRemotes(Verb(word)) || restores(Verb(word))
+	return slices.Contains(soft, StepVerb(word)) || HitsRemotes(Verb(word)) || restores(Verb(word)) ||
+		Verb(word) == Diverge
 }
 
 // aboutEvery reads a line that begins with about.
@@ -123,6 +124,10 @@ func (p *parser) action(l *line, w When) {
 }
 
 func unknownVerb(word string) string {
+	longer := slices.DeleteFunc(StepVerbs(), func(v StepVerb) bool { return !strings.HasPrefix(string(v), word+" ") })
+	if len(longer) > 0 {
+		return fmt.Sprintf("%s needs its second word (%s)", word, join(longer))
+	}
 	known := append(strings.Split(faultVerbs.list(), ", "), strings.Split(stepVerbs.list(), ", ")...)
 	return fmt.Sprintf("unknown verb %s%s (faults are %s; steps are %s)",
 		quote(word), didYouMean(word, known), faultVerbs.list(), stepVerbs.list())
@@ -168,12 +173,19 @@ var stepOptions = map[StepVerb][]option[Step]{
 	StepPutMessage:     {withOption},
 	StepResumePause:    {choice("missed", misfires, func(s *Step) *Misfire { return &s.Definition.Missed })},
 	StepCancelBackfill: {bare("running", func(s *Step) *bool { return &s.Running })},
+
+	StepDetach:             {scopeOption},
+	StepPutSecret:          {scopeOption},
+	StepPutToken:           {scopeOption},
+	StepAcknowledge:        {forOption},
+	StepAcknowledgeProblem: {forOption},
 }
 
-func (p *parser) step(l *line, w When, verb StepVerb) {
+// readStep reads what follows the verb of a step, up to its clauses.
+func readStep(l *line, verb StepVerb) Step {
 	s := Step{Verb: verb, Line: l.no}
 	switch verb {
-	case StepPauseScheduler, StepResumeScheduler, StepSaveSnapshot:
+	case StepPauseScheduler, StepResumeScheduler, StepSaveSnapshot, StepPauseWrites, StepResumeWrites, StepFlushArchive:
 	case StepPut:
 		s.Put = readJob(l)
 		s.Job = s.Put.Name
@@ -182,16 +194,33 @@ func (p *parser) step(l *line, w When, verb StepVerb) {
 		}
 	case StepPutCalendar, StepPutPause, StepPutResource, StepPutScope:
 		s.Definition = readDefinition(l, verb.kind())
-	case StepDeleteCalendar, StepDeletePause, StepResumePause, StepDeleteResource:
+	case StepDeleteCalendar, StepDeletePause, StepResumePause, StepDeleteResource, StepDeleteScope:
 		s.Definition = Definition{Kind: verb.kind(), Name: l.definitionName(verb.kind())}
 	case StepPutFile, StepDeleteFile, StepPutMessage:
 		s.Source = l.word("a path or a topic")
 	case StepBackfill:
 		s.Backfill = readBackfill(l)
+	case StepApply:
+		s.Batch = readBatch(l)
+	case StepRename:
+		s.Job = l.name("a job's name")
+		l.expect("to")
+		s.Name = l.newJobName()
+	case StepPutSecret, StepDeleteSecret, StepPutToken, StepDeleteToken:
+		s.Name = l.definitionName(verb.kind())
+	case StepAcknowledgeProblem, StepUnacknowledgeProblem:
+		s.Name = l.word("the id of a problem (such as behind:m2)")
+	case StepPutCluster:
+		readAtLeastOne(l, "a running cluster", changeableOptions, &s.Cluster)
 	default:
 		s.Job = l.name("a job's name")
 	}
 	readKnownOptions(l, stepOptions[verb], &s)
+	return s
+}
+
+func (p *parser) step(l *line, w When, verb StepVerb) {
+	s := readStep(l, verb)
 	if l.ok() && w.Kind == Sometimes {
 		l.failf("sometimes does not work with %s, which does not affect frames; write: about every 1m %s …", verb, verb)
 	}

@@ -18,13 +18,19 @@ func (p *parser) job(l *line) {
 // readJob reads a job from its name to the end of the line.
 func readJob(l *line) Job {
 	j := Job{Line: l.no}
-	j.Name = l.name("a job's name")
-	if isVerb(j.Name) {
-		l.failf("a job cannot be called %q: that is a verb, and lines would be ambiguous", j.Name)
-	}
+	j.Name = l.newJobName()
 	j.Schedule = readSchedule(l)
 	readOptions(l, "job "+j.Name, jobOptions, &j)
 	return j
+}
+
+// newJobName reads the name that a line gives to a job.
+func (l *line) newJobName() string {
+	name := l.name("a job's name")
+	if isVerb(name) {
+		l.failf("a job cannot be called %q: that is a verb, and lines would be ambiguous", name)
+	}
+	return name
 }
 
 // scheduleWords are the words that begin a schedule.

@@ -248,12 +248,18 @@ func (w When) clauses(lasts Range) []string {
 
 // String returns the request of s, without its time: run report.
 func (s Step) String() string {
-	rest := s.Job + s.Definition.Name + s.Source
+	rest := s.Job + s.Definition.Name + s.Source + s.Name
 	switch s.Verb {
 	case StepPutCalendar, StepPutPause, StepPutResource, StepPutScope:
 		return "put " + s.Definition.String()
 	case StepPut:
 		rest = s.Job + " " + s.Put.Schedule.String() + " " + showOptions(jobOptions, &s.Put)
+	case StepApply:
+		rest = showBatch(s.Batch)
+	case StepRename:
+		rest = s.Job + " to " + s.Name
+	case StepPutCluster:
+		rest = showOptions(changeableOptions, &s.Cluster)
 	case StepBackfill:
 		rest = s.Backfill.what()
 	case StepCancelBackfill, StepCancelBooking, StepReleaseHeld:

@@ -34,14 +34,13 @@ func (j Job) HasTriggers() bool { return j.Watches != "" || j.Listens != "" }
 
 // UsesTriggers reports whether a job has triggers, or a step writes files or messages.
 func (s *Scenario) UsesTriggers() bool {
-	return slices.ContainsFunc(s.Jobs, Job.HasTriggers) ||
-		slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Source != "" || st.Put.HasTriggers() })
+	return slices.ContainsFunc(s.AllJobs(), Job.HasTriggers) ||
+		slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Source != "" })
 }
 
 // UsesPings reports whether a job runs elsewhere, or a step pings.
 func (s *Scenario) UsesPings() bool {
-	return slices.ContainsFunc(s.Jobs, func(j Job) bool { return j.Elsewhere }) ||
-		slices.ContainsFunc(s.Steps, func(st Step) bool { return st.Verb == StepPing || st.Put.Elsewhere })
+	return slices.ContainsFunc(s.AllJobs(), func(j Job) bool { return j.Elsewhere }) || s.takes(StepPing)
 }
 
 // UsesScopes reports whether a scope is defined, or a member has users.

@@ -137,8 +137,7 @@ var news = vocabulary[News]{
 
 // UsesCompat reports whether the cluster, a job, or a job that a step writes has the option compat.
 func (s *Scenario) UsesCompat() bool {
-	return s.Cluster.Compat != "" || slices.ContainsFunc(s.Jobs, func(j Job) bool { return j.Compat != "" }) ||
-		slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Put.Compat != "" })
+	return s.Cluster.Compat != "" || slices.ContainsFunc(s.AllJobs(), func(j Job) bool { return j.Compat != "" })
 }
 
 // Network describes the network without faults.

@@ -3,6 +3,7 @@ package script
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -45,11 +46,14 @@ func resourceOf(d scenario.Definition) orrery.Resource {
 }
 
 func scopeOf(d scenario.Definition) orrery.Scope {
-	scope := orrery.Scope{Name: d.Name, Members: tagsOf(d.Members), RunAs: d.RunAs}
-	if d.Runs > 0 {
-		scope.Quotas = map[orrery.Quota]int64{orrery.QuotaRuns: int64(d.Runs)}
+	quotas := map[orrery.Quota]int64{
+		orrery.QuotaRuns:     int64(d.Runs),
+		orrery.QuotaJobs:     int64(d.MaxJobs),
+		orrery.QuotaBookings: int64(d.MaxBookings),
+		orrery.QuotaTokens:   int64(d.MaxTokens),
 	}
-	return scope
+	maps.DeleteFunc(quotas, func(_ orrery.Quota, limit int64) bool { return limit == 0 })
+	return orrery.Scope{Name: d.Name, Members: tagsOf(d.Members), RunAs: d.RunAs, Quotas: quotas}
 }
 
 func pauseOf(d scenario.Definition, start time.Time) orrery.Pause {
@@ -72,10 +76,8 @@ func pauseOf(d scenario.Definition, start time.Time) orrery.Pause {
 // writeNamed returns the request that writes, deletes or resumes a definition, as the verb says; "" writes it.
 func writeNamed(verb scenario.StepVerb, d scenario.Definition, start time.Time) *orrerypb.Request {
 	write := &orrerypb.WriteNamed{
-		Named: wire.FromCalendar(calendarOf(d)),
-		Delete: verb == scenario.StepDeleteCalendar ||
-			verb == scenario.StepDeletePause ||
-			verb == scenario.StepDeleteResource,
+		Named:  wire.FromCalendar(calendarOf(d)),
+		Delete: verb == scenario.StepDelete+" "+scenario.StepVerb(d.Kind),
 		Resume: verb == scenario.StepResumePause,
 	}
 	switch d.Kind {

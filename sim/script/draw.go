@@ -93,6 +93,8 @@ func (s *Script) eligible(v scenario.Verb) func(string) bool {
 		return func(name string) bool { return c.Up(name) && !c.Paused(name) }
 	case scenario.Crash, scenario.Leave, scenario.Upgrade, scenario.Namesake:
 		return c.Up
+	case scenario.Diverge:
+		return func(name string) bool { return c.Up(name) && c.Server(name) }
 	}
 	return anyMember
 }

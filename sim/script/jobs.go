@@ -294,8 +294,8 @@ func CheckJobs(s *scenario.Scenario) error {
 		}
 	}
 	for _, step := range s.Steps {
-		if step.Verb == scenario.StepPut {
-			if err := check(step.Job, step.Put); err != nil {
+		for _, j := range step.Writes() {
+			if err := check(j.Name, j); err != nil {
 				return err
 			}
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Lookup returns the read that finds the backfill or execution that a step is about, or nil if it needs none. [Found]
-// continues with its response. A client that cancels a whole execution finds it by itself.
+// Lookup returns the read that finds the backfill, execution or token that a step is about, or nil if it needs none.
+// [Found] continues with its response. A client that cancels a whole execution finds it by itself.
 func Lookup(s scenario.Step) *orrerypb.Request {
 	const latest = 20 // executions, among which is a closed one unless the job is stuck
 	list := &orrerypb.ListExecutionsRequest{Job: s.Job, Limit: latest, Consistent: true}
@@ -16,6 +16,9 @@ func Lookup(s scenario.Step) *orrerypb.Request {
 	case scenario.StepCancelBackfill:
 		backfills := &orrerypb.ListBackfillsRequest{Job: s.Job, Consistent: true}
 		return &orrerypb.Request{Body: &orrerypb.Request_ListBackfills{ListBackfills: backfills}}
+	case scenario.StepDeleteToken:
+		tokens := &orrerypb.ListTokensRequest{Consistent: true}
+		return &orrerypb.Request{Body: &orrerypb.Request_ListTokens{ListTokens: tokens}}
 	case scenario.StepRepair:
 	case scenario.StepRelease, scenario.StepApprove, scenario.StepReject:
 		list.Open = true
@@ -36,6 +39,11 @@ func Found(s scenario.Step, r *orrerypb.Response) *orrerypb.Request {
 	if all := r.GetBackfills(); len(all) > 0 && all[0].GetOpen() > 0 {
 		cancel := &orrerypb.CancelBackfill{Id: all[0].GetId(), Running: s.Running}
 		return &orrerypb.Request{Body: &orrerypb.Request_CancelBackfill{CancelBackfill: cancel}}
+	}
+	for _, token := range r.GetTokens() {
+		if token.GetName() == s.Name && !token.GetWorker() {
+			return revokeToken(token.GetId())
+		}
 	}
 	for _, x := range r.GetExecutions() {
 		if request := requestAbout(x, s); request != nil {

@@ -1,12 +1,10 @@
 package script
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -20,13 +18,6 @@ func Token(worker string) string {
 // createToken returns the request that creates the token of a remote worker.
 func createToken(r scenario.Remote, start time.Time) *orrerypb.Request {
 	hash := sha256.Sum256([]byte(Token(r.Member)))
-	token := &orrerypb.TokenRecord{
-		Name: r.Member, Hash: hash[:], Worker: true, Scope: cmp.Or(r.Scope, orrery.AllScopes), Tags: tagsOf(r.Tags),
-		ExpiresNs: start.Add(orrery.MaxTokenLife / 2).UnixNano(), // so that a leader with a wrong time accepts it too
-	}
-	return &orrerypb.Request{
-		Body: &orrerypb.Request_WriteToken{
-			WriteToken: &orrerypb.WriteToken{Change: &orrerypb.WriteToken_Create{Create: token}},
-		},
-	}
+	token := &orrerypb.TokenRecord{Name: r.Member, Hash: hash[:], Worker: true, Scope: r.Scope, Tags: tagsOf(r.Tags)}
+	return &orrerypb.Request{Body: putToken(token, start)}
 }

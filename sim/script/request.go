@@ -42,7 +42,7 @@ func Cancel(execution uint64) *orrerypb.Request {
 func Request(s scenario.Step) *orrerypb.Request { return RequestFrom(s, time.Time{}) }
 
 // RequestFrom returns the request of a step. Its times count from start. It panics for steps that write a job, a file
-// or a message, cancel an execution, save a snapshot, or need a [Lookup].
+// or a message, cancel an execution, save a snapshot, or need a [Lookup] or an [AdminRequest].
 func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 	r := &orrerypb.Request{}
 	switch s.Verb {
@@ -53,7 +53,8 @@ func RequestFrom(s scenario.Step, start time.Time) *orrerypb.Request {
 		scenario.StepResumePause,
 		scenario.StepPutResource,
 		scenario.StepDeleteResource,
-		scenario.StepPutScope:
+		scenario.StepPutScope,
+		scenario.StepDeleteScope:
 		return writeNamed(s.Verb, s.Definition, start)
 	case scenario.StepBackfill:
 		b := s.Backfill

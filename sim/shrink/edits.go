@@ -289,8 +289,11 @@ var (
 			func(s *scenario.Step) *scenario.Backfill { return &s.Backfill },
 			resets[scenario.Backfill]("Jobs", "From", "To"),
 		),
-		resets[scenario.Step]("When", "Verb", "Job", "Put", "Line", "Definition", "Backfill", "Source"),
+		resets[scenario.Step]("When", "Verb", "Job", "Put", "Line", "Definition", "Backfill", "Source",
+			"Name", "Batch", "Cluster"),
 		[]func(*scenario.Step){
+			func(s *scenario.Step) { s.Batch = s.Batch[min(len(s.Batch)/2, 1):] },
+			func(s *scenario.Step) { s.Batch = s.Batch[:(len(s.Batch)+1)/2] },
 			func(s *scenario.Step) { s.On = first(s.On) },
 			func(s *scenario.Step) { s.Backfill.From = s.Backfill.To },
 			func(s *scenario.Step) { s.Backfill.Jobs = first(s.Backfill.Jobs) },

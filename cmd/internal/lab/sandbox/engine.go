@@ -110,26 +110,7 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 	if n := s.Members.Servers + s.Members.Agents; n > maxMembers {
 		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have %d members: at most %d", s.Name, n, maxMembers))
 	}
-	if s.UsesCompat() || s.Cluster.NotifyWhen != "" {
-		errs = append(errs, fmt.Errorf("%s: the sandbox cannot set compat or notify-when: only the model can", s.Name))
-	}
-	if s.UsesPings() || s.UsesScopes() {
-		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have pings, scopes or users: only the model can",
-			s.Name))
-	}
-	if s.UsesPeople() {
-		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have approve, reject, by or item: only the model can",
-			s.Name))
-	}
-	if s.UsesArchive() {
-		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have an archive: only the model can", s.Name))
-	}
-	if s.UsesRestores() {
-		errs = append(errs, fmt.Errorf("%s: the sandbox cannot save or restore snapshots: only the model can", s.Name))
-	}
-	if s.UsesTriggers() {
-		errs = append(errs, fmt.Errorf("%s: the sandbox cannot have files or messages: only the model can", s.Name))
-	}
+	errs = append(errs, s.NeedsModel("the sandbox"))
 	for _, k := range s.Knobs {
 		if !actors.Knobs.Has(k.Name) && !store.Knobs.Has(k.Name) && !ownKnobs[k.Name] {
 			errs = append(errs, fmt.Errorf("%s:%d: the sandbox cannot break %s: it is a rule of the model; the sandbox only has the knobs of actors and state", s.Name, k.Line, k.Name))

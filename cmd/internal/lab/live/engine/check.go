@@ -46,28 +46,7 @@ func Check(s *scenario.Scenario) error {
 		errs = append(errs, fmt.Errorf("%s: the live engine cannot have %d members: at most %d",
 			s.Name, n, live.MaxMembers))
 	}
-	if s.UsesCompat() || s.Cluster.NotifyWhen != "" {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot set compat or notify-when: only the model can",
-			s.Name))
-	}
-	if s.UsesPings() || s.UsesScopes() {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot have pings, scopes or users: only the model can",
-			s.Name))
-	}
-	if s.UsesPeople() {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot have approve, reject, by or item: only the model can",
-			s.Name))
-	}
-	if s.UsesArchive() {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot have an archive: only the model can", s.Name))
-	}
-	if s.UsesRestores() {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot save or restore snapshots: only the model can",
-			s.Name))
-	}
-	if s.UsesTriggers() {
-		errs = append(errs, fmt.Errorf("%s: the live engine cannot have files or messages: only the model can", s.Name))
-	}
+	errs = append(errs, s.NeedsModel("the live engine"))
 	if len(s.Remotes) > 0 {
 		reject(s.Remotes[0].Line, "have remote workers: only the model and the sandbox can")
 	}
