@@ -2,9 +2,11 @@ package sim
 
 import (
 	"fmt"
-	"maps"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -27,18 +29,19 @@ const (
 	firstDue  = 35 // due times of the job first
 )
 
-// budgetText is a scenario of scenarios/budgets without its fault. All have this form, so that their numbers mean the
-// same and none can waive a promise. The counts are there because "within" accepts a later run in place of
-// a skipped one.
-const budgetText = `
-members  3 servers, 2 agents
+// budgetText is the form of all budgets, so that their numbers mean the same and none can waive a promise. The counts
+// are there because "within" accepts a later run in place of a skipped one.
+const budgetText = `# %s
+
+# Generated from table.txt. Do not edit.
+members  3 servers, 2 workers
 seeds    1..50
 lasts    90s
 
 job first  every 1s  starts-at 10s  expires 45s
 job later  every 1s  starts-at 45s  expires 60s
 job long   every 1s  starts-at 5s   expires 20s  takes 5s  output 5000  retries 1
-
+%s
 promise  first starts within %v
 promise  later starts within %v
 promise  long ends within %v
@@ -48,40 +51,50 @@ promise  long succeeds at least 15 times
 promise  cluster-settles within 20s of heal
 `
 
-// with returns the scenario that holds some faults to b.
-func (b faultBudget) with(t *testing.T, faults []scenario.Fault) *scenario.Scenario {
-	t.Helper()
-	s := load(t, fmt.Sprintf(budgetText, b.first, b.later, b.long+longTakes, firstDue-b.lost))
-	s.Faults = faults
-	return s
+const budgetFolder = "../scenarios/budgets/"
+
+// budgetRow is a row of the table in budgetFolder.
+type budgetRow struct {
+	name, about string
+	fault       string // "-": none
+	faultBudget
 }
 
-func budgetOf(s *scenario.Scenario) faultBudget {
-	limits, counts := map[string]time.Duration{}, map[string]int{}
-	for _, p := range s.Promises {
-		for _, job := range p.Jobs {
-			limits[job] = max(limits[job], p.Claim.Limit)
-			counts[job] = max(counts[job], p.Claim.Times)
-		}
+// text returns the scenario that holds the fault to its budget.
+func (b budgetRow) text() string {
+	fault := ""
+	if b.fault != "-" {
+		fault = "\nat 10s..15s  " + b.fault + "\n"
 	}
-	return faultBudget{
-		first: limits["first"],
-		later: limits["later"],
-		long:  limits["long"] - longTakes,
-		lost:  firstDue - counts["first"],
-	}
+	return fmt.Sprintf(budgetText, b.about, fault, b.first, b.later, b.long+longTakes, firstDue-b.lost)
 }
 
-// budgets returns the scenarios of scenarios/budgets, by their names in that folder.
-func budgets(t *testing.T) map[string]*scenario.Scenario {
+var budgetLine = regexp.MustCompile(`^(\S+)  +(.+?)  +(\d+)  +(\d+)  +(\d+)  +(\d+)  +(.+)$`)
+
+// budgets reads the table.
+func budgets(t *testing.T) (rows []budgetRow) {
 	t.Helper()
-	all := map[string]*scenario.Scenario{}
-	for path, s := range scenarios(t) {
-		if name, ok := strings.CutPrefix(path, "budgets/"); ok {
-			all[name] = s
-		}
+	table, err := os.ReadFile(budgetFolder + "table.txt")
+	if err != nil {
+		t.Fatal(err)
 	}
-	return all
+	for i, line := range strings.Split(string(table), "\n") {
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		cells := budgetLine.FindStringSubmatch(line)
+		if cells == nil {
+			t.Fatalf("table.txt:%d: want a name, a fault, four numbers and a description", i+1)
+		}
+		number := func(column int) int {
+			n, _ := strconv.Atoi(cells[column]) // it has only digits
+			return n
+		}
+		seconds := func(column int) time.Duration { return time.Duration(number(column)) * time.Second }
+		budget := faultBudget{first: seconds(3), later: seconds(4), long: seconds(5), lost: number(6)}
+		rows = append(rows, budgetRow{name: cells[1], fault: cells[2], about: cells[7], faultBudget: budget})
+	}
+	return rows
 }
 
 // TestBudgetsHold runs the first seed of each budget. `make sim-budgets` runs all.
@@ -89,14 +102,15 @@ func TestBudgetsHold(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	for name, s := range budgets(t) {
-		t.Run(name, func(t *testing.T) {
+	for _, b := range budgets(t) {
+		t.Run(b.name, func(t *testing.T) {
+			s := load(t, b.text())
 			r := run(t, s, s.Seeds.First, Options{})
 			if len(s.Faults) > 0 && r.Faults == 0 {
 				t.Error("the fault never struck")
 			}
 			if !r.Kept {
-				t.Errorf("a promise is broken: go run ./cmd/sim run scenarios/budgets/%s --seed %d", name, r.Seed)
+				t.Errorf("a promise is broken: go run ./cmd/sim run scenarios/budgets/%s --seed %d", b.name, r.Seed)
 			}
 		})
 	}
@@ -125,8 +139,7 @@ func TestBudgetsCanFail(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			faults := load(t, "members 3 servers, 2 agents\nlasts 70s\nat 10s..15s "+c.fault).Faults
-			r := run(t, c.budget.with(t, faults), 1, Options{})
+			r := run(t, load(t, budgetRow{fault: c.fault, faultBudget: c.budget}.text()), 1, Options{})
 			var evidence []promise.Evidence
 			for _, v := range r.Verdicts {
 				evidence = append(evidence, v.Evidence...)
@@ -141,16 +154,29 @@ func TestBudgetsCanFail(t *testing.T) {
 	}
 }
 
-func TestBudgetsDifferOnlyInFaultAndNumbers(t *testing.T) {
-	for name, s := range budgets(t) {
-		want := budgetOf(s).with(t, s.Faults)
-		want.About = s.About
-		if got, want := string(scenario.Print(s)), string(scenario.Print(want)); got != want {
-			t.Errorf("%s is\n%s\nwant\n%s", name, got, want)
+// TestFilesOfBudgets compares the scenarios of the folder with its table; -update rewrites them.
+func TestFilesOfBudgets(t *testing.T) {
+	rows := budgets(t)
+	for _, b := range rows {
+		followTable(t, budgetFolder+b.name+".scenario", b.text())
+	}
+	if files, _ := filepath.Glob(budgetFolder + "*.scenario"); len(files) != len(rows) {
+		t.Errorf("%s has %d scenarios, but its table has %d rows", budgetFolder, len(files), len(rows))
+	}
+}
+
+// followTable checks a file that is generated from the table, or with -update writes it.
+func followTable(t *testing.T, path, want string) {
+	t.Helper()
+	got, _ := os.ReadFile(path) // a missing file differs
+	switch {
+	case string(got) == want:
+	case *update:
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
 		}
-		if len(s.Faults) > 1 {
-			t.Errorf("%s has %d faults, want one", name, len(s.Faults))
-		}
+	default:
+		t.Errorf("%s differs from the table of budgets: go test ./sim -run OfBudgets -update", path)
 	}
 }
 
@@ -159,8 +185,8 @@ func TestEveryFaultHasABudget(t *testing.T) {
 		scenario.DiskRot:  true, // harms only an agent that starts, so it takes a second fault
 		scenario.Namesake: true, // the model's needs a worker that has failed before
 	}
-	for _, s := range budgets(t) {
-		for _, f := range s.Faults {
+	for _, b := range budgets(t) {
+		for _, f := range load(t, b.text()).Faults {
 			covered[f.Verb] = true
 		}
 	}
@@ -171,7 +197,7 @@ func TestEveryFaultHasABudget(t *testing.T) {
 	}
 }
 
-// TestDocOfBudgets compares the tables of docs/faults.md with the scenarios; -update rewrites them. The table of a role
+// TestDocOfBudgets compares the tables of docs/faults.md with the budgets; -update rewrites them. The table of a role
 // follows its marker, and has the scenarios whose names begin with that role.
 func TestDocOfBudgets(t *testing.T) {
 	const path = "../docs/faults.md"
@@ -179,13 +205,12 @@ func TestDocOfBudgets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, rows := budgets(t), map[string][]string{}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		role, _, _ := strings.Cut(name, "-")
-		b := budgetOf(all[name])
+	rows := map[string][]string{}
+	for _, b := range budgets(t) {
+		role, _, _ := strings.Cut(b.name, "-")
 		rows[role] = append(rows[role],
 			fmt.Sprintf("| [%s](../scenarios/budgets/%s.scenario) | %g s | %g s | %g s | %d |\n",
-				strings.TrimSuffix(all[name].About, "."), name, b.first.Seconds(),
+				strings.TrimSuffix(b.about, "."), b.name, b.first.Seconds(),
 				b.later.Seconds(), b.long.Seconds(), b.lost))
 	}
 	page := string(text)
@@ -199,13 +224,5 @@ func TestDocOfBudgets(t *testing.T) {
 		page = before + marker + "| fault | start | start after 30 s | running job | lost |\n|---|--:|--:|--:|--:|\n" +
 			strings.Join(lines, "") + "\n" + after
 	}
-	switch {
-	case page == string(text):
-	case *update:
-		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	default:
-		t.Errorf("%s differs from scenarios/budgets: go test ./sim -run DocOfBudgets -update", path)
-	}
+	followTable(t, path, page)
 }
