@@ -41,6 +41,7 @@ type modelAgent struct {
 	newest      map[string]uint64 // the latest known incarnation of each member
 	stalled     map[string]*lane  // see streamStalled
 	strayAt     uint64            // the entry that has made its state diverge; 0: none
+	chosen      bool              // by the operator, and not all servers have had its state since
 }
 
 func newModelAgent(m *member, d *disk.Disk, p *Process, release uint32, incarnation uint64) *modelAgent {

@@ -37,6 +37,8 @@ func (x executor) diverge(m *member, f scenario.Fault) {
 		x.Log("skipped: the servers do not compare their states yet")
 	case !x.divergence.over():
 		x.Log("skipped: a state diverges already")
+	case m.agent.(*modelAgent).chosen:
+		x.Log("skipped: the operator has chosen the state of " + m.name + ", so it would replace the right ones")
 	default:
 		x.divergence = &divergence{armed: m, holders: map[*member]bool{}, end: x.Record(f, []string{m.name})}
 	}
@@ -62,6 +64,7 @@ func (l *modelAgent) withStrayRecord(c store.Committed) []byte {
 		return c.Entry // it is full
 	}
 	w.divergence.armed = nil
+	w.divergence.holders[l.member] = true
 	l.strayAt = c.Index
 	return data
 }
@@ -76,12 +79,17 @@ func (l *modelAgent) withoutStrayAnswer(msg any) any {
 	return applied
 }
 
+// hasStrayRecord reports whether the state has the record, or is about to apply it.
+func (l *modelAgent) hasStrayRecord() bool {
+	return l.state.Index() < l.strayAt || len(l.state.Secrets([]string{strayRecord}, true)) > 0
+}
+
 // followDivergence notes whether the new state of m has the stray record. The fault ends when none has.
 func (w *World) followDivergence(m *member) {
 	d := w.divergence
 	switch {
 	case d == nil:
-	case len(m.agent.(*modelAgent).state.Secrets([]string{strayRecord}, true)) > 0:
+	case m.agent.(*modelAgent).hasStrayRecord():
 		d.holders[m] = true
 	case d.holders[m]:
 		delete(d.holders, m)
@@ -108,12 +116,19 @@ const chooseTakes = 5 * time.Second
 
 // resolveSplit has the operator choose a right state if none has a majority, as docs/operations.md asks.
 func (w *World) resolveSplit(m *member, e actors.Compared) {
-	if w.divergence.over() || e.Verdict != actors.VerdictSplit {
+	if w.divergence == nil {
 		return
 	}
 	l := m.agent.(*modelAgent)
+	if len(e.Groups) == 1 && len(e.Silent) == 0 {
+		l.chosen = false
+	}
+	if e.Verdict != actors.VerdictSplit {
+		return
+	}
 	l.lane.after(chooseTakes, func() {
 		if !w.divergence.holders[m] && w.divergence.armed != m {
+			l.chosen = true
 			l.host.post(actors.ComparerName, actors.ChooseState{})
 		}
 	})

@@ -70,6 +70,7 @@ func TestParseFaults(t *testing.T) {
 			For:     Exactly(time.Minute),
 		},
 		"disk-rot m1 1%":           {Verb: DiskRot, Targets: []Target{"m1"}, Chance: 10_000},
+		"diverge follower":         {Verb: Diverge, Targets: []Target{Follower}},
 		"out-of-memory m4, leader": {Verb: OutOfMemory, Targets: []Target{"m4", Leader}},
 		"narrow m1 | rest for 1m": {
 			Verb:    Narrow,
@@ -210,7 +211,7 @@ func TestFaultStringOmitsTheTime(t *testing.T) {
 }
 
 func TestFaultVerbsExcludeRepairs(t *testing.T) {
-	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm, DropLinks, Remove, Lie, Restore, Rebuild}
+	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm, DropLinks, Remove, Lie, Restore, Rebuild, Diverge}
 	drawn := FaultVerbs()
 	for _, v := range faultVerbs.words {
 		if slices.Contains(drawn, v) == slices.Contains(no, v) {
@@ -248,7 +249,7 @@ func TestDrawnScenariosHaveEveryVerb(t *testing.T) {
 		}
 	}
 	for _, v := range faultVerbs.words {
-		if !drawn[v] && !restores(v) { // see drawFault
+		if !drawn[v] && !restores(v) && v != Diverge { // see drawFault
 			t.Errorf("%s is in none of the scenarios", v)
 		}
 	}
