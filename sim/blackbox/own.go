@@ -41,7 +41,7 @@ func Own(s *scenario.Scenario, h *promise.History, zone func(string) *time.Locat
 			if o.expected == nil {
 				o.expected = expectedWork(s, h, zone)
 			}
-			each(jobs, func(job string) { o.within(job, c) })
+			each(jobs, func(job string) { o.within(s, job, c) })
 		}
 	}
 	return promise.Conclude(string(scenario.OwnPromises), o.judged, o.found)
@@ -111,6 +111,7 @@ type run struct {
 	job       string
 	since     time.Duration // when it was due; < 0: unknown
 	processes []*promise.Process
+	children  []*run
 }
 
 func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
@@ -128,6 +129,7 @@ func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
 			for _, parent := range p.Parents {
 				if known := byID[uint64(parent)]; known != nil {
 					r.since = max(r.since, known.ends())
+					known.children = append(known.children, r)
 				}
 			}
 		}
@@ -307,7 +309,7 @@ func (o *owner) together(some, others jobNames, most int) {
 	}
 }
 
-func (o *owner) within(job string, c scenario.Claim) {
+func (o *owner) within(s *scenario.Scenario, job string, c scenario.Claim) {
 	var mine []*promise.Process
 	for _, r := range o.runs {
 		if r.job != job {
@@ -317,9 +319,13 @@ func (o *owner) within(job string, c scenario.Claim) {
 		if r.since < 0 {
 			continue
 		}
-		o.intime(
-			c, r.since, r.does(c.Verb), fmt.Sprintf("%s: execution %d, due at %s,", job, r.id, promise.Moment(r.since)),
-		)
+		at, what := r.does(c.Verb), fmt.Sprintf("%s: execution %d, due at %s,", job, r.id, promise.Moment(r.since))
+		if c.Chain && at <= r.since+c.Limit {
+			var last string
+			last, at = chainOf(r).last(s.Jobs, c.Verb)
+			what += " leads to " + last + ", which"
+		}
+		o.intime(c, r.since, at, what)
 	}
 	for _, w := range o.expected[job] {
 		if slices.ContainsFunc(mine, func(p *promise.Process) bool {

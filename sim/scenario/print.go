@@ -351,6 +351,8 @@ func PromiseText(p Promise) string { return p.what() }
 
 func (p Promise) what() string {
 	switch {
+	case p.Claim.Chain:
+		return "chain of " + join(p.Jobs) + " " + p.Claim.String()
 	case p.Name == OwnPromises:
 		return join(p.Jobs) + " " + p.Claim.String()
 	case p.Within > 0 && p.Name == Calm:

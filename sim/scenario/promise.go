@@ -148,6 +148,7 @@ type Claim struct {
 	Times  int           // ClaimAtLeast, ClaimAtMost, ClaimAtOnce; 0 means never, except for ClaimAtOnce
 	On     []Place       // ClaimOn: tags of the members, without numbers
 	Others []string      // ClaimBeside: jobs or families
+	Chain  bool          // ClaimWithin, with Ends or Succeeds: it includes all runs that follow a run
 }
 
 // ClaimVerb is the event of a run that a claim is about.
@@ -196,6 +197,9 @@ var claimForms = map[ClaimVerb][]struct{ word, example string }{
 // means the promise, since any word can follow it. A misspelled promise is taken for that promise unless
 // a verb follows.
 func isClaim(l *line) bool {
+	if isChain(l) {
+		return true
+	}
 	next := l.ahead(1)
 	if next == "," || claimVerbs.has(next) {
 		return l.ahead(0) != string(NoOverlap)
@@ -205,8 +209,15 @@ func isClaim(l *line) bool {
 	return next != "" && !almostName && !almostTitle
 }
 
+func isChain(l *line) bool { return l.ahead(0) == "chain" && l.ahead(1) == "of" }
+
 func readClaim(l *line) Promise {
 	p := Promise{Name: OwnPromises, Line: l.no}
+	if isChain(l) {
+		p.Claim.Chain = true
+		l.expect("chain")
+		l.expect("of")
+	}
 	p.Jobs = l.jobNames()
 	p.Claim.Verb = claimVerbs.read(l)
 	forms := claimForms[p.Claim.Verb]
@@ -219,6 +230,9 @@ func readClaim(l *line) Promise {
 		l.failf("unexpected %s after %s (write %s)", quote(word), p.Claim.Verb, strings.Join(examples, ", or "))
 	}
 	p.Claim.readRest(l, word)
+	if c := p.Claim; c.Chain && (c.Kind != ClaimWithin || c.Verb == Starts) {
+		l.failf("a chain ends or succeeds within some time, such as: chain of %s succeeds within 10m", p.Jobs[0])
+	}
 	return p
 }
 

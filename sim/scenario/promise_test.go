@@ -14,6 +14,7 @@ func drawClaim(t *rapid.T, s *Scenario) Promise {
 	p.Claim = rapid.SampledFrom([]Claim{
 		{Verb: Starts, Kind: ClaimWithin, Limit: 3 * time.Minute},
 		{Verb: Ends, Kind: ClaimWithin, Limit: time.Second},
+		{Verb: Succeeds, Kind: ClaimWithin, Limit: time.Hour, Chain: true},
 		{Verb: Succeeds, Kind: ClaimEvery, Limit: 90 * time.Second},
 		{Verb: Runs, Kind: ClaimAtLeast, Times: 5},
 		{Verb: Fails, Kind: ClaimAtMost},

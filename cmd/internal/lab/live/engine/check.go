@@ -50,6 +50,11 @@ func Check(s *scenario.Scenario) error {
 	if len(s.Remotes) > 0 {
 		reject(s.Remotes[0].Line, "have remote workers: only the model and the sandbox can")
 	}
+	for _, p := range s.Promises {
+		if p.Claim.Chain {
+			reject(p.Line, "follow a chain: its processes do not record their parents")
+		}
+	}
 	for _, k := range s.Knobs {
 		reject(k.Line, "break %s: agents have no knobs", k.Name)
 	}
