@@ -301,3 +301,29 @@ func TestStoryOfTenMinutesIsShort(t *testing.T) {
 		t.Errorf("%d lines", lines)
 	}
 }
+
+func TestTheStoryShowsRefusedSteps(t *testing.T) {
+	s := load(t, `members 1 server
+		lasts 60s
+		job daily cron "0 0 3 * * *"
+		at 10s backfill daily dates 2027-01-01..2027-01-05
+		at 20s..24s run daily with nosuch=1 every 2s
+		at 30s repair daily
+		at 40s run daily`)
+	var lines []string
+	story := NewStory(s.Starts, func(line string) { lines = append(lines, line) })
+	r := run(t, s, 1, Options{Watch: story.Add})
+	story.End(r.History.End)
+	got := strings.Join(lines, "\n")
+	for text, want := range map[string]int{
+		"! ":                          3,
+		"no past due time":            1,
+		"! run daily with nosuch=1: ": 1,
+		"2× step refused again":       1,
+		"! repair daily: there is nothing that it applies to": 1,
+	} {
+		if n := strings.Count(got, text); n != want {
+			t.Errorf("the story has %q %d times, want %d:\n%s", text, n, want, got)
+		}
+	}
+}

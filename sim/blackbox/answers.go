@@ -32,13 +32,7 @@ func (j *judge) allows(a answer, code string) bool {
 
 // answerTo puts a request to the reference, which it does not change.
 func (j *judge) answerTo(r *orrerypb.Request) answer {
-	if a := j.answerAboutRun(r); a.asked != "" {
-		return a
-	}
-	if a := j.answerAboutJob(r); a.asked != "" {
-		return a
-	}
-	return j.answerToWrite(r)
+	return cmp.Or(j.answerAboutRun(r), j.answerAboutJob(r), j.answerToWrite(r), j.answerAboutCluster(r))
 }
 
 func (j *judge) answerAboutRun(r *orrerypb.Request) (a answer) {
@@ -81,6 +75,9 @@ func (j *judge) answerAboutJob(r *orrerypb.Request) answer {
 	case *orrerypb.Request_CancelBackfill:
 		id := body.CancelBackfill.Id
 		return answer{asked: fmt.Sprintf("cancel backfill %d", id), refusal: j.ref.CheckCancelBackfill(j.backfills[id])}
+	case *orrerypb.Request_RerunEarly:
+		name := body.RerunEarly.Name
+		return answer{asked: "rerun " + name, refusal: j.ref.CheckRerunEarly(name), mayAccept: !j.clock.exact}
 	case *orrerypb.Request_Dismiss:
 		return j.answerToDismiss(body.Dismiss)
 	case *orrerypb.Request_Ping:
@@ -119,6 +116,28 @@ func (j *judge) answerToWrite(r *orrerypb.Request) answer {
 		return answer{asked: "rename " + w.Name, refusal: j.ref.CheckRename(w.Name, w.To)}
 	case *orrerypb.Request_WriteNamed:
 		return j.answerToNamed(body.WriteNamed)
+	case *orrerypb.Request_Detach:
+		w := body.Detach
+		return answer{asked: "detach " + w.Job, refusal: j.ref.CheckDetach(w.Job, w.Scope)}
+	}
+	return answer{}
+}
+
+func (j *judge) answerAboutCluster(r *orrerypb.Request) answer {
+	switch body := r.GetBody().(type) {
+	case *orrerypb.Request_Config:
+		return answer{asked: "write the settings"}
+	case *orrerypb.Request_PutSecret:
+		return answer{asked: "write secret " + body.PutSecret.Name}
+	case *orrerypb.Request_RemoveSecret:
+		name := body.RemoveSecret.Name
+		return answer{asked: "delete secret " + name, refusal: j.ref.CheckDeleteSecret(name)}
+	case *orrerypb.Request_WriteToken:
+		if w := body.WriteToken.GetCreate(); w != nil {
+			return answer{asked: "create token " + w.Name, refusal: j.ref.CheckCreateToken(j.tokenOf(0, w))}
+		}
+		id := body.WriteToken.GetRevoke()
+		return answer{asked: fmt.Sprintf("revoke token %d", id), refusal: j.ref.CheckRevokeToken(id)}
 	case *orrerypb.Request_Pause:
 		return answer{asked: "pause or resume the cluster"}
 	}

@@ -81,6 +81,8 @@ func (j *judge) request(entry *promise.Commit, c *orrerypb.Command, a *orrerypb.
 	case *orrerypb.Command_RenameJob:
 		to := body.RenameJob.GetTo()
 		j.ignoresTerm[to] = j.ignoresTerm[to] || j.ignoresTerm[body.RenameJob.GetJob()]
+	case *orrerypb.Command_RerunEarly:
+		j.backfills[a.GetExecution()] = j.ref.RerunEarly(j.jobs[a.GetUid()], j.duesOf(body.RerunEarly.GetPassed()))
 	case *orrerypb.Command_Holds:
 		j.ref.Take(reference.Subject{Kind: reference.Hold})
 	case *orrerypb.Command_Release:

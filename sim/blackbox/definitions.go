@@ -17,6 +17,11 @@ import (
 
 func word[W ~string](position uint32, words ...W) W { return words[position] }
 
+// news has the lists of notifications that a scenario can name, by their bits.
+var news = map[uint32]scenario.News{
+	1: scenario.NewsFailure, 2: scenario.NewsRecovery, 4: scenario.NewsMissed, 8: scenario.NewsSlow, 15: scenario.NewsAll,
+}
+
 var shifts = []scenario.Shift{"", scenario.Previous, scenario.Next}
 
 func (ns *numberedScheduler) jobOf(w *orrerypb.Job) scenario.Job {
@@ -196,6 +201,9 @@ func (ns *numberedScheduler) definitionOf(w *orrerypb.Named) scenario.Definition
 		d.Members = placesOf(scope.GetMembers())
 		d.RunAs = scope.GetRunAs()
 		d.Runs = int(scope.GetQuotas()["runs"])
+		d.MaxJobs = int(scope.GetQuotas()["jobs"])
+		d.MaxBookings = int(scope.GetQuotas()["bookings"])
+		d.MaxTokens = int(scope.GetQuotas()["tokens"])
 	}
 	return d
 }
@@ -218,4 +226,17 @@ func backfillOf(w *orrerypb.StartBackfillRequest) scenario.Backfill {
 		LatestFirst:   w.GetLatestFirst(),
 		StopOnFailure: w.GetStopOnFailure(),
 	}
+}
+
+func (ns *numberedScheduler) tokenOf(id uint64, w *orrerypb.TokenRecord) reference.APIToken {
+	return reference.APIToken{ID: id, Name: w.GetName(), Scope: w.GetScope(), Expires: ns.time(w.GetExpiresNs())}
+}
+
+func (ns *numberedScheduler) duesOf(w *orrerypb.StartBackfill) (dues []time.Duration) {
+	for _, job := range w.GetJobs() {
+		for _, due := range job.GetDueNs() {
+			dues = append(dues, ns.time(due))
+		}
+	}
+	return dues
 }

@@ -62,10 +62,8 @@ func (j *judge) notifications() {
 
 // knows reports whether the reference can tell if a notification is due.
 func (j *judge) knows(n notice) bool {
-	if r := j.runs[n.execution]; r != nil {
-		return r.KnowsNotice(n.kind, n.own)
-	}
-	return !j.recall.late[n.job]
+	r := j.runs[n.execution]
+	return r == nil || r.KnowsNotice(n.kind, n.own)
 }
 
 func noticeOf(e promise.Effect) notice {

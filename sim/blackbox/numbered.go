@@ -23,8 +23,6 @@ type numberedScheduler struct {
 	edited    map[*reference.Job]time.Duration // when each was last written, in real time
 	requests  map[string]bool                  // that were accepted
 	version   int                              // of the state, whose rules a definition gets
-
-	writesPaused bool
 }
 
 // epoch is how much earlier the times of the reference begin than those of a history, so that no due time is 0.
@@ -87,6 +85,17 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 		if job, enabled := ns.jobs[a.GetUid()], body.SetEnabled.GetEnabled(); a.GetChanged() || job.Disabled == enabled {
 			ns.ref.Enable(job, enabled)
 		}
+	case *orrerypb.Command_Detach:
+		ns.ref.Detach(ns.jobs[a.GetUid()], body.Detach.GetScope())
+	case *orrerypb.Command_SetClusterConfig:
+		config := body.SetClusterConfig.GetConfig()
+		ns.ref.Configure(time.Duration(config.GetMisfireAfterNs()), news[config.GetNotifyWhen()])
+	case *orrerypb.Command_PutSecret:
+		ns.ref.PutSecret(body.PutSecret.GetName(), body.PutSecret.GetScope())
+	case *orrerypb.Command_RemoveSecret:
+		ns.ref.DeleteSecret(body.RemoveSecret.GetName())
+	case *orrerypb.Command_WriteToken:
+		ns.writeToken(body.WriteToken, a)
 	case *orrerypb.Command_DeleteJob:
 		ns.ref.Delete(ns.jobs[a.GetUid()])
 	case *orrerypb.Command_RaiseVersion:
@@ -95,7 +104,7 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 		ns.ref.Former = ns.version < version
 	case *orrerypb.Command_SetPaused:
 		if body.SetPaused.GetWrites() {
-			ns.writesPaused = body.SetPaused.GetPaused()
+			ns.ref.WritesPaused = body.SetPaused.GetPaused()
 		} else {
 			ns.ref.Pause(body.SetPaused.GetPaused())
 		}
@@ -109,9 +118,6 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 			ns.ref.Resume(d.Name, d.Missed)
 		default:
 			err = ns.ref.Define(d)
-			if scope := body.WriteNamed.GetNamed().GetTeam(); scope != nil {
-				ns.ref.SetQuotas(d.Name, int(scope.GetQuotas()["jobs"]), int(scope.GetQuotas()["bookings"]))
-			}
 		}
 	}
 	return err
@@ -124,6 +130,16 @@ func (ns *numberedScheduler) put(entry *promise.Commit, w *orrerypb.Job) (*refer
 		ns.edited[job] = entry.At
 	}
 	return job, err
+}
+
+func (ns *numberedScheduler) writeToken(w *orrerypb.WriteToken, a *orrerypb.Answer) {
+	for _, id := range a.GetTokens() {
+		if w.GetCreate() != nil {
+			ns.ref.CreateToken(ns.tokenOf(id, w.GetCreate()))
+		} else {
+			ns.ref.RevokeToken(id)
+		}
+	}
 }
 
 // writeList writes and deletes the jobs of a list. Only the events have the numbers of the new ones.

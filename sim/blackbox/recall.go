@@ -20,8 +20,6 @@ type recall struct {
 	current bool // the state has the latest version
 	stepped bool
 	outbox  int // runs that are due after their parents
-
-	late map[string]bool // the jobs that were reported as late meanwhile
 }
 
 func (j *judge) startRecall() {
@@ -79,8 +77,7 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 		j.ref.RecallStep(time.Duration(e.GetForNs()))
 		j.clock.recent = []stamp{{j.now, j.now - j.ref.Now - time.Duration(e.GetForNs())}}
 	case "late":
-		job.Recalled = true
-		j.recall.late[job.Name] = true
+		_ = j.ref.ReportLate(job, dateOf(e.GetDate()), j.time(e.GetDueNs())) // what is recalled is not judged
 	case "outbox_added":
 		j.recall.outbox++
 	case "outbox_settled":

@@ -97,7 +97,7 @@ func (j *judge) explainsRefusal(r *promise.Request, until time.Duration) bool {
 	case !j.steady || j.recall.on:
 		return true
 	case got.GetWritesPaused():
-		return j.writesPaused
+		return j.ref.WritesPaused
 	case !decides(got):
 		return len(j.periods[0].faulty) > 0 || j.answerTo(r.Request).asked == ""
 	}

@@ -67,6 +67,7 @@ func TestARefusalWithoutAReasonIsABreach(t *testing.T) {
 		"release held", "cancel long", "cancel long item a", "approve guarded", "reject guarded", "ping outside",
 		"put new after good", "toggle good", "clear good", "delete broken",
 		"put resource db capacity 2", "delete calendar spare", "resume pause hold",
+		"rename job good to better", "apply batch delete good | delete held", "put secret db", "put token ci",
 	} {
 		t.Run(step, func(t *testing.T) {
 			s, h, r := stepAt(t, step)
@@ -92,6 +93,9 @@ func TestAcceptingWhatMustBeRefusedIsABreach(t *testing.T) {
 		"repair good":                   "it has succeeded",
 		"dismiss long":                  "the job has no such undone work",
 		"cancel booking good key other": "no booking with that key waits",
+		"rename job good to long":       "there is a job long",
+		"detach job good":               "no job of another scope",
+		"rerun early good":              "it has no recent early runs",
 		"delete good":                   "held would depend on good",
 		"put good after held":           "good would depend on itself",
 		"put good manually uses db=2":   "db has a capacity of 1",

@@ -83,7 +83,6 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 		ignoresTerm:       map[string]bool{},
 		askedDate:         map[string]string{},
 		clients:           clientRequestsOf(h),
-		recall:            recall{late: map[string]bool{}},
 		clock:             clusterClock{exact: !slices.ContainsFunc(h.Faults, hitsClock)},
 		periods:           steadyPeriods(s, h),
 		members:           map[string]*reference.Member{},
@@ -93,13 +92,10 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 	for _, m := range j.ref.Members {
 		j.members[m.Name] = m
 	}
-	for _, job := range s.Jobs {
+	for _, job := range s.AllJobs() {
 		for _, name := range job.Names() {
-			j.ignoresTerm[name] = job.IgnoresTerm
+			j.ignoresTerm[name] = j.ignoresTerm[name] || job.IgnoresTerm
 		}
-	}
-	for _, step := range s.Steps {
-		j.ignoresTerm[step.Job] = j.ignoresTerm[step.Job] || step.Put.IgnoresTerm
 	}
 	for _, r := range h.Requests {
 		if run := cmp.Or(r.Request.GetRunForDate(), r.Request.GetRunItems()); run != nil {

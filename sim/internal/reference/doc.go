@@ -9,7 +9,7 @@
 // The files follow the life of a run, and are best read in this order:
 //
 //	scheduler.go  jobs, runs, and the agenda
-//	jobs.go       writing and deleting definitions; with rename.go
+//	jobs.go       writing and deleting definitions; with rename.go, detach.go and credentials.go
 //	refusals.go   which requests are refused; with refusals_writes.go
 //	due.go        due times, and those that were missed; with schedule.go, cron.go and calendar.go
 //	pauses.go     pauses of jobs and of members

@@ -185,7 +185,6 @@ func (s *Scheduler) Undefine(kind scenario.DefinitionKind, name string) {
 		delete(s.resources, name)
 	case scenario.KindScope:
 		delete(s.scopes, name)
-		delete(s.quotas, name)
 	}
 }
 

@@ -228,6 +228,9 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 	for _, r := range s.Runs {
 		if r.hasDueTime() && r.Due > s.Now+by && r.Outcome != Skipped {
 			r.Job.claimed = append(r.Job.claimed, r.Due)
+			if !s.Former && !r.Job.Disabled && !r.Job.over {
+				r.Job.early = max(r.Job.early, r.Due)
+			}
 		}
 	}
 	for _, p := range where(s.pauses, func(p *pause) bool { return p.resumed > s.Now+by }) {
@@ -235,6 +238,12 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 		p.windows = s.windowsOf(p)
 	}
 	s.redateBookings(s.Now + by)
+	for _, j := range s.jobs {
+		if s.Now < j.early && j.early <= s.Now+by { // the step back was the error
+			j.early = 0
+		}
+	}
+	s.reconfigured += by
 	clear(s.freed)
 }
 

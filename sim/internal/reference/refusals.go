@@ -144,6 +144,14 @@ func (s *Scheduler) CheckBackfill(request scenario.Backfill, values map[string]s
 	return nil
 }
 
+// CheckRerunEarly answers [Scheduler.RerunEarly].
+func (s *Scheduler) CheckRerunEarly(name string) error {
+	if j := s.named[name]; j != nil && (j.early == 0 || s.Now-j.early >= day) {
+		return errors.New("it has no recent early runs")
+	}
+	return s.CheckJob(name)
+}
+
 // CheckCancelBackfill answers [Scheduler.CancelBackfill].
 func (s *Scheduler) CheckCancelBackfill(b *Backfill) error {
 	if !slices.Contains(s.backfills, b) {

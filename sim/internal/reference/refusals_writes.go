@@ -2,6 +2,7 @@ package reference
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,13 +29,20 @@ func (s *Scheduler) CheckWrite(puts []scenario.Job, deletes []string) error {
 	}
 	err := s.checkMoves(after.changed)
 	for _, def := range puts {
-		err = cmp.Or(err, after.checkUpstream(def.Name), s.checkDays(def.Days), s.checkUses(def),
+		err = cmp.Or(err, s.checkWritable(), after.checkUpstream(def.Name), s.checkDays(def.Days), s.checkUses(def),
 			checkConfined(def, s.scopes[def.Scope]))
 	}
 	for _, j := range s.dependents {
 		err = cmp.Or(err, after.checkUpstream(j.Name))
 	}
 	return err
+}
+
+func (s *Scheduler) checkWritable() error {
+	if s.WritesPaused {
+		return errors.New("writes are paused")
+	}
+	return nil
 }
 
 // graph is the jobs as they would be after a write.
@@ -147,11 +155,6 @@ type quota struct{ jobs, bookings int }
 
 func (q quota) plus(jobs, bookings int) quota { return quota{q.jobs + jobs, q.bookings + bookings} }
 
-// SetQuotas limits the jobs of a scope, and their bookings that wait; 0 is no limit.
-func (s *Scheduler) SetQuotas(scope string, jobs, bookings int) {
-	s.quotas[scope] = quota{jobs, bookings}
-}
-
 // checkMoves requires that each scope has room for the jobs that a write brings into it, with their bookings.
 func (s *Scheduler) checkMoves(changed map[string]*scenario.Job) (err error) {
 	added := map[string]quota{}
@@ -173,7 +176,7 @@ func (s *Scheduler) checkMoves(changed map[string]*scenario.Job) (err error) {
 
 // checkQuota refuses to add to a scope beyond a quota. A scope that has more already keeps that.
 func (s *Scheduler) checkQuota(scope string, added quota) error {
-	limit, total := s.quotas[scope], added
+	limit, total := quota{s.scopes[scope].MaxJobs, s.scopes[scope].MaxBookings}, added
 	if limit == (quota{}) {
 		return nil
 	}
@@ -233,7 +236,8 @@ func (s *Scheduler) CheckUndefine(kind scenario.DefinitionKind, name string) err
 	case scenario.KindResource:
 		used = slices.ContainsFunc(s.jobs, func(j *Job) bool { return amountOf(j.Job, name) > 0 })
 	case scenario.KindScope:
-		used = s.jobsIn(name) != nil ||
+		used = s.jobsIn(name) != nil || s.tokensOf(name) != nil ||
+			slices.Contains(slices.Collect(maps.Values(s.secrets)), name) ||
 			slices.ContainsFunc(s.open, func(r *Run) bool { return r.Def.Scope == name }) ||
 			slices.ContainsFunc(s.pauses, func(p *pause) bool { return p.Scope == name })
 	}

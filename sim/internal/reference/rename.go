@@ -22,7 +22,7 @@ func (s *Scheduler) CheckRename(name, to string) error {
 			return fmt.Errorf("it would escape pause %s", p.Name)
 		}
 	}
-	return nil
+	return s.checkWritable()
 }
 
 // pausesAhead returns the pauses of a job that have not ended for good.

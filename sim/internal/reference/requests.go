@@ -66,6 +66,26 @@ type dated struct {
 
 // Backfill runs the due times of some jobs whose dates are in a range, by today's schedules and calendars.
 func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string) *Backfill {
+	return s.backfill(request, values, func(j *Job) []time.Duration { return s.pastDues(j, request) })
+}
+
+// RerunEarly repeats the due times of a job that a wrong clock has fired. Those ahead fire again when they come. Those
+// that have passed run now, as the backfill that it returns; nil if there are none.
+func (s *Scheduler) RerunEarly(j *Job, passed []time.Duration) *Backfill {
+	s.collectDue(j)
+	j.early = 0
+	j.claimed = where(j.claimed, func(due time.Duration) bool { return due <= s.Now })
+	j.decided = min(j.decided, s.Now)
+	j.next = min(j.next, s.dueAfter(j, s.Now))
+	if passed == nil {
+		return nil
+	}
+	return s.backfill(scenario.Backfill{Jobs: []string{j.Name}}, nil, func(*Job) []time.Duration { return passed })
+}
+
+func (s *Scheduler) backfill(
+	request scenario.Backfill, values map[string]string, duesOf func(*Job) []time.Duration,
+) *Backfill {
 	b := &Backfill{
 		parallel:       max(request.Parallel, 1),
 		before:         len(s.Runs),
@@ -81,7 +101,7 @@ func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string
 		return b
 	}
 	for _, j := range b.jobs {
-		dues := s.pastDues(j, request)
+		dues := duesOf(j)
 		if request.LatestFirst {
 			slices.Reverse(dues)
 		}

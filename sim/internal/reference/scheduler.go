@@ -46,6 +46,8 @@ type Scheduler struct {
 	writing    bool        // a list of jobs is half written
 	effort     *effort     // nil: no limit
 
+	WritesPaused bool // no job may be written; callers set it
+
 	Upgraded bool // an earlier release created the cluster, so jobs without a scope may run as the users of scopes
 	Former   bool // the state still has the version of an earlier release, in which no run is owed
 
@@ -54,7 +56,11 @@ type Scheduler struct {
 	holds     []*hold // those of them that runs are held by: in force at the last step of the kind Hold
 	resources map[string]int
 	scopes    map[string]scenario.Definition
-	quotas    map[string]quota       // by scope
+	secrets   map[string]string // their scopes
+	tokens    []APIToken
+
+	reconfigured time.Duration // when the waits end that began under a former misfire_after
+
 	redefined time.Duration          // when a scope was last written
 	freed     map[site]time.Duration // when some of a resource was last given back
 }
@@ -67,7 +73,7 @@ func New(c Cluster) *Scheduler {
 		calendars: map[string][]string{},
 		resources: map[string]int{},
 		scopes:    map[string]scenario.Definition{},
-		quotas:    map[string]quota{},
+		secrets:   map[string]string{},
 		freed:     map[site]time.Duration{},
 	}
 }
@@ -91,6 +97,7 @@ type Job struct {
 
 	next    time.Duration   // the first due time that has not come
 	claimed []time.Duration // those that have fired before they came: for a ping, or by a wrong clock
+	early   time.Duration   // the latest that has run before the time stepped back; 0: none
 	decided time.Duration   // the latest that was fired or skipped
 	overdue []time.Duration // those that have come, and are not decided
 
@@ -379,6 +386,15 @@ func (s *Scheduler) create(j *Job, r Run) *Run {
 
 // Job returns the job of a name, or nil.
 func (s *Scheduler) Job(name string) *Job { return s.named[name] }
+
+// Configure changes the settings that may change while a cluster runs.
+func (s *Scheduler) Configure(misfireAfter time.Duration, notifyWhen scenario.News) {
+	if misfireAfter != s.misfireAfter() {
+		s.reconfigured = max(s.reconfigured, s.Now+s.misfireAfter())
+	}
+	s.Settings.MisfireAfter = misfireAfter
+	s.Settings.NotifyWhen = notifyWhen
+}
 
 func (s *Scheduler) misfireAfter() time.Duration {
 	return cmp.Or(s.Settings.MisfireAfter, 10*time.Second)

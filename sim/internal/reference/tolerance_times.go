@@ -13,16 +13,18 @@ func (s *Scheduler) missNoticed(r *Run, at time.Duration) time.Duration {
 	if cluster, _ := s.uses(r); len(cluster) > 0 && s.redefined > r.ready { // it may have had a member until then
 		return s.redefined + 2*(s.misfireAfter()+s.heartbeat())
 	}
-	return max(at, s.Led+reconnectBeats*s.heartbeat()) + s.heartbeat()
+	return max(at, s.reconfigured, s.Led+reconnectBeats*s.heartbeat()) + s.heartbeat()
 }
 
 // windowEndNoticed returns by when a catch-up without a member is skipped: when it next misses one.
 func (s *Scheduler) windowEndNoticed(r *Run, end time.Duration) time.Duration {
-	return max(end, r.ready) + s.misfireAfter() + s.heartbeat()
+	return max(end, r.ready, s.reconfigured) + s.misfireAfter() + s.heartbeat()
 }
 
 // absenceNoticed returns by when a wait for a member is over. Its start and its end may each take a heartbeat.
-func (s *Scheduler) absenceNoticed(at time.Duration) time.Duration { return at + 2*s.heartbeat() }
+func (s *Scheduler) absenceNoticed(at time.Duration) time.Duration {
+	return max(at, s.reconfigured) + 2*s.heartbeat()
+}
 
 // pauseEndsNoticed returns by when a claim is served, given that its members may have been paused.
 func (s *Scheduler) pauseEndsNoticed(c claim) time.Duration {
