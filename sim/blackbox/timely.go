@@ -248,13 +248,30 @@ func (j *judge) overdueAt(st reference.Step) time.Duration {
 		limit += 2*j.history.Config.LostAfter + 10*time.Second
 	case st.Kind == reference.Kill && !j.ignoresTerm[st.Job.Name]:
 		due = max(st.At, j.seen[st.Subject].since)
-	case st.Kind == reference.Launch && !st.Run.Def.Each.Given() &&
-		slices.ContainsFunc(st.Run.Parts, func(p *reference.Part) bool { return p.Member == j.periods[0].changing }):
+	case st.Kind == reference.Launch && j.mayAwaitOffer(st.Part):
 		limit += offerBudget
 	case st.Kind == reference.Start, st.Kind == reference.Launch:
 		limit -= j.spent[st.Run]
 	}
 	return min(due, reference.Never) + limit
+}
+
+// mayAwaitOffer reports whether a part starts together with one whose member may just have failed.
+func (j *judge) mayAwaitOffer(p *reference.Part) bool {
+	if p.Run.Def.Each.Given() {
+		return j.narrowed(p.Member)
+	}
+	return slices.ContainsFunc(p.Run.Parts, func(o *reference.Part) bool {
+		return o.Member == j.periods[0].changing || j.narrowed(o.Member)
+	})
+}
+
+// narrowed reports whether a member has a link that works until its next large frame, so that it may fail at any time.
+func (j *judge) narrowed(member string) bool {
+	return j.members[member].Faulty && slices.ContainsFunc(j.history.Faults, func(f promise.Fault) bool {
+		lasts := f.From <= j.now && (f.To < 0 || j.now < f.To)
+		return f.Verb == string(scenario.Narrow) && lasts && slices.Contains(f.Members, member)
+	})
 }
 
 // lateness returns how long a step that is taken now has been due.

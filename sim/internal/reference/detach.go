@@ -57,7 +57,7 @@ func (s *Scheduler) skipWaiting(j *Job) {
 	}
 	s.collectDue(j)
 	if len(j.overdue) > 0 {
-		s.skipDue(j, 1, true, false)
+		s.skipDue(j, 1, false, false)
 		j.overdue = nil
 	}
 }

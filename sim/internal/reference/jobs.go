@@ -196,7 +196,11 @@ func (s *Scheduler) editCalendar(name string, dates []string) {
 	}
 	s.calendars[name] = dates
 	for _, j := range users {
-		j.next = s.dueAfter(j, s.Now)
+		after := s.Now
+		if j.Elsewhere && j.decided <= s.Now+earlyWithin { // none is added before one that a ping has claimed
+			after = max(after, j.decided)
+		}
+		j.next = s.dueAfter(j, after)
 	}
 	for _, j := range s.jobs {
 		j.promises.next = promise{}

@@ -72,7 +72,7 @@ func (g graph) above(name string, edges func(scenario.Job) []scenario.Need) []st
 }
 
 // checkUpstream requires that a job needs and waits for jobs that exist and do not lead back to it, and that its needs
-// can end in one chain.
+// can end in one chain if the write touches them.
 func (g graph) checkUpstream(name string) error {
 	def := g.job(name)
 	if def == nil {
@@ -86,17 +86,20 @@ func (g graph) checkUpstream(name string) error {
 			return fmt.Errorf("%s would depend on itself", name)
 		}
 	}
-	if len(def.Schedule.Needs) > 1 && g.commonRoots(def.Schedule.Needs) == nil {
+	written := func(name string) bool { return g.changed[name] != nil }
+	if needs := def.Schedule.Needs; len(needs) > 1 &&
+		slices.ContainsFunc(g.above(name, needsOf), written) && g.commonRoots(needs) == nil {
 		return fmt.Errorf("the needs of %s would have no common root", name)
 	}
 	return nil
 }
 
+func needsOf(j scenario.Job) []scenario.Need { return j.Schedule.Needs }
+
 func (g graph) commonRoots(needs []scenario.Need) []string {
-	edges := func(j scenario.Job) []scenario.Need { return j.Schedule.Needs }
-	roots := g.above(needs[0].Job, edges)
+	roots := g.above(needs[0].Job, needsOf)
 	for _, n := range needs[1:] {
-		others := g.above(n.Job, edges)
+		others := g.above(n.Job, needsOf)
 		roots = where(roots, func(root string) bool { return slices.Contains(others, root) })
 	}
 	return roots
