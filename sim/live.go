@@ -217,6 +217,7 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 	if s.UsesRestores() && !l.given.UsesRestores() {
 		return fmt.Errorf("%s: a restore is simulated only if the scenario saves a snapshot from the start", st)
 	}
+	w.history.Config = slowestConfig(s)
 	l.sentNow = true
 	l.steps = append(l.steps, st)
 	w.current = 0

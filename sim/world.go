@@ -148,7 +148,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	w.pick = w.stream("pick")
 	w.netChance = w.stream("net")
 	w.net = netsim.New(netConfig(s.Network))
-	w.history = &promise.History{Start: s.Starts, Config: script.Config(s), MayBreak: s.UsesRestores()}
+	w.history = &promise.History{Start: s.Starts, Config: slowestConfig(s), MayBreak: s.UsesRestores()}
 	w.jobs = script.JobsOf(s)
 	w.cluster, err = opts.engine().Open(&Site{w})
 	if err != nil {
@@ -164,6 +164,17 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	w.addClients()
 	w.nemesis = newNemesis(w)
 	return w, nil
+}
+
+// slowestConfig returns the settings of s, each with the longest time that a step gives it. The promises derive their
+// time limits from them.
+func slowestConfig(s *scenario.Scenario) orrery.ClusterConfig {
+	c := script.Config(s)
+	for _, step := range s.Steps {
+		c.LostAfter = max(c.LostAfter, step.Cluster.LostAfter)
+		c.MisfireAfter = max(c.MisfireAfter, step.Cluster.MisfireAfter)
+	}
+	return c
 }
 
 // applyKnobs applies the scenario's knobs and limits to a state machine.

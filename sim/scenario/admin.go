@@ -44,11 +44,12 @@ var (
 
 // changeableOptions are the settings that a step can change. The promises take the others as fixed.
 var changeableOptions = slices.DeleteFunc(slices.Clone(clusterOptions), func(o option[Cluster]) bool {
-	return o.word != "misfire-after" && o.word != "notify-when"
+	return !slices.Contains([]string{"lost-after", "misfire-after", "notify-when"}, o.word)
 })
 
 // With returns c with the settings of a [StepPutCluster].
 func (c Cluster) With(changes Cluster) Cluster {
+	c.LostAfter = cmp.Or(changes.LostAfter, c.LostAfter)
 	c.MisfireAfter = cmp.Or(changes.MisfireAfter, c.MisfireAfter)
 	c.NotifyWhen = cmp.Or(changes.NotifyWhen, c.NotifyWhen)
 	return c

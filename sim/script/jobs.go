@@ -282,6 +282,11 @@ func CheckJobs(s *scenario.Scenario) error {
 	if err != nil {
 		return err
 	}
+	for _, step := range s.Steps {
+		if d := step.Cluster.LostAfter; d > 0 {
+			cfg.LostAfter = min(cfg.LostAfter, d) // it limits kill_grace
+		}
+	}
 	check := func(name string, j scenario.Job) error {
 		if err := cmp.Or(cfg.Calendars.Check(daysOf(j.Days)), Definition(name, j, s.Starts).Validate(cfg)); err != nil {
 			return fmt.Errorf("%s:%d: job %s: %w", s.Name, j.Line, name, err)
