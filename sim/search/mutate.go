@@ -17,8 +17,6 @@ type mutator struct {
 	others []*entry
 	s      *scenario.Scenario // the result so far
 	seed   uint64
-
-	own []topic // of its workload: see ownTopics
 }
 
 // mutation is a way to change a scenario or its seed. It returns a description, or "" if it does not apply.
@@ -59,7 +57,11 @@ func (m *mutator) mutate(check func(*scenario.Scenario) error) (*scenario.Scenar
 // applyFew makes one to four changes, each further one with a probability of one half.
 func (m *mutator) applyFew() (how string) {
 	for n := 0; n == 0 || (n < 4 && m.half()); n++ {
-		if did := one(m, mutations)(m); did != "" {
+		change := one(m, mutations)
+		if m.entry.workload != nil && m.half() {
+			change = (*mutator).drawMore
+		}
+		if did := change(m); did != "" {
 			how = did
 		}
 	}

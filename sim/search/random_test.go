@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/script"
 )
@@ -50,11 +51,8 @@ func (s shares) wantAtLeast(t *testing.T, percent int) {
 	}
 }
 
-// undrawn are the fields and verbs that only written scenarios have, such as scenarios/swarm-pipelines. To draw them
-// would change the scenario of every salt.
-var undrawn = []string{
-	"Times", "Runs", "Canary", "StopAfterPercent", "MemberOf", "Approval", "Items", "Skip", "By", "approve", "reject",
-}
+// undrawn are the fields of the language that only written scenarios have. Times is short for several jobs.
+var undrawn = []string{"Times"}
 
 // fields reports each field of a struct, and whether it is set.
 func fields(of any, has func(string, bool)) {
@@ -67,7 +65,7 @@ func fields(of any, has func(string, bool)) {
 }
 
 func TestFaultlessDrawsEveryOptionAndStep(t *testing.T) {
-	sharesOf(400, Faultless, func(s *scenario.Scenario, has func(string, bool)) {
+	sharesOf(1000, Faultless, func(s *scenario.Scenario, has func(string, bool)) {
 		if len(s.Faults)+len(s.Clients) > 0 || len(s.Jobs) < 3 || len(s.Jobs) > 7 {
 			t.Errorf("too much or too little:\n%s", scenario.Print(s))
 		}
@@ -92,12 +90,99 @@ func TestFaultlessDrawsEveryOptionAndStep(t *testing.T) {
 			fields(step.Backfill, has)
 			for _, verb := range scenario.StepVerbs() {
 				restores := (&scenario.Scenario{Steps: []scenario.Step{{Verb: verb}}}).UsesRestores()
-				if !restores && !slices.Contains(undrawn, string(verb)) { // scenarios/swarm-restore has the former
+				if !restores { // those come with their faults
 					has(string(verb), step.Verb == verb)
 				}
 			}
 		}
-	}).wantAtLeast(t, 3)
+	}).wantAtLeast(t, 1)
+}
+
+func TestRandomDrawsEveryFaultAndTopic(t *testing.T) {
+	sharesOf(1500, Random, func(s *scenario.Scenario, has func(string, bool)) {
+		for _, topic := range slices.Concat(features, troubles) {
+			has("the topic "+topic.name, strings.Contains(s.About, topic.name))
+		}
+		fields(s.Cluster, has)
+		verbs := append(scenario.FaultVerbs(),
+			scenario.DropLinks, scenario.Remove, scenario.Lie, scenario.Restore, scenario.Rebuild, scenario.Swarm,
+			scenario.Diverge)
+		for _, f := range s.Faults {
+			for _, verb := range verbs {
+				has(string(verb), f.Verb == verb)
+			}
+			for _, event := range slices.Concat(jobEvents, serverEvents) {
+				has(string(event), f.When.Event == event)
+			}
+			has("a member that was just granted a lease",
+				f.When.Event == scenario.Leasing && slices.Contains(f.Targets, scenario.ThatMember))
+			has("the member that runs a job", slices.Contains(f.Targets, scenario.RunnerOf("long1")))
+		}
+	}).wantAtLeast(t, 1)
+}
+
+// Invalid scenarios are drawn again without a word, so a mistake in a template would only make its topic rare.
+func TestEachTemplateGivesValidScenarios(t *testing.T) {
+	all := slices.Concat(features, troubles)
+	for _, subject := range all {
+		for _, name := range slices.Concat(subject.needs, subject.excludes) {
+			if !slices.Contains(names(all), name) {
+				t.Errorf("%s names the unknown topic %s", subject.name, name)
+			}
+		}
+		for _, action := range slices.Concat(subject.steps, subject.faults) {
+			if err := tryAction(subject, action); err != nil {
+				t.Errorf("%s: %s: %v", subject.name, action.text, err)
+			}
+		}
+	}
+}
+
+// tryAction adds a step or fault to scenarios of its topic until one is valid, and returns the last error otherwise.
+func tryAction(subject *topic, action template) error {
+	m := &mutator{chance: netsim.Stream(1, action.text)}
+	err := errors.New("it fits no job")
+	for tries := 0; tries < 200 && err != nil; {
+		topics := m.selectTopics(true)
+		if !slices.Contains(topics.all, subject) {
+			continue
+		}
+		tries++
+		w := m.drawWorkload(topics, true)
+		before := len(w.lines)
+		w.addAction(subject, action)
+		if len(w.lines) > before {
+			err = w.build("try")
+		}
+	}
+	return err
+}
+
+func TestASearchVariesTheScenarioThatReachedANewDecision(t *testing.T) {
+	run := func() (made []string) {
+		s := NewRandom(40, script.CheckJobs)
+		for _, c := range s.Next(4) {
+			if c.Seed == 41 {
+				s.Learn(c, Seen{Decisions: []string{"store/fire.go:7"}})
+			} else if c.Seed > 41 && s.Learn(c, Seen{Decisions: []string{"store/fire.go:7"}}) > 0 {
+				t.Errorf("a known decision is new with seed %d", c.Seed)
+			}
+		}
+		for _, c := range s.Next(40) {
+			if c.Made != "" && c.Scenario.Name != "random-41-guided" {
+				t.Errorf("%s was varied", c.Scenario.Name)
+			}
+			made = append(made, string(scenario.Print(c.Scenario)))
+		}
+		return made
+	}
+	made := run()
+	if !slices.Equal(made, run()) {
+		t.Error("two equal searches differ")
+	}
+	if !strings.Contains(strings.Join(made, ""), "last: more of ") {
+		t.Error("no variant has another step of its topics")
+	}
 }
 
 func TestRandomStartsAtAnyDateInAnyZone(t *testing.T) {

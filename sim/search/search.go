@@ -1,4 +1,8 @@
-// Package search looks for runs that reach new behavior. It keeps the scenarios and seeds
+// Package search draws scenarios, and looks for runs that reach new behavior.
+//
+// [Random] is the generator. What it can draw is in two tables of topics: features.go and troubles.go.
+//
+// A [Search] keeps the scenarios and seeds
 // of runs that did, and changes them slightly for the next ones.
 //
 // A search works in generations. [Search.Next] returns candidates, which the caller runs,
@@ -6,7 +10,7 @@
 // [Search.Learn], in the original order. The next candidates depend only on the seeds and
 // on what was learned, so a search with the same generations is repeatable.
 //
-// The features of a run are the probes and the reactions of actors, each with the
+// The features of a run are the decisions that it reached, and the probes and the reactions of actors, each with the
 // magnitude (a power of two) of how often it occurred. A run with a new feature is kept,
 // as in coverage-guided fuzzing (Zalewski, American Fuzzy Lop, 2013). Half of each
 // generation is derived from kept runs. The other half continues through the seeds of the
@@ -34,7 +38,8 @@ type Candidate struct {
 	Made     string // the last change; "" for an original scenario
 	parent   *entry // nil for an original scenario
 	base     *scenario.Scenario
-	changes  int // number of changes since the original
+	changes  int       // number of changes since the original
+	workload *workload // that the original was drawn from; nil for a written one
 }
 
 // Seen is the coverage of a run.
@@ -42,22 +47,16 @@ type Seen struct {
 	Probes    map[string]uint64
 	Reactions map[string]uint64
 	Schedule  []scenario.Fault // the injected faults with exact times and members
+	Decisions []string         // names for the branches of the product's code that it took, if they were counted
 }
 
 // Search is the state of a search. Use [New] to create one.
 type Search struct {
-	chance   *rand.Rand
-	check    func(*scenario.Scenario) error
-	bases    []base
-	nextBase int // index of the next base
-	seen     map[feature]bool
-	corpus   []*entry
-}
-
-// base is an original scenario with its next seed.
-type base struct {
-	scenario *scenario.Scenario
-	seed     uint64
+	chance *rand.Rand
+	check  func(*scenario.Scenario) error
+	fresh  func() Candidate // returns the next original
+	seen   map[feature]bool
+	corpus []*entry
 }
 
 // New returns a search that starts from the given scenarios, each with its seeds from
@@ -69,11 +68,33 @@ func New(
 	check func(*scenario.Scenario) error,
 	salt uint64,
 ) *Search {
-	s := &Search{chance: netsim.Stream(salt, "search"), check: check, seen: map[feature]bool{}}
-	for _, one := range scenarios {
-		s.bases = append(s.bases, base{one, first(one)})
+	var next []Candidate
+	for _, s := range scenarios {
+		next = append(next, Candidate{Scenario: s, Seed: first(s), base: s})
 	}
-	return s
+	turn := 0
+	return newSearch(check, salt, func() Candidate {
+		c := next[turn]
+		next[turn].Seed++
+		turn = (turn + 1) % len(next)
+		return c
+	})
+}
+
+// NewRandom returns a search that starts from the scenarios of [Random], from the salt first on, each with its salt as
+// its seed. All scenarios pass check. Equal arguments give equal searches.
+func NewRandom(first uint64, check func(*scenario.Scenario) error) *Search {
+	salt := first
+	return newSearch(check, first, func() Candidate {
+		w := random(salt, check)
+		c := Candidate{Scenario: w.s, Seed: salt, base: w.s, workload: w}
+		salt++
+		return c
+	})
+}
+
+func newSearch(check func(*scenario.Scenario) error, salt uint64, fresh func() Candidate) *Search {
+	return &Search{chance: netsim.Stream(salt, "search"), check: check, fresh: fresh, seen: map[feature]bool{}}
 }
 
 // Next returns n candidates.
@@ -87,15 +108,6 @@ func (s *Search) Next(n int) []Candidate {
 		}
 	}
 	return made
-}
-
-// fresh returns the next seed of the next base.
-func (s *Search) fresh() Candidate {
-	b := &s.bases[s.nextBase]
-	s.nextBase = (s.nextBase + 1) % len(s.bases)
-	c := Candidate{Scenario: b.scenario, Seed: b.seed, base: b.scenario}
-	b.seed++
-	return c
 }
 
 // Learn records what a candidate reached, and returns the number of features that are
@@ -131,6 +143,7 @@ func (s *Search) mutated() Candidate {
 	m := &mutator{chance: s.chance, entry: e, others: s.corpus}
 	changed, how := m.mutate(s.check)
 	c := Candidate{Scenario: changed, Seed: m.seed, Made: how, parent: e, base: e.base, changes: e.changes + 1}
+	c.workload = e.workload
 	c.name()
 	return c
 }
@@ -158,6 +171,12 @@ type feature struct {
 // addFeatures records the features of a run. It returns the number of new names, and of known
 // names with a new magnitude.
 func (s *Search) addFeatures(seen Seen) (fresh, more int) {
+	for _, name := range seen.Decisions {
+		if f := (feature{name: "decision " + name}); !s.seen[f] {
+			s.seen[f] = true
+			fresh++
+		}
+	}
 	for kind, counts := range map[string]map[string]uint64{"probe ": seen.Probes, "reaction ": seen.Reactions} {
 		for name, n := range counts { // order does not matter, as they are only counted
 			switch f := (feature{kind + name, bits.Len64(n)}); {

@@ -3,7 +3,6 @@ package search
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,15 +10,16 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// workload draws the text of a scenario without faults: a few jobs that have the options of several [topics] at once,
-// and steps that use and edit them.
+// workload draws the text of a scenario: a few jobs that have the options of several topics at once, steps that use and
+// edit them, and the topics' faults.
 type workload struct {
 	*mutator
+	topics   selection
+	faulty   bool
 	members  scenario.Members
 	lasts    time.Duration
 	occasion occasion
 	options  []template
-	steps    []template
 	jobs     []*job
 	lines    []string
 }
@@ -31,46 +31,96 @@ type job struct {
 	root          string // the job that starts its chain, which may be itself
 	schedule      string
 	hangs         bool     // then every version has a time limit
+	topic         *topic   // that brought it, or nil
+	role          []string // the templates of its role
+	own           []string // the options drawn from those
 	options       []string // one for each of the workload's, or ""
 }
 
 func (j *job) String() string {
-	words := slices.Concat([]string{j.name, j.schedule}, j.options)
+	words := slices.Concat([]string{j.name, j.schedule}, j.own, j.options)
 	if j.hangs {
 		words = append(words, "hangs 30%")
 	}
-	return strings.Join(words, " ")
+	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 }
 
-// drawWorkload returns the text of a scenario. density is the percentage of the topics' usual shares. Rarely, options
-// exclude each other.
-func (m *mutator) drawWorkload(members scenario.Members, lasts time.Duration, density int) string {
-	w := &workload{mutator: m, members: members, lasts: lasts, occasion: m.drawOccasion()}
+func (j *job) clone() *job {
+	c := *j
+	c.own = slices.Clone(j.own)
+	c.options = slices.Clone(j.options)
+	return &c
+}
+
+// repeats reports whether an option has a keyword with which one of the job's own begins.
+func (j *job) repeats(option string) bool {
+	words := strings.Fields(option)
+	return slices.ContainsFunc(j.own, func(own string) bool {
+		keyword, _, _ := strings.Cut(own, " ")
+		return slices.Contains(words, keyword)
+	})
+}
+
+// drawWorkload draws the lines of a scenario. They may be invalid, since some options exclude each other.
+func (m *mutator) drawWorkload(topics selection, faulty bool) *workload {
+	w := &workload{mutator: m, topics: topics, faulty: faulty, occasion: m.drawOccasion()}
+	w.lasts = one(m, []time.Duration{2, 2, 2, 3, 3, 5}) * time.Minute
+	w.drawMembers()
 	w.addCluster()
-	used := []topic{basics}
-	for _, t := range topics {
-		if t.percent == 100 || m.percent(t.percent*density/100) {
-			used = append(used, t)
-		}
-	}
-	used = append(used, m.own...)
-	for _, t := range used {
-		w.options = append(w.options, t.options...)
-		w.steps = append(w.steps, t.steps...)
-	}
-	for range 3 + m.below(5) {
-		w.addJob()
-	}
-	for _, t := range used {
+	w.addJobs()
+	for _, t := range topics.all {
 		for _, line := range t.lines {
 			w.add(line, nil)
 		}
 	}
-	for _, step := range w.steps {
-		w.addSteps(step)
+	for _, t := range topics.all {
+		w.addActions(t)
 	}
 	w.addEdits(m.below(5))
-	return strings.Join(w.lines, "\n") + "\n"
+	return w
+}
+
+// drawMembers draws the size of the cluster. Most are small, because the cost of a run grows with it.
+func (w *workload) drawMembers() {
+	switch {
+	case w.faulty:
+		w.members.Servers = one(w.mutator, []int{1, 1, 1, 3, 3, 3, 3, 3, 3, 5})
+	case w.rarely():
+		w.members.Servers = 3
+	default:
+		w.members.Servers = 1
+	}
+	w.members.Agents = one(w.mutator, []int{0, 0, 1, 1, 2})
+	if w.members.Servers == 1 || slices.ContainsFunc(w.topics.all, func(t *topic) bool { return t.worker }) {
+		w.members.Agents++
+	}
+}
+
+// addJobs adds the roles of what the scenario is about, and random jobs: three to seven in all.
+func (w *workload) addJobs() {
+	for _, t := range w.topics.all {
+		w.options = append(w.options, t.options...)
+	}
+	for _, t := range w.topics.subjects {
+		for _, r := range t.roles {
+			w.addJob(w.cast(t, r))
+		}
+	}
+	for want := 3 + w.below(5); len(w.jobs) < want; {
+		w.addJob(w.drawJob())
+	}
+}
+
+// cast returns the next job for a role.
+func (w *workload) cast(t *topic, r role) *job {
+	j := &job{kind: r.kind, topic: t, role: r.options}
+	if n := len(w.jobs); n > 0 {
+		j.first, j.second = w.jobs[n-1].name, w.jobs[max(n-2, 0)].name
+	}
+	if childJob.MatchString(j.kind) {
+		j.root = w.jobs[len(w.jobs)-1].root
+	}
+	return j
 }
 
 func (w *workload) addCluster() {
@@ -81,7 +131,14 @@ func (w *workload) addCluster() {
 		"starts "+w.occasion.starts().Format(time.RFC3339),
 		"zone "+w.occasion.at.Location().String(),
 	)
-	scarce := w.half()
+	var settings []string
+	for _, t := range w.topics.all {
+		settings = append(settings, t.settings...)
+	}
+	if drawn := strings.TrimSpace(w.expand(strings.Join(settings, " "), nil)); drawn != "" {
+		w.lines = append(w.lines, "cluster "+drawn)
+	}
+	scarce := w.percent(35)
 	for _, name := range w.members.Names() {
 		w.add("{|tag "+name+" role={web|web|db}|tag "+name+" role={web|web|db}}", nil)
 		if scarce {
@@ -120,14 +177,21 @@ func (w *workload) drawJob() *job {
 	return j
 }
 
-func (w *workload) addJob() {
-	j := w.drawJob()
-	j.name, j.hangs = fmt.Sprint(j.kind, len(w.jobs)+1), j.kind != "remote" && w.percent(6)
+func (w *workload) addJob(j *job) {
+	j.name = fmt.Sprint(j.kind, len(w.jobs)+1)
+	j.hangs = j.kind != "remote" && j.topic == nil && w.percent(6)
 	j.root = cmp.Or(j.root, j.name)
 	j.schedule = w.expand(schedules[j.kind], j)
+	for _, option := range j.role {
+		j.own = append(j.own, w.expand(option, j))
+	}
+	density := 100
+	if j.topic != nil { // each further option may keep it from running at all
+		density = one(w.mutator, []int{15, 40, 80})
+	}
 	j.options = make([]string, len(w.options))
 	for i, option := range w.options {
-		w.setOption(j, i, w.percent(option.percent))
+		w.setOption(j, i, w.percent(option.percent) && w.percent(density))
 	}
 	w.jobs, w.lines = append(w.jobs, j), append(w.lines, "job "+j.String())
 }
@@ -139,17 +203,41 @@ func (w *workload) setOption(j *job, i int, given bool) {
 	if (given || (j.hangs && option.text == limits)) && option.fits.MatchString(j.String()) {
 		j.options[i] = w.expand(option.text, j)
 	}
+	if j.repeats(j.options[i]) {
+		j.options[i] = ""
+	}
 	waits, ok := strings.CutPrefix(j.options[i], "waits for ")
 	if ok && strings.Contains(j.schedule, strings.Fields(waits)[0]) {
 		j.options[i] = "" // it needs that job
 	}
 }
 
-// addSteps may add the steps of a template, for one of the jobs that it fits.
-func (w *workload) addSteps(t template) {
-	fitting := slices.DeleteFunc(slices.Clone(w.jobs), func(j *job) bool { return !t.fits.MatchString(j.String()) })
-	if len(fitting) > 0 && w.percent(t.percent) {
-		w.add(t.text, one(w.mutator, fitting))
+// addActions adds some of a topic's steps and faults. If the scenario is about it, each has a second chance.
+func (w *workload) addActions(t *topic) {
+	subject := slices.Contains(w.topics.subjects, t)
+	for _, action := range w.actions(t) {
+		if w.percent(action.percent) || (subject && w.percent(action.percent)) {
+			w.addAction(t, action)
+		}
+	}
+}
+
+func (w *workload) actions(t *topic) []template {
+	if w.faulty {
+		return slices.Concat(t.steps, t.faults)
+	}
+	return t.steps
+}
+
+// addAction adds a step or fault for one of the jobs that it fits, if there is any. It prefers those of its topic.
+func (w *workload) addAction(t *topic, action template) {
+	fitting := slices.DeleteFunc(slices.Clone(w.jobs), func(j *job) bool { return !action.fits.MatchString(j.String()) })
+	own := slices.DeleteFunc(slices.Clone(fitting), func(j *job) bool { return j.topic != t })
+	if len(own) > 0 && w.percent(70) {
+		fitting = own
+	}
+	if len(fitting) > 0 {
+		w.add(action.text, one(w.mutator, fitting))
 	}
 }
 
@@ -172,9 +260,14 @@ func (w *workload) addEdits(n int) {
 // edit changes the schedule of j or one option, common options most often.
 func (w *workload) edit(j *job) {
 	for before := j.String(); j.String() == before; {
-		if i := w.below(len(w.options) + 1); i == len(w.options) {
+		i := w.below(len(w.options))
+		switch {
+		case w.percent(3):
 			j.schedule = w.expand(schedules[j.kind], j)
-		} else if j.options[i] != "" || w.percent(w.options[i].percent) {
+		case len(j.role) > 0 && w.percent(20):
+			i = w.below(len(j.role))
+			j.own[i] = w.expand(j.role[i], j)
+		case j.options[i] != "" || w.percent(w.options[i].percent):
 			w.setOption(j, i, j.options[i] == "" || w.half())
 		}
 	}
@@ -191,55 +284,5 @@ func (w *workload) drawTime() time.Duration {
 
 // add adds the lines of a template.
 func (w *workload) add(text string, j *job) {
-	w.lines = append(w.lines, strings.ReplaceAll(w.expand(text, j), "; at ", "\nat "))
-}
-
-var (
-	alternatives = regexp.MustCompile(`\{[^{}]*\}`)
-	variables    = regexp.MustCompile(`<[^<>]*>`)
-)
-
-// choose replaces each {a|b} in text by one of its alternatives, the innermost first.
-func (m *mutator) choose(text string) string {
-	for alternatives.MatchString(text) {
-		text = alternatives.ReplaceAllStringFunc(text, func(group string) string {
-			return one(m, strings.Split(group[1:len(group)-1], "|"))
-		})
-	}
-	return text
-}
-
-// expand fills in a template for j, which is nil if it names no job.
-func (w *workload) expand(text string, j *job) string {
-	now := w.drawTime()
-	later := min(now+time.Duration(2+w.below(44))*time.Second, w.lasts)
-	return variables.ReplaceAllStringFunc(w.choose(text), func(variable string) string {
-		switch name, offset, _ := strings.Cut(variable[1:len(variable)-1], " "); name {
-		case "now":
-			return now.String()
-		case "later":
-			return later.String()
-		case "end":
-			return w.lasts.String()
-		case "member":
-			return one(w.mutator, w.members.Names())
-		case "any":
-			return one(w.mutator, w.jobs).name
-		case "job":
-			return j.name
-		case "line":
-			return j.String()
-		case "first":
-			return j.first
-		case "second":
-			return j.second
-		case "from":
-			if !childJob.MatchString(j.name) {
-				return ""
-			}
-			return w.choose("{|, sum{=0|=0|} from " + j.first + ".{rows|rows|exit_code}}")
-		default:
-			return w.occasion.write(name, offset)
-		}
-	})
+	w.lines = append(w.lines, strings.ReplaceAll(w.expand(text, j), " // ", "\n"))
 }

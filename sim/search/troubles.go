@@ -1,0 +1,113 @@
+package search
+
+const (
+	// silence cuts a member off from the leader, in one of the ways that a lease must survive.
+	silence = "{partition that-member {¦|¦|>} rest|partition rest > that-member|partition that-member, leader ¦ rest|" +
+		"clog rest > that-member|clog that-member > rest|{pause|crash|power-loss} that-member}"
+
+	// aroundLostAfter is how long that lasts: a little less than lost_after, about as long, or much longer.
+	aroundLostAfter = "for {12s..25s|24s..36s|35s..90s|35s..90s}"
+
+	newLeader = "{crash leader for 1s..20s|transfer-leader|pause leader for 3s..40s|partition leader ¦ rest for 5s..50s}"
+	shift     = "{ahead|behind} {1s..4s|5s..50s|1m..5m|1h..2d}"
+	reboot    = "{crash|crash|power-loss}"
+)
+
+// exposed is a job whose attempts outlast a lease.
+var exposed = role{"long", []string{
+	"takes {20s..30s|40s..55s|40s..55s}", "{|ignores term}", "start-deadline 10s", "{|retries 1 backoff 1s|retries 2 backoff 1s}",
+	"{||on-lost {retry|retry|fail|wait}}", "{|||delivery at-least-once}", "{|overlap skip}",
+}}
+
+// troubles are the topics of what goes wrong. Any scenario with faults may also have some from [mutator.drawFault].
+var troubles = []*topic{
+	{
+		name: "leases", weight: 7, worker: true,
+		roles: []role{exposed, exposed},
+		faults: []template{
+			{100, longJob, "at {1st starting|2nd starting|2nd assigning|3rd leasing|12th leasing|40th leasing} <job> " + silence + " " + aroundLostAfter},
+			{
+				50, longJob, // something else happens while the lease runs out
+				"at <now> partition runner of <job> {¦|>} rest " + aroundLostAfter + " // at {<soon>|<later>} {" + newLeader +
+					"|" + newLeader + "|crash runner of <job> for 1s..5s|jump {runner of <job>|leader|all} " + shift + "|put <edited>|cancel <job>}",
+			},
+			{20, longJob, "at <now> put <edited> // at <soon> partition runner of <job> ¦ rest " + aroundLostAfter},
+			{
+				20, longJob, // grants arrive late, and then no more
+				"at <now> clog rest > <last> for 5s..15s // at <soon> partition <last> > rest for 35s..90s",
+			},
+			{15, longJob, "at {1st|2nd} losing <job> {heal|" + newLeader + "}"},
+			{10, longJob, "at <now> {leave|namesake} runner of <job> for 5s..50s"},
+			{10, anyJob, "at 1s drift any {fast|slow} 0.1%"},
+		},
+	},
+	{
+		name: "clocks", percent: 8, weight: 3,
+		roles: []role{{"often", []string{"misfire {skip|once|all}", "takes {1s|8s}"}}},
+		faults: []template{
+			{60, anyJob, "at <now> jump {all|all|majority} " + shift + " {|for 10s..1m}{| // at <soon> " + newLeader + "}"},
+			{40, anyJob, "at <now> skew {leader|follower|any|runner} " + shift + " for 10s..1m{| // at <soon> " + newLeader + "}"},
+			{20, anyJob, "at <now> " + reboot + " all for 16s..30s // at <soon> jump {all|server} " + shift},
+			{20, timedJob, "at 30s jump all ahead 1m..3m for 20s..40s // at 110s rerun early <job>"},
+			{15, anyJob, "at 2nd leading jump that-member " + shift + " for 30s // at <now> " + newLeader},
+		},
+	},
+	{
+		name: "restarts", percent: 10, weight: 4,
+		roles: []role{{"often", []string{"takes {4s|13s}", "{|retries 1 backoff 1s}"}}, {"boot", nil}},
+		faults: []template{
+			{60, localJob, "at {1st|2nd|4th} {assigning|starting|finishing} <job> " + reboot + " that-member for {100ms..2s|2s..20s}"},
+			{40, localJob, "about every 30s " + reboot + " runner of <job> for 500ms..10s"},
+			{30, anyJob, "at {|1s after} restarting {" + reboot + " that-member for 1s..5s|" + newLeader + "}"},
+			{30, anyJob, "at <now> " + reboot + " {all|majority} for {2s..10s|20s..70s}"},
+			{20, anyJob, "at <now> crash follower for 40s..70s // at 5s after restarting transfer-leader"},
+		},
+	},
+	{
+		name: "failovers", percent: 15, weight: 4,
+		faults: []template{
+			{60, anyJob, "about every {15s|40s} " + newLeader},
+			{60, localJob, "at " + moment + " " + newLeader},
+			{20, anyJob, "at {2nd|3rd} {leading|electing|snapshotting} {crash|pause} that-member for 1s..10s"},
+		},
+	},
+	{
+		name: "bad links", percent: 10, weight: 1,
+		faults: []template{
+			{60, anyJob, "sometimes drop {1%|5%} duplicate {1%|10%} {|delay 1ms..200ms}"},
+			{50, localJob, "at {1st|3rd} {assigning|finishing} <job> {clog|partition} {that-member > rest|rest > that-member} for 1s..15s"},
+		},
+	},
+	{
+		name: "swarms", weight: 2,
+		faults: []template{{100, anyJob, "about every {6s|15s} swarm"}},
+	},
+	{
+		name: "clients", percent: 50,
+		lines: []string{
+			"clients {1|2} {get|run|put, get|put, delete, get|toggle, put|edit, put, run|run, cancel|list, clear|pause} rate {3|10|30}/m",
+		},
+	},
+	{
+		name: "divergence", percent: 5, weight: 1, excludes: []string{"restores", "upgrades"},
+		faults: []template{{100, anyJob, "at <now> diverge {leader|follower}{| // at <soon> " + newLeader + "}"}},
+	},
+	upgrades,
+	{
+		name: "restores", weight: 2, needs: []string{"bookings", "triggers"},
+		excludes: []string{"upgrades", "remote workers"},
+		roles:    []role{{"manual", []string{"takes 1s..4s", "params n=0"}}},
+		faults: []template{
+			{100, valuedJob, "about every 8s run <job> key r-* {|due <time 0s>} with n=*"},
+			{100, anyJob, "at <now> save snapshot // at <later> {restore {||run-missed}|rebuild {||run-missed|keep-workers} for 1s..20s}"},
+			{60, valuedJob, "about every 40s {release|discard} held <job>"},
+		},
+	},
+}
+
+// upgrades end early, since the reference scheduler knows only this release.
+var upgrades = &topic{
+	name: "upgrades", weight: 1, excludes: []string{"dkron"},
+	lines:  []string{"{|upgrade-from 1.1.0}"},
+	faults: []template{{100, anyJob, "about every 8s upgrade any from 10s to 45s // at 50s upgrade all"}},
+}
