@@ -31,25 +31,32 @@ type workload struct {
 	share   float64 // of the time
 	command []string
 	test    bool // a Go test in a checkout, which takes -from SEED and -for TIME and logs a testSummary
+	guided  bool // by decisions, which it counts in a file beside the campaign
 }
 
 var workloads = []workload{
-	{"swarms of faults", 5, []string{"explore", "scenarios/swarm"}, false},
-	{"swarms with an upgrade", 2, []string{"explore", "scenarios/swarm-upgrade"}, false},
-	{"random scenarios", 5, []string{"random", "--for", "1h"}, false},
-	{"scenarios with faults", 2, []string{"explore", "--set", "faults"}, false},
-	{"swarms of faults, sandbox", 2, []string{"explore", "scenarios/swarm-upgrade", "--engine", "sandbox"}, false},
+	{name: "swarms of faults", share: 4, command: []string{"explore", "scenarios/swarm"}},
+	{name: "swarms with an upgrade", share: 1, command: []string{"explore", "scenarios/swarm-upgrade"}},
+	{name: "random scenarios", share: 24, command: []string{"random"}},
+	{name: "scenarios with faults", share: 1, command: []string{"explore", "--set", "faults"}},
 	{
-		"the API against a model",
-		1,
-		[]string{"test", "./cmd/internal/lab/apimodel", "-run", "TestCampaign", "-timeout", "0", "-v"},
-		true,
+		name: "swarms of faults, sandbox", share: 1,
+		command: []string{"explore", "scenarios/swarm-upgrade", "--engine", "sandbox"},
 	},
+	{
+		name: "the API against a model", share: 1, test: true,
+		command: []string{"test", "./cmd/internal/lab/apimodel", "-run", "TestCampaign", "-timeout", "0", "-v"},
+	},
+	{name: "random scenarios, guided", share: 8, guided: true, command: []string{"random", "--guided"}},
 }
+
+// guidedSeeds is added to the seeds of a guided workload, so that it repeats no scenario of the others.
+const guidedSeeds = 1_000_000_000
 
 type campaignFlags struct {
 	duration time.Duration
 	jobs     int
+	from     uint64
 }
 
 func campaignCommand() *cobra.Command {
@@ -72,6 +79,7 @@ func campaignCommand() *cobra.Command {
 	}
 	cmd.Flags().DurationVar(&f.duration, "for", time.Hour, "how long to run")
 	cmd.Flags().IntVar(&f.jobs, "jobs", runtime.GOMAXPROCS(0), "number of concurrent runs")
+	cmd.Flags().Uint64Var(&f.from, "from", 1, "first seed of a build that FILE does not have yet")
 	return cmd
 }
 
@@ -81,6 +89,8 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 		return fmt.Errorf("--for %v: want a time such as 8h", f.duration)
 	case f.jobs < 1:
 		return fmt.Errorf("--jobs %d: want at least 1", f.jobs)
+	case f.from < 1:
+		return errors.New("--from 0: want at least 1")
 	}
 	program, err := os.Executable()
 	if err != nil {
@@ -92,12 +102,15 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 		return err
 	}
 	c.jobs = f.jobs
+	c.from = f.from
 	c.execute = func(ctx context.Context, args ...string) (out, errs []byte, err error) {
 		var stdout, stderr bytes.Buffer
 		one := exec.CommandContext(ctx, program, args...)
 		if args[0] == "test" {
 			one = exec.CommandContext(ctx, "go", args...)
 		}
+		one.Cancel = func() error { return one.Process.Signal(os.Interrupt) } // so that it removes its temporary files
+		one.WaitDelay = 5 * time.Second
 		one.Stdout = &stdout
 		one.Stderr = &stderr
 		err = one.Run()
@@ -128,12 +141,13 @@ type campaign struct {
 	all     []*report.Campaign
 	current *report.Campaign
 	jobs    int
+	from    uint64 // the first seed of a new source
 	execute func(ctx context.Context, args ...string) (out, errs []byte, err error)
 	failed  map[string]bool // workloads that cannot run on this machine
 }
 
 func openCampaign(file, release string, commit report.Commit) (*campaign, error) {
-	c := &campaign{file: file, failed: map[string]bool{}}
+	c := &campaign{file: file, from: 1, failed: map[string]bool{}}
 	text, err := os.ReadFile(file)
 	if err == nil {
 		err = json.Unmarshal(text, &c.all)
@@ -161,6 +175,18 @@ func openCampaign(file, release string, commit report.Commit) (*campaign, error)
 // batchLength is the approximate length of a batch of seeds. An interrupted batch is run again.
 const batchLength = 30 * time.Second
 
+// guidedBatch is the number of runs in a guided batch, which must be long enough to learn: it begins with nothing.
+const guidedBatch = 10 * generation
+
+// batchSize returns the number of seeds in the next batch.
+func batchSize(kind *workload, at *report.Source) uint64 {
+	if kind.guided {
+		return guidedBatch
+	}
+	done := at.Next - max(at.First, 1)
+	return max(1, uint64(batchLength.Seconds()*float64(done)/max(at.RealSeconds, 1)))
+}
+
 // next runs a batch of the workload that is furthest below its share of the time, and saves the result.
 func (c *campaign) next(ctx context.Context) (text string, err error) {
 	var kind *workload
@@ -175,10 +201,7 @@ func (c *campaign) next(ctx context.Context) (text string, err error) {
 	if kind == nil {
 		return "", errors.New("no workload can run on this machine")
 	}
-	seeds := uint64(1)
-	if at.Runs > 0 {
-		seeds = max(1, uint64(batchLength.Seconds()*float64(at.Next-1)/max(at.RealSeconds, 1)))
-	}
+	seeds := batchSize(kind, at)
 	folder := filepath.Join(filepath.Dir(c.file), "failures")
 	if kind.test {
 		return c.nextTests(ctx, kind, at)
@@ -193,6 +216,9 @@ func (c *campaign) next(ctx context.Context) (text string, err error) {
 		"--out",
 		folder,
 	)
+	if kind.guided {
+		args = append(args, "--decisions", filepath.Join(filepath.Dir(c.file), "decisions.json"))
+	}
 	out, errs, err := c.execute(ctx, args...)
 	if ctx.Err() != nil {
 		return "", nil
@@ -208,6 +234,8 @@ func (c *campaign) next(ctx context.Context) (text string, err error) {
 	at.VirtualSeconds += done.VirtualSeconds
 	at.RealSeconds += done.RealSeconds
 	at.ProbesKnown = done.ProbesKnown
+	at.Decisions = done.Decisions
+	at.DecisionsKnown = done.DecisionsKnown
 	for _, name := range done.Probes {
 		at.Probes[name]++
 	}
@@ -268,10 +296,15 @@ func (c *campaign) source(k *workload) *report.Source {
 	if k.test {
 		program = "go "
 	}
+	first := c.from
+	if k.guided {
+		first += guidedSeeds
+	}
 	s := &report.Source{
 		Name:    k.name,
 		Command: program + strings.Join(k.command, " "),
-		Next:    1,
+		First:   first,
+		Next:    first,
 		Judged:  map[string]int{},
 		Faults:  map[string]int{},
 		Probes:  map[string]int{},
@@ -322,7 +355,7 @@ func (c *campaign) fail(ctx context.Context, source string, f jsonFinding) {
 	if f.File == "" {
 		return
 	}
-	args := []string{"shrink", f.File, "--promise", f.Promise, "--for", "2m", "--jobs", fmt.Sprint(c.jobs)}
+	args := []string{"shrink", f.File, "--promise", f.Promise, "--for", "30s", "--jobs", fmt.Sprint(c.jobs)}
 	if f.Engine != "" {
 		args = append(args, "--engine", f.Engine)
 	}

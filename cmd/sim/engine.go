@@ -50,13 +50,20 @@ func (f *workFlags) addFormat(cmd *cobra.Command, usage string, formats ...strin
 }
 
 func (f *workFlags) check() error {
-	switch {
-	case f.jobs < 1:
+	if f.jobs < 1 {
 		return fmt.Errorf("--jobs %d: want at least 1", f.jobs)
-	case f.formats != nil && !slices.Contains(f.formats, f.format):
-		return fmt.Errorf("--format %s: want %s", f.format, joinOr(strings.Join(f.formats, ", ")))
+	}
+	if err := f.checkFormat(); err != nil {
+		return err
 	}
 	return f.engine.check()
+}
+
+func (f *workFlags) checkFormat() error {
+	if f.formats != nil && !slices.Contains(f.formats, f.format) {
+		return fmt.Errorf("--format %s: want %s", f.format, joinOr(strings.Join(f.formats, ", ")))
+	}
+	return nil
 }
 
 // openSandbox builds and loads the guest, and the previous release's if guestOld is set. It announces slow steps.
@@ -292,6 +299,9 @@ func (w runner) fits(s *scenario.Scenario) error {
 	}
 	return w.engine.Check(s)
 }
+
+// check returns an error if the product or the engine cannot run a scenario.
+func (w runner) check(s *scenario.Scenario) error { return errors.Join(sim.Check(s), w.fits(s)) }
 
 // probes returns the probes that runs can reach.
 func (w runner) probes() orrery.Probes {

@@ -16,7 +16,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
-	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 	"github.com/orrery-scheduler/orrery/sim/search"
@@ -24,14 +23,17 @@ import (
 
 type exploreFlags struct {
 	workFlags
-	set      string
-	seeds    sweepFlag
-	duration time.Duration
-	first    bool
-	cover    bool
-	guided   bool
-	out      string
+	set       string
+	seeds     sweepFlag
+	duration  time.Duration
+	first     bool
+	cover     bool
+	guided    bool
+	out       string
+	decisions string // the file that counts them; "": they are not counted
 }
+
+var failuresFolder = filepath.Join("out", "failures")
 
 func exploreCommand() *cobra.Command {
 	var f exploreFlags
@@ -43,8 +45,7 @@ func exploreCommand() *cobra.Command {
 			"printed after the last seed, at the time limit, or on Ctrl-C. Without --seeds, the scenarios' own seeds\n" +
 			"are used; with only --for, new seeds are tried until the time is up.\n\n" +
 			"Must-break scenarios are skipped; use sim mutants for those.\n\n" +
-			"With --guided, half of the runs use new scenarios, derived from runs that reached a new probe or a new\n" +
-			"reaction of an actor, or reached one more often.",
+			guidedHelp,
 		Example: "  sim explore scenarios/swarm --seeds 20000\n" +
 			"  sim explore scenarios/ --for 10m --first\n" +
 			"  sim explore scenarios/partition --guided --for 1h",
@@ -59,13 +60,8 @@ func exploreCommand() *cobra.Command {
 	cmd.Flags().BoolVar(
 		&f.cover, "cover", false, "also count the reactions of actors, which is a little slower; implied by --guided",
 	)
-	cmd.Flags().BoolVar(&f.guided, "guided", false, "derive new scenarios from runs that reached something new")
-	cmd.Flags().StringVar(
-		&f.out,
-		"out",
-		filepath.Join("out", "failures"),
-		`folder for files that reproduce failures; "" for none`,
-	)
+	f.addGuidance(cmd)
+	cmd.Flags().StringVar(&f.out, "out", failuresFolder, `folder for files that reproduce failures; "" for none`)
 	f.addFormat(cmd, "text, or json (one line per kind of failure, and a summary)", "text", "json")
 	f.engine.add(cmd)
 	return cmd
@@ -79,22 +75,21 @@ func (f *exploreFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := f.withTimeLimit(cmd.Context())
-	defer cancel()
 	x := newExploration(f, w, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	runs := sweep{
 		scenarios: scenarios,
 		seeds:     f.seeds,
 		endless:   f.duration > 0 && !f.seeds.set(),
-		cover:     f.cover || f.guided,
+		cover:     f.cover,
 		runner:    w,
 	}
 	x.all = runs.count()
-	if f.guided {
-		err = x.guide(ctx, runs)
-	} else {
-		err = x.runAll(ctx, runs.jobs())
-	}
+	err = x.search(cmd.Context(), func(ctx context.Context) error {
+		if f.guided {
+			return x.guide(ctx, w, search.New(scenarios, runs.firstSeed, w.check, 0))
+		}
+		return x.runAll(ctx, runs.jobs())
+	})
 	if err != nil {
 		return err
 	}
@@ -107,6 +102,8 @@ func (f *exploreFlags) check() error {
 		return fmt.Errorf("--for %v: want a duration such as 10m", f.duration)
 	case f.guided && f.out == "":
 		return errors.New("--guided needs --out, the only place where new scenarios are saved")
+	case f.decisions != "" && f.engine.engine() != scenario.EngineModel:
+		return errors.New("--decisions needs --engine model")
 	}
 	return f.workFlags.check()
 }
@@ -119,75 +116,24 @@ func (f *exploreFlags) withTimeLimit(ctx context.Context) (context.Context, cont
 	return context.WithTimeout(ctx, f.duration)
 }
 
-// generation is how many runs a guided exploration makes before it learns from them. It
-// does not depend on the number of concurrent runs, so neither do the findings.
-const generation = 32
-
-// guide runs what a search proposes, generation by generation, until it has done as many
-// runs as a sweep would, or ctx ends.
-func (x *exploration) guide(ctx context.Context, runs sweep) error {
-	first := func(s *scenario.Scenario) uint64 {
-		seed, _ := runs.seeds.of(s.Seeds)
-		return seed
-	}
-	s := search.New(runs.scenarios, first, func(s *scenario.Scenario) error {
-		return errors.Join(sim.Check(s), runs.runner.fits(s))
-	}, 0)
-	for left := runs.count(); ctx.Err() == nil && (left > 0 || runs.endless); left -= generation {
-		made := s.Next(generation)
-		if !runs.endless {
-			made = made[:min(generation, left)]
-		}
-		if err := x.runGeneration(ctx, runs.runner, s, made); err == errFirstFailure {
-			return nil
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// runGeneration runs a generation and passes each result to the search, in order.
-func (x *exploration) runGeneration(ctx context.Context, w runner, s *search.Search, made []search.Candidate) error {
-	jobs := make([]job, len(made))
-	for i, c := range made {
-		jobs[i] = job{scenario: c.Scenario, seed: c.Seed, cover: true, runner: w}
-	}
-	i := 0
-	for o := range runParallel(ctx, x.flags.jobs, slices.Values(jobs), runRecovering) {
-		if err := x.add(o); err != nil {
-			return err
-		}
-		if o.bug == "" && !o.result.Stopped {
-			s.Learn(made[i], search.Seen{
-				Probes:    o.result.Probes,
-				Reactions: o.result.Reactions,
-				Schedule:  o.result.Schedule,
-			})
-		}
-		i++
-	}
-	x.kept = len(s.Corpus())
-	return nil
-}
-
 // exploration sums up many runs. Its size does not depend on their number.
 type exploration struct {
-	flags    *exploreFlags
-	out      io.Writer
-	progress *printer.Progress
-	started  time.Time
-	all      int // runs to do; 0: unknown
-	runs     int
-	bad      int // runs that broke a promise
-	virtual  time.Duration
-	known    int // number of existing probes
-	probes   map[string]uint64
-	reaction map[string]uint64
-	judged   map[string]int // by promise
-	faults   map[string]int // injected faults, by verb
-	kept     int            // runs that a guided exploration builds on
-	findings findings
+	flags     *exploreFlags
+	out, errs io.Writer
+	progress  *printer.Progress
+	started   time.Time
+	all       int // runs to do; 0: unknown
+	runs      int
+	bad       int // runs that broke a promise
+	virtual   time.Duration
+	known     int // number of existing probes
+	probes    map[string]uint64
+	reaction  map[string]uint64
+	judged    map[string]int // by promise
+	faults    map[string]int // injected faults, by verb
+	kept      int            // runs that a guided exploration builds on
+	findings  findings
+	decisions *decisionCount // nil if they are not counted
 }
 
 // progressInterval is the time between two progress lines when stderr is not a terminal.
@@ -198,6 +144,7 @@ func newExploration(f *exploreFlags, w runner, out, errs io.Writer) *exploration
 		flags:    f,
 		known:    len(w.probes()),
 		out:      out,
+		errs:     errs,
 		progress: printer.NewProgress(errs, progressInterval),
 		started:  time.Now(),
 		probes:   map[string]uint64{},
@@ -211,13 +158,36 @@ func newExploration(f *exploreFlags, w runner, out, errs io.Writer) *exploration
 // errFirstFailure ends an exploration at the first failure.
 var errFirstFailure = errors.New("found the first failure")
 
+// search calls work within the time limit, which begins once the simulator that counts decisions is built.
+func (x *exploration) search(ctx context.Context, work func(context.Context) error) (err error) {
+	if x.flags.decisions != "" {
+		x.decisions, err = openDecisionCount(ctx, x.flags.decisions, x.errs)
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, x.decisions.close()) }()
+		x.started = time.Now()
+	}
+	ctx, cancel := x.flags.withTimeLimit(ctx)
+	defer cancel()
+	if err := work(ctx); err != errFirstFailure {
+		return err
+	}
+	return nil
+}
+
+// run runs one job. It is called concurrently.
+func (x *exploration) run(ctx context.Context, j job) *outcome {
+	if x.decisions != nil {
+		return x.decisions.run(ctx, j)
+	}
+	return runRecovering(ctx, j)
+}
+
 // runAll runs the jobs and records each result.
 func (x *exploration) runAll(ctx context.Context, jobs iter.Seq[job]) error {
-	for o := range runParallel(ctx, x.flags.jobs, jobs, runRecovering) {
-		switch err := x.add(o); {
-		case err == errFirstFailure:
-			return nil
-		case err != nil:
+	for o := range runParallel(ctx, x.flags.jobs, jobs, x.run) {
+		if err := x.add(o); err != nil {
 			return err
 		}
 	}
@@ -233,6 +203,9 @@ func (x *exploration) add(o *outcome) error {
 		return nil
 	}
 	x.runs++
+	if x.decisions != nil {
+		x.decisions.Add(o.reached)
+	}
 	if o.bug == "" {
 		x.virtual += o.result.Virtual
 		addCounts(x.probes, o.result.Probes)
@@ -307,6 +280,9 @@ func (x *exploration) pace() string {
 	if len(x.reaction) > 0 {
 		text += ", " + printer.Plural(len(x.reaction), "reaction")
 	}
+	if x.decisions != nil {
+		text += fmt.Sprintf(", %d of %d decisions", x.decisions.Reached(), len(x.decisions.Decisions))
+	}
 	if x.kept > 0 {
 		text += ", " + printer.Plural(x.kept, "run") + " kept"
 	}
@@ -346,6 +322,9 @@ func (x *exploration) printSummary() {
 	if x.findings.more > 0 {
 		fmt.Fprintf(x.out, "✗ and %s of other kinds, beyond the limit of %d\n",
 			printer.Plural(x.findings.more, "failure"), maxFindings)
+	}
+	if x.decisions != nil {
+		fmt.Fprintf(x.out, "to list the decisions that no run has taken: %s decisions %s\n", programName(), x.flags.decisions)
 	}
 	fmt.Fprintf(x.out, "%s in %s, %s: %s\n",
 		printer.Plural(x.runs, "run"), time.Since(x.started).Round(time.Second/10), x.pace(), x.verdict())
@@ -394,6 +373,10 @@ type jsonExploration struct {
 	Reactions      int      `json:"reactions"`      // with --cover or --guided
 	Kept           int      `json:"kept,omitempty"` // with --guided: runs to build on
 
+	// With --decisions: how many the runs in its file have taken, and how many there are.
+	Decisions      int `json:"decisions,omitempty"`
+	DecisionsKnown int `json:"decisions_known,omitempty"`
+
 	Judged map[string]int    `json:"judged"` // number of checks by promise
 	Titles map[string]string `json:"titles"` // by promise, where they differ from its name
 	Faults map[string]int    `json:"faults"` // number of injections by fault
@@ -408,7 +391,7 @@ func (x *exploration) endJSON() {
 		})
 	}
 	real := time.Since(x.started).Seconds()
-	e.Encode(jsonExploration{
+	summary := jsonExploration{
 		Runs:           x.runs,
 		Broken:         x.bad,
 		Failures:       len(x.findings.all),
@@ -422,5 +405,10 @@ func (x *exploration) endJSON() {
 		Judged:         x.judged,
 		Titles:         titlesByName(),
 		Faults:         x.faults,
-	})
+	}
+	if x.decisions != nil {
+		summary.Decisions = x.decisions.Reached()
+		summary.DecisionsKnown = len(x.decisions.Decisions)
+	}
+	e.Encode(summary)
 }

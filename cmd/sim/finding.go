@@ -38,12 +38,16 @@ const maxFindings = 100
 type findings struct {
 	folder string // for files that reproduce them; "": none are written
 	all    []*finding
-	more   int // failures beyond maxFindings
+	more   int  // failures beyond maxFindings
+	anyJob bool // failures that differ only in their job are one kind
 }
 
 // add records the failures of a run and returns the new kinds.
 func (f *findings) add(o *outcome) (fresh []*finding, err error) {
 	for _, met := range failuresOf(o) {
+		if f.anyJob {
+			met.job = ""
+		}
 		known := f.find(met.signature)
 		switch {
 		case known == nil && len(f.all) == maxFindings:
@@ -77,13 +81,16 @@ func (f *findings) find(s signature) *finding {
 	return nil
 }
 
+// simulatorBug takes the place of the promise if the simulator itself has failed.
+const simulatorBug = "simulator"
+
 // failuresOf returns a finding for each broken promise of a run, or one for a bug in the
 // simulator.
 func failuresOf(o *outcome) []*finding {
 	if o.bug != "" {
 		first, _, _ := strings.Cut(o.bug, "\n")
 		return []*finding{{
-			signature: signature{promise: "simulator", kind: kindOf(first, o.scenario)},
+			signature: signature{promise: simulatorBug, kind: kindOf(first, o.scenario)},
 			runs:      1, scenario: o.scenario, seed: o.seed, runner: o.runner, evidence: strings.Split(o.bug, "\n"),
 		}}
 	}
@@ -230,23 +237,12 @@ func familyOf(s *scenario.Scenario, name string) string {
 	if dash := strings.LastIndexByte(name, '-'); dash > 0 && strings.Trim(name[dash+1:], "0123456789") == "" {
 		base = name[:dash]
 	}
-	for _, j := range allJobs(s) {
+	for _, j := range s.AllJobs() {
 		if j.Name == name || (j.Times > 0 && j.Name == base) {
 			return j.Name
 		}
 	}
 	return ""
-}
-
-// allJobs returns the jobs of the scenario and those that its steps write.
-func allJobs(s *scenario.Scenario) []scenario.Job {
-	jobs := slices.Clone(s.Jobs)
-	for _, st := range s.Steps {
-		if st.Verb == scenario.StepPut {
-			jobs = append(jobs, st.Put)
-		}
-	}
-	return jobs
 }
 
 // masks replace what varies between runs. Longer forms come first, because they contain

@@ -91,7 +91,7 @@ func rootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(usage.FlagError)
 	root.AddCommand(
 		runCommand(), listCommand(), showCommand(), checkCommand(), traceCommand(), replayCommand(),
-		exploreCommand(), randomCommand(), campaignCommand(), coverageCommand(), mutantsCommand(),
+		exploreCommand(), randomCommand(), campaignCommand(), coverageCommand(), decisionsCommand(), mutantsCommand(),
 	)
 	root.AddCommand(shrinkCommand(), causeCommand(), diffCommand(), reportCommand(), compareCommand(), versionCommand())
 	return root

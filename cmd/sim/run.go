@@ -5,17 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/watchdog"
 	"github.com/orrery-scheduler/orrery/sim"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
-	"github.com/orrery-scheduler/orrery/sim/search"
-	"github.com/orrery-scheduler/orrery/sim/shrink"
 )
 
 type runFlags struct {
@@ -103,8 +101,9 @@ type outcome struct {
 	job
 	result     *sim.Result
 	real       time.Duration
-	divergence string // with twice: where the second run differs from the first
-	bug        string // a recovered panic of the simulator; result is then nil
+	divergence string   // with twice: where the second run differs from the first
+	bug        string   // the simulator panicked or hung; result is then nil
+	reached    []string // the ids of the decisions that it took, if they were counted
 	err        error
 }
 
@@ -187,15 +186,16 @@ func runJob(ctx context.Context, j job) *outcome {
 			panic(fmt.Sprintf("%s, seed %d: %v", title(j.scenario), j.seed, bug))
 		}
 	}()
-	return j.do(ctx)
+	return j.do(ctx, func() bool { return ctx.Err() != nil })
 }
 
-func (j job) do(ctx context.Context) *outcome {
+// do runs the job. A simulated run polls stop, which reports the end of ctx.
+func (j job) do(ctx context.Context, stop func() bool) *outcome {
 	if j.runner.live() {
 		return j.runner.runLive(ctx, j)
 	}
 	o := &outcome{job: j}
-	opts := sim.Options{Cover: j.cover, Stop: func() bool { return ctx.Err() != nil }}
+	opts := sim.Options{Cover: j.cover, Stop: stop}
 	story := sim.NewStory(j.scenario.Starts, j.say)
 	if j.say != nil {
 		opts.Watch = story.Add
@@ -264,6 +264,11 @@ func (s sweep) count() int {
 	return all
 }
 
+func (s sweep) firstSeed(of *scenario.Scenario) uint64 {
+	seed, _ := s.seeds.of(of.Seeds)
+	return seed
+}
+
 // jobs yields the runs round-robin, one seed of each scenario at a time, so that a time limit starves none.
 func (s sweep) jobs() iter.Seq[job] {
 	return func(yield func(job) bool) {
@@ -283,15 +288,13 @@ func (s sweep) jobs() iter.Seq[job] {
 	}
 }
 
-// runRecovering runs a job and records a panic of the simulator as a failure, so that the remaining seeds still run. It
-// drops the large parts of the result, which may have to wait for earlier runs.
-func runRecovering(ctx context.Context, j job) (o *outcome) {
-	defer func() {
-		if bug := recover(); bug != nil {
-			o = &outcome{job: j, bug: fmt.Sprint(bug)}
-		}
-	}()
-	o = j.do(ctx)
+// runRecovering runs a job and records a panic or hang of the simulator as a failure, so that the remaining seeds still
+// run. It drops the large parts of the result, which may have to wait for earlier runs.
+func runRecovering(ctx context.Context, j job) *outcome {
+	o, bug := watchdog.Run(ctx, func(stop func() bool) *outcome { return j.do(ctx, stop) })
+	if bug != "" {
+		return &outcome{job: j, bug: bug}
+	}
 	if o.result != nil {
 		o.result.History = nil
 		o.result.Records = nil
@@ -342,100 +345,4 @@ func send[T any](ctx context.Context, to chan<- T, value T) bool {
 	case <-ctx.Done():
 		return false
 	}
-}
-
-type randomFlags struct {
-	exploreFlags
-	from      uint64
-	shrinkFor time.Duration
-}
-
-func randomCommand() *cobra.Command {
-	var f randomFlags
-	cmd := &cobra.Command{
-		Use:   "random",
-		Short: "Generate and run random scenarios",
-		Long: "Generate and run random scenarios that use the whole language: members, jobs with all their options,\n" +
-			"clients, steps and faults. The first scenario with each kind of failure is shrunk and printed. The\n" +
-			"same number always gives the same scenario.",
-		Example: "  sim random --for 1h\n  sim random --for 10m --from 5000 --first",
-		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
-	}
-	cmd.Flags().DurationVar(&f.duration, "for", 10*time.Minute, "time limit")
-	cmd.Flags().Uint64Var(&f.from, "from", 1, "number of the first scenario")
-	cmd.Flags().Var(
-		&f.seeds, "seeds", "how many scenarios, or a range of their numbers (default: as many as fit into --for)",
-	)
-	cmd.Flags().DurationVar(
-		&f.shrinkFor, "shrink", time.Minute, "time limit for shrinking each kind of failure; 0 for none",
-	)
-	f.addJobs(cmd, "runs")
-	cmd.Flags().BoolVar(&f.first, "first", false, "stop at the first failure")
-	cmd.MarkFlagsMutuallyExclusive("from", "seeds")
-	cmd.Flags().StringVar(&f.out, "out", "", "folder for files that reproduce failures")
-	f.addFormat(cmd, "text, or json (one line per kind of failure, and a summary)", "text", "json")
-	f.engine.add(cmd)
-	return cmd
-}
-
-func (f *randomFlags) run(cmd *cobra.Command) error {
-	if f.duration <= 0 || f.shrinkFor < 0 {
-		return errors.New("--for and --shrink: want durations such as 10m")
-	}
-	if err := f.workFlags.check(); err != nil {
-		return err
-	}
-	w, err := f.engine.open(cmd.Context(), nil, cmd.ErrOrStderr())
-	if err != nil {
-		return err
-	}
-	ctx, cancel := f.withTimeLimit(cmd.Context())
-	defer cancel()
-	x := newExploration(&f.exploreFlags, w, cmd.OutOrStdout(), cmd.ErrOrStderr())
-	err = x.runAll(ctx, func(yield func(job) bool) {
-		first, count := f.from, uint64(math.MaxUint64)
-		if f.seeds.set() {
-			first, count = f.seeds.of(scenario.Seeds{First: f.from, Last: f.from})
-		}
-		for n := first; n-first < count; n++ {
-			s := search.Random(n, func(s *scenario.Scenario) error { return errors.Join(sim.Check(s), w.fits(s)) })
-			if !yield(job{scenario: s, seed: n, runner: w}) {
-				return
-			}
-		}
-	})
-	if err != nil {
-		return err
-	}
-	for _, found := range x.findings.all {
-		if f.format == "text" && cmd.Context().Err() == nil {
-			fmt.Fprintf(cmd.OutOrStdout(), "\n%s\n", f.shrink(cmd.Context(), found))
-		}
-	}
-	return x.end(cmd.Context())
-}
-
-// shrink shrinks the scenario of a failure for the allowed time, and returns its text.
-func (f *randomFlags) shrink(ctx context.Context, found *finding) []byte {
-	whole := found.scenario.Clone()
-	whole.Seeds = scenario.Seeds{First: found.seed, Last: found.seed}
-	ctx, cancel := context.WithTimeout(ctx, f.shrinkFor)
-	defer cancel()
-	failed, err := findFailure(ctx, job{scenario: whole, runner: found.runner}, whole.Seeds, found.promise, f.jobs)
-	if err != nil {
-		return scenario.Print(whole)
-	}
-	j := &shrinkChecker{
-		ctx:      ctx,
-		workers:  f.jobs,
-		runner:   found.runner,
-		breach:   failed.breach,
-		maxSteps: maxSlowdown * failed.result.Steps,
-	}
-	small, err := shrink.Shrink(j.prepare(failed), j.firstFailing, func(shrink.Step) {})
-	if err != nil || small == nil {
-		return scenario.Print(whole)
-	}
-	return j.finish(small, failed)
 }

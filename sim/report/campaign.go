@@ -31,7 +31,7 @@ type Commit struct {
 type Source struct {
 	Name           string         `json:"name"`
 	Command        string         `json:"command"`
-	Next           uint64         `json:"next"` // the next seed; all from 1 up to it were run
+	Next           uint64         `json:"next"` // the next seed; all from First up to it were run
 	Runs           int            `json:"runs"`
 	Broken         int            `json:"broken"` // runs that broke a promise
 	VirtualSeconds float64        `json:"virtual_seconds"`
@@ -40,6 +40,12 @@ type Source struct {
 	Faults         map[string]int `json:"faults"` // how often each fault was injected
 	Probes         map[string]int `json:"probes"` // in how many parts of the campaign each was reached
 	ProbesKnown    int            `json:"probes_known"`
+
+	First uint64 `json:"first,omitempty"` // the first seed; 0 is 1
+
+	// How many decisions of the product's code its runs took, and how many there are; 0 if they were not counted.
+	Decisions      int `json:"decisions,omitempty"`
+	DecisionsKnown int `json:"decisions_known,omitempty"`
 }
 
 // Failed is one way to break a promise.
