@@ -13,11 +13,15 @@ job load  after etl  takes 5s
 job alarm after etl on failure
 `
 	for name, c := range map[string]struct{ lines, claim, breach string }{
-		"in time":             {"job mail after load takes 5s", "succeeds within 17s", ""},
-		"the sum is too long": {"job mail after load takes 5s", "ends within 14s", "mail, which had not ended by 00:00:24"},
+		"in time": {"job mail after load takes 5s", "succeeds within 17s", ""},
+		"the sum is too long": {
+			"job mail after load takes 5s", "ends within 14s", "mail, which had not ended by 00:00:24",
+		},
 		"the root is late":    {"", "ends within 4s", "due at 00:00:10, had not ended"},
 		"a failure is an end": {"job mail after load fails always", "ends within 17s", ""},
-		"but no success":      {"job mail after load fails always", "succeeds within 17s", "mail, which had not succeeded"},
+		"but no success": {
+			"job mail after load fails always", "succeeds within 17s", "mail, which had not succeeded",
+		},
 		"a repair counts": {
 			"job mail after load fails always\nat 25s put mail after load\nat 30s repair mail", "succeeds within 25s", "",
 		},

@@ -283,7 +283,9 @@ func drawDefinition(t *rapid.T, kind DefinitionKind) Definition {
 		d.Members = []Place{{Key: "team", Value: "shop"}}
 		d.RunAs = []string{"shop", "admin:admin"}
 		d.Runs = rapid.IntRange(0, 9).Draw(t, "runs")
-		d.MaxJobs, d.MaxBookings, d.MaxTokens = 2*d.Runs, 3*d.Runs, 4*d.Runs
+		d.MaxJobs = 2 * d.Runs
+		d.MaxBookings = 3 * d.Runs
+		d.MaxTokens = 4 * d.Runs
 		return d
 	}
 	if kind == KindResource {

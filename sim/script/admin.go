@@ -29,7 +29,10 @@ func AdminRequest(sc *scenario.Scenario, s scenario.Step) *orrerypb.Request {
 		r.Body = &orrerypb.Request_Pause{Pause: pause}
 	case scenario.StepAcknowledge:
 		r.Body = &orrerypb.Request_Acknowledge{Acknowledge: &orrerypb.Acknowledge{
-			Job: s.Job, Kinds: attention.Kinds, ForNs: int64(cmp.Or(s.For, attention.AcknowledgedFor)), Lasting: s.For > 0,
+			Job:     s.Job,
+			Kinds:   attention.Kinds,
+			ForNs:   int64(cmp.Or(s.For, attention.AcknowledgedFor)),
+			Lasting: s.For > 0,
 		}}
 	case scenario.StepUnacknowledge:
 		r.Body = &orrerypb.Request_Acknowledge{Acknowledge: &orrerypb.Acknowledge{Job: s.Job}}
