@@ -71,12 +71,12 @@ func (l *modelAgent) withStrayRecord(c store.Committed) []byte {
 
 // withoutStrayAnswer hides the answer to that command from the Proposer, which has not sent it.
 func (l *modelAgent) withoutStrayAnswer(msg any) any {
-	applied, ok := msg.(actors.Applied)
+	applied, ok := unwrap(msg).(actors.Applied)
 	if !ok || applied.Index != l.strayAt {
 		return msg
 	}
 	applied.Answers = applied.Answers[:len(applied.Answers)-1]
-	return applied
+	return applied // without its letter, so that a recording keeps what was delivered
 }
 
 // hasStrayRecord reports whether the state has the record, or is about to apply it.
