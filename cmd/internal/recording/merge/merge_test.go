@@ -93,7 +93,8 @@ func TestRecordingsAreJudgedLikeTheRun_long(t *testing.T) {
 				if !v.Kept() || !inPart.Kept() {
 					t.Errorf("%s: %v, and from its end %v", v.Promise, v.Evidence, inPart.Evidence)
 				}
-				if uncheckable[v.Promise] == "" && inRun.Judged > 0 && v.Judged == 0 {
+				needsReference := v.Promise == "waits"
+				if uncheckable[v.Promise] == "" && !needsReference && inRun.Judged > 0 && v.Judged == 0 {
 					t.Errorf("%s had %d to judge in the run, and nothing here", v.Promise, inRun.Judged)
 				}
 			}
