@@ -131,16 +131,22 @@ func (d *Dispatcher) slotAssigned(a *attempt) {
 	}
 }
 
-// slotProposed handles the outcome of an Assign for a slot: the attempt was assigned or, with again, is placed again at
-// the next tick.
+// slotProposed handles the outcome of an Assign for a slot: the attempt was assigned, or is placed again at the next
+// tick. Even without again, the state may have applied only other items of the Assign.
 func (d *Dispatcher) slotProposed(id orrery.ExecutionID, s *orrerypb.SlotAssignment, again bool) {
 	switch w := d.queue.Slot(id, int(s.GetSlot())); {
 	case w == nil, w.Attempt != int(s.GetN()):
-	case again, s.GetPlace() == nil, w.Kind == queue.Item:
+	case again, s.GetPlace() == nil, w.Kind == queue.Item, !d.hasAttempt(w):
 		w.State = queue.Unread
 	default:
 		d.queue.RemoveSlot(w)
 	}
+}
+
+// hasAttempt reports whether the attempt that a slot has waited for is open.
+func (d *Dispatcher) hasAttempt(w *waiter) bool {
+	id := orrery.AttemptID{Execution: w.Execution, Slot: w.Slot, N: w.Attempt}
+	return slices.ContainsFunc(d.executions[w.Execution], func(a *attempt) bool { return a.id == id })
 }
 
 // checkSlots reads the slots whose proposal was not applied, and reports those whose members stay away.

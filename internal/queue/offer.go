@@ -44,6 +44,9 @@ type claim[T any] struct {
 
 // offer starts a waiter, or keeps for it what it lacks.
 func (r *Round[T]) offer(w *Waiter[T], h *head[T]) result {
+	if w.Execution == r.keptFor {
+		return waits
+	}
 	c := r.claimOf(w)
 	if w.Kind == Run && (len(c.lacks) > 0 || c.tightQuota != "") {
 		if eligible, _ := r.cluster.Eligible(w, r.Candidates); len(eligible) > 0 {
@@ -71,6 +74,9 @@ func (r *Round[T]) offer(w *Waiter[T], h *head[T]) result {
 		r.queue.starved = w.Execution
 		r.hold(Holding{Execution: w.Execution, List: w.List, Uses: c.uses})
 		r.keepMembers(c, members)
+		if len(c.lacks) > 0 && w.List == NoList {
+			r.keptFor = w.Execution
+		}
 	case fits && len(c.lacks) == 1:
 		r.cluster.Kept(KeptResource)
 		r.used[c.lacks[0]] += c.uses[c.lacks[0]]

@@ -23,6 +23,7 @@ type Round[T any] struct {
 	cluster Cluster[T]
 	heads   heads[T]
 	misses  int
+	keptFor execution.ID // it counts as holding resources that it still lacks, so none of its slots may start
 
 	// These are nil until a waiter needs them; see [Round.count].
 	used        map[string]int64      // of the cluster's resources

@@ -100,6 +100,12 @@ func TestWhoIsServed(t *testing.T) {
 			{end: "d"},
 			{end: "a", want: "ce"},
 		}},
+		"what is kept for one retry starts no other of its run": {0, []step{
+			{add: all{run("a").using("lock", "pool", "pool")}, want: "a"},
+			{add: all{spec{name: "b", kind: Retry, count: 2}.using("lock", "pool")}},
+			{pass: OvertakenFor},
+			{end: "a", want: "bb"},
+		}},
 		"but not for a list that is running": {2, []step{
 			{add: all{list("a").using("lock"), run("b")}, want: "ab"},
 			{pass: OvertakenFor},
