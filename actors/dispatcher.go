@@ -189,6 +189,8 @@ func (d *Dispatcher) Receive(msg any) {
 		d.offerAccepted(m)
 	case *orrerypb.Heartbeat:
 		d.heartbeat(m)
+	case *orrerypb.CheckRoute:
+		d.routeChecked(m)
 	case store.Verified:
 		d.verified(m)
 	case RosterRead:
@@ -286,6 +288,8 @@ func (d *Dispatcher) stale(msg any) bool {
 	case offerTimer:
 		return m.term != d.term
 	case *orrerypb.OfferAccepted:
+		return d.term == 0 || m.GetTerm() != d.term
+	case *orrerypb.CheckRoute:
 		return d.term == 0 || m.GetTerm() != d.term
 	case OpenRead:
 		return m.Ref != d.openRef

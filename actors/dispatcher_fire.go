@@ -95,7 +95,7 @@ func (d *Dispatcher) fire(f *firing) {
 			f.waited = true
 			continue
 		}
-		if due.Start && !d.queue.Backlog.Blocked() && len(places) < maxPlaces && !d.awaitsWorker(due.Placement) {
+		if due.Start && !d.queue.Backlog.Blocked() && len(places) < maxPlaces && !d.awaitsMember(due.Placement) {
 			rank := store.LastTurn(due.Priority).Rank()
 			round.Serve(queue.Back(rank))
 			if chosen := d.choose(round, due.Placement, round.Members(rank), due.Key); chosen != nil {

@@ -29,6 +29,10 @@ type handovers struct {
 	term     uint64        // of the latest one
 	at       time.Duration // by Boot; likewise
 	patience time.Duration // how long a reason must last before the next one
+
+	successor string         // the server that is being asked; "": the log chooses
+	tries     int            // transfers that were begun in term
+	chosen    map[string]int // how often each server was the successor; it starts over with patience
 }
 
 // fitness is what a leader knows about how well it does. Times are by Boot.
@@ -45,8 +49,10 @@ func (d *Dispatcher) checkFitness() {
 	now := d.env.Boot()
 	f := &d.fitness
 	h := &d.handovers
-	if !d.cutOffFromWorkers() {
+	if workers := d.cutOffWorkers(); workers == nil {
 		f.reachedAt = now
+	} else if now-f.reachedAt >= d.config.LostAfter/2 {
+		d.checkRoutes(workers)
 	}
 	var toMajority bool
 	f.linksPoor, toMajority = d.ownLinksPoor()
@@ -59,19 +65,20 @@ func (d *Dispatcher) checkFitness() {
 	}
 	if f.fitAt-h.at >= patienceReset {
 		h.patience = 0
+		h.chosen = nil
 	}
 	if h.term != d.term {
 		if now-f.fitAt < h.patience {
 			return
 		}
-		*h = handovers{term: d.term, at: now, patience: max(2*h.patience, minPatience)}
+		*h = handovers{term: d.term, at: now, patience: max(2*h.patience, minPatience), chosen: h.chosen}
 		if probe == ProbeLeaderLinksPoor {
 			h.patience *= linkGrowth / 2
 		}
 		d.env.Emit(probe)
 		d.env.Emit(HandingOver{why})
 	}
-	d.log.TransferLeadership()
+	d.transfer()
 }
 
 // unfit returns the reason to hand over, or "".
@@ -100,17 +107,20 @@ func (d *Dispatcher) promptMajority() bool {
 	return 2*prompt > len(servers)
 }
 
-// cutOffFromWorkers reports whether most of the workers that gossip considers alive are out of touch. Gossip also
-// reaches them through other members. If it is only one, the fault is more likely its own.
-func (d *Dispatcher) cutOffFromWorkers() bool {
-	alive, unreached := 0, 0
-	for _, m := range d.members {
+// cutOffWorkers returns the workers that are out of touch, if they are most of those that gossip considers alive.
+// Gossip also reaches them through other members. If it is only one, the fault is more likely its own.
+func (d *Dispatcher) cutOffWorkers() (unreached []string) {
+	alive := 0
+	for _, m := range d.membersByName() {
 		if m.known && !m.roster.Server && !m.remote() && m.roster.Status <= MemberSuspect {
 			alive++
 			if !d.inTouch(m) {
-				unreached++
+				unreached = append(unreached, m.name)
 			}
 		}
 	}
-	return unreached > 1 && 2*unreached > alive
+	if len(unreached) <= max(1, alive/2) {
+		return nil
+	}
+	return unreached
 }

@@ -43,8 +43,9 @@ type dispatcherHarness struct {
 	lineage map[string][]uint64         // by member
 	offers  bool                        // members say that they answer them
 
-	lagging   []string // members that say so
-	transfers int      // of the leadership
+	lagging    []string // members that say so
+	transfers  int      // of the leadership
+	successors []string // that those have named
 }
 
 func (k *dispatcherHarness) Propose(uint64, uint64, []byte) {
@@ -56,6 +57,10 @@ func (k *dispatcherHarness) SnapshotChunk(uint64, uint64, []byte, bool) {
 }
 func (k *dispatcherHarness) Restored(uint64, error) { panic("not the dispatcher's matter") }
 func (k *dispatcherHarness) TransferLeadership()    { k.transfers++ }
+func (k *dispatcherHarness) TransferLeadershipTo(server string) {
+	k.transfers++
+	k.successors = append(k.successors, server)
+}
 func (k *dispatcherHarness) Servers() []string {
 	var names []string
 	for _, m := range k.roster {

@@ -138,3 +138,21 @@ func TestAnUnsentAttemptIsWithdrawnFromAPausedMember(t *testing.T) {
 	k.passing(2*time.Second, "m1")
 	k.wantSlot(waits, 0, orrery.StateRunning, 1, "m1")
 }
+
+func TestAJobForAllWaitsBrieflyForUnknownTags(t *testing.T) {
+	web := map[string]string{"role": "web"}
+	for _, arrive := range []bool{true, false} {
+		k := harnessWithSessions(t, orrery.Job{Tags: web, Targets: orrery.TargetsAll}, "m1", "m2")
+		k.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Tags: web}})
+		k.trigger()
+		if arrive {
+			k.give(MemberChanged{Member{Name: "m2", Incarnation: 1, Tags: web}})
+			k.settle()
+		} else {
+			k.passing(freshBeats*time.Second, "m1", "m2")
+		}
+		if len(k.runs("m1")) == 0 || (len(k.runs("m2")) > 0) != arrive {
+			t.Errorf("the tags of m2 arrive: %v; m1 got %v, m2 got %v", arrive, k.runs("m1"), k.runs("m2"))
+		}
+	}
+}

@@ -78,6 +78,21 @@ func (m *member) candidate() orrery.Candidate {
 // tagsLost reports whether the roster lacks the tags of a member, as it may after a restart.
 func (m *member) tagsLost() bool { return m.roster.Tags == nil || (m.server && !m.roster.Server) }
 
+// awaitsMember reports whether work for several members must wait a moment, or it might leave out a healthy one.
+func (d *Dispatcher) awaitsMember(p orrery.Placement) bool {
+	return p.Count() != 1 && (d.awaitsWorker(p) || d.awaitsTags(p))
+}
+
+// awaitsTags reports whether a member that has just appeared would miss some work because its tags are unknown.
+func (d *Dispatcher) awaitsTags(p orrery.Placement) bool {
+	return slices.ContainsFunc(d.membersByName(), func(m *member) bool {
+		if !m.tagsLost() || d.env.Boot()-m.appearedAt >= freshBeats*d.config.HeartbeatEvery || !d.eligible(m) {
+			return false
+		}
+		return !p.Suits(m.candidate()) || len(d.memberPauses(time.Time{})) > 0
+	})
+}
+
 // memberPauses returns the pauses of members that are in force now, at a stamp, or in between.
 // Zero is now. The Scheduler's stamp may be slightly ahead.
 func (d *Dispatcher) memberPauses(stamp time.Time) orrery.Pauses {
@@ -216,7 +231,7 @@ func (d *Dispatcher) placeReady(je store.JobExecution, r *round) queue.Outcome {
 	x := je.Execution
 	p := d.catalog.Placement(&je.Definition.Job, d.config)
 	p.Needs |= je.Needs
-	if d.awaitsWorker(p) {
+	if d.awaitsMember(p) {
 		return queue.NoMembers
 	}
 	candidates := homeOf(x).choose(r.Members(x.GetRank()), p)

@@ -169,7 +169,7 @@ func (c queueCluster) Choose(w *waiter, candidates []orrery.Candidate) []string 
 	d := c.d
 	if w.Kind == queue.Run {
 		p := c.placement(w)
-		if d.awaitsWorker(p) {
+		if d.awaitsMember(p) {
 			return nil
 		}
 		return p.Choose(candidates, uint64(w.Execution))

@@ -83,7 +83,7 @@ func (d *Dispatcher) checkSoon() {
 // awaitsWorker reports whether work for several members must wait, because this leader is new, and a remote worker that
 // it is meant for has yet to open its session. Its link may be down: it may have led through the former leader.
 func (d *Dispatcher) awaitsWorker(p orrery.Placement) bool {
-	if d.env.Boot()-d.ledAt >= d.config.HeartbeatEvery || p.Count() == 1 {
+	if d.env.Boot()-d.ledAt >= d.config.HeartbeatEvery {
 		return false
 	}
 	return slices.ContainsFunc(d.membersByName(), func(m *member) bool {

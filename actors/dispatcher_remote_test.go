@@ -160,6 +160,7 @@ func TestAWorkerThatItsScopeNoLongerNamesIsNotSentTheJob(t *testing.T) {
 func TestOnlyItsOwnJobsWaitForARemoteWorkerAfterAnElection(t *testing.T) {
 	k := remoteHarness(t, orrery.Job{Targets: orrery.TargetsAll}, "w1", "w2")
 	k.put(orrery.Job{Name: "tills", Tags: inBerlin, Targets: orrery.TargetsAll})
+	k.roster[0].Tags = map[string]string{} // of m1; unknown ones might match
 	k.depose()
 	k.open("m1")
 	k.open("w1")

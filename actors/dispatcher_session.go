@@ -18,6 +18,8 @@ type member struct {
 	known  bool // to the Roster
 	roster Member
 
+	appearedAt time.Duration // by Boot; when this leader learned of the incarnation in roster
+
 	incarnation uint64        // latest one heard
 	session     uint64        // 0: none
 	confirmed   bool          // it has used the session, so it received our messages
@@ -35,6 +37,10 @@ type member struct {
 	offers memberOffers
 	link   link
 	lags   bool // by its heartbeats
+
+	// Of a server, as a successor.
+	reached     map[string]time.Duration // by Boot; when a check of its route to a worker last came back
+	askedToLead int                      // how often in this term
 
 	checking, next renewal // heartbeats that wait for the current quorum check, and for the next one
 
@@ -145,6 +151,9 @@ func (d *Dispatcher) memberChanged(about Member) {
 	m := d.member(about.Name)
 	if about.Remote.Admission != m.admission() {
 		d.changeHolder(m)
+	}
+	if about.Incarnation != m.roster.Incarnation {
+		m.appearedAt = d.env.Boot()
 	}
 	m.known = true
 	m.roster = about

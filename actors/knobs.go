@@ -38,6 +38,7 @@ const (
 	KnobStepAtOnce            = "step-at-once"
 	KnobSendWithoutOffer      = "send-without-offer"
 	knobPlaceBeforeReport     = "place-before-report"
+	knobHandOverBlindly       = "hand-over-blindly"
 
 	KnobForgetDue                   = "forget-due"
 	KnobForgetSlow                  = "forget-slow"
@@ -112,6 +113,11 @@ var Knobs = append(orrery.Knobs{
 		Name:      knobPlaceBeforeReport,
 		Component: "Dispatcher",
 		Breaks:    "the dispatcher places attempts on a member that is back, before the state has what it reports",
+	},
+	{
+		Name:      knobHandOverBlindly,
+		Component: "Dispatcher",
+		Breaks:    "a leader hands over to the server that answers fastest, even if that has the same fault",
 	},
 	{
 		Name:      KnobStepAtOnce,

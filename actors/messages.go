@@ -608,6 +608,7 @@ func Kinds() []any {
 		(*orrerypb.OfferAttempts)(nil),
 		(*orrerypb.OfferAccepted)(nil),
 		(*orrerypb.ExpectCalls)(nil),
+		(*orrerypb.CheckRoute)(nil),
 
 		// Emitted events.
 		(*orrerypb.Event)(nil),

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -70,6 +72,8 @@ func (r *Roster) Receive(msg any) {
 		r.leaderReported(m.GetTerm(), m.GetLeader(), m.GetLeader() != "" && m.GetTerm() >= r.term)
 	case *orrerypb.AskLeader:
 		r.answerAskLeader(m)
+	case *orrerypb.CheckRoute:
+		r.forwardCheck(m)
 	case rosterAsk:
 		r.ask()
 	default:
@@ -98,8 +102,7 @@ func (r *Roster) changed(m Member) {
 	if r.older(m, known) {
 		return
 	}
-	if m.Incarnation == known.Incarnation && m.Tags == nil {
-		// Gossip lost them; the agent did not.
+	if lostTags(m, known) {
 		m.Tags = known.Tags
 		m.Server = known.Server
 	}
@@ -110,9 +113,15 @@ func (r *Roster) changed(m Member) {
 	r.publish(r.holder(m.Name))
 }
 
+// lostTags reports whether gossip has lost tags that the agent still has. An agent never stops being a server, so
+// such an update is incomplete even if it has some tags.
+func lostTags(update, known Member) bool {
+	return update.Incarnation == known.Incarnation && (update.Tags == nil || (known.Server && !update.Server))
+}
+
 // retag adopts tags of this member that its operator changed.
 func (r *Roster) retag(m Member) {
-	if m.Incarnation != r.self.Incarnation || m.Tags == nil || maps.Equal(m.Tags, r.self.Tags) {
+	if m.Incarnation != r.self.Incarnation || lostTags(m, r.self) || maps.Equal(m.Tags, r.self.Tags) {
 		return
 	}
 	r.self.Tags = m.Tags
@@ -207,6 +216,20 @@ func (r *Roster) answerAskLeader(m *orrerypb.AskLeader) {
 			Address{Member: r.leader, Actor: RosterName},
 			&orrerypb.AskLeader{Term: r.term, Member: m.GetMember()},
 		)
+	}
+}
+
+// forwardCheck sends a CheckRoute on its next hop.
+func (r *Roster) forwardCheck(m *orrerypb.CheckRoute) {
+	switch {
+	case m.GetAnswered():
+		r.env.Send(Address{Member: m.GetLeader(), Actor: DispatcherName}, m)
+	case m.GetWorker() == r.self.Name:
+		answer := proto.CloneOf(m)
+		answer.Answered = true
+		r.env.Send(Address{Member: m.GetServer(), Actor: RosterName}, answer)
+	default:
+		r.env.Send(Address{Member: m.GetWorker(), Actor: RosterName}, m)
 	}
 }
 

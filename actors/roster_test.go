@@ -141,7 +141,7 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 		env := newTestRoster(true)
 		env.taken()
 		env.give(MemberChanged{
-			Member{Name: "m1", Incarnation: 1, Status: MemberFailed, Tags: map[string]string{"role": "db"}},
+			Member{Name: "m1", Incarnation: 1, Status: MemberFailed, Server: true, Tags: map[string]string{"role": "db"}},
 		})
 		if reported := sentTo(env.taken(), "", DispatcherName); len(reported) != 1 {
 			t.Errorf("the Dispatcher received %v", reported)
@@ -358,6 +358,17 @@ func TestRosterRemembersThePreviousLeader(t *testing.T) {
 		env.give(heard)
 		if got := led(); got != "m2" {
 			t.Errorf("after %v: %q, want m2", heard, got)
+		}
+	}
+}
+
+func TestAServerKeepsTheTagsThatGossipLoses(t *testing.T) {
+	env := newTestRoster(true)
+	env.give(MemberChanged{Member{Name: "m2", Incarnation: 1, Server: true, Tags: map[string]string{"role": "web"}}})
+	for i, name := range []string{"m1", "m2"} {
+		env.give(MemberChanged{Member{Name: name, Incarnation: 1, Tags: map[string]string{"server": "true"}}})
+		if m := roster(env)[i]; !m.Server || m.Tags["role"] != "web" {
+			t.Errorf("%s has become %+v", name, m)
 		}
 	}
 }

@@ -167,6 +167,7 @@ var kinds = []kind{
 	{number: 18, message: (*orrerypb.OfferAttempts)(nil), actors: []string{"executor"}},
 	{number: 19, message: (*orrerypb.OfferAccepted)(nil), actors: []string{"dispatcher"}},
 	{number: 20, message: (*orrerypb.ExpectCalls)(nil), actors: []string{"executor"}},
+	{number: 21, message: (*orrerypb.CheckRoute)(nil), actors: []string{"roster", "dispatcher"}},
 }
 
 var kindOf, kindByNumber = indexKinds()

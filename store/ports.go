@@ -54,6 +54,15 @@ type Log interface {
 	Restored(id uint64, err error)
 }
 
+// TargetedLog is a Log whose leader can name its successor.
+type TargetedLog interface {
+	Log
+
+	// TransferLeadershipTo is like TransferLeadership, to a given follower. It has no effect if
+	// that is not another of Servers.
+	TransferLeadershipTo(server string)
+}
+
 // LocalLog is a Log within one process, such as that of a rehearsal: it takes entries as they
 // are, and returns them as Committed.Local. They must not be modified.
 type LocalLog interface {

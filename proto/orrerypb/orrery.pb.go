@@ -10558,6 +10558,7 @@ type ExecutionRecord struct {
 	Watch          *Watch                 `protobuf:"bytes,27,opt,name=watch,proto3" json:"watch,omitempty"`                                    // version 5; absent: slow alerts are off, or the usual duration is unknown
 	Missed         bool                   `protobuf:"varint,28,opt,name=missed,proto3" json:"missed,omitempty"`                                 // version 5: it did not start in time, which is reported once
 	Early          bool                   `protobuf:"varint,29,opt,name=early,proto3" json:"early,omitempty"`                                   // version 6: its due time was ahead again after the cluster's time stepped back
+	Overtaken      bool                   `protobuf:"varint,390,opt,name=overtaken,proto3" json:"overtaken,omitempty"`                          // version 8: a ping claimed its due time ahead, and then an edit added earlier ones
 	Pause          string                 `protobuf:"bytes,30,opt,name=pause,proto3" json:"pause,omitempty"`                                    // version 6: the pause for which it was skipped
 	Date           int32                  `protobuf:"varint,35,opt,name=date,proto3" json:"date,omitempty"`                                     // version 6, as are the following: that it runs for
 	WaitsFor       []string               `protobuf:"bytes,36,rep,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`              // the jobs that have not ended as its wait_for requires
@@ -10856,6 +10857,13 @@ func (x *ExecutionRecord) GetMissed() bool {
 func (x *ExecutionRecord) GetEarly() bool {
 	if x != nil {
 		return x.Early
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetOvertaken() bool {
+	if x != nil {
+		return x.Overtaken
 	}
 	return false
 }
@@ -15631,6 +15639,85 @@ func (x *AskLeader) GetMember() string {
 	return ""
 }
 
+// CheckRoute: from the Dispatcher through the Rosters of a server, a worker and that server again, back to the
+// Dispatcher. Its return shows that the two reach each other. Lost: the next tick repeats it. Duplicated: harmless.
+// Releases up to 1.1.0 drop it.
+type CheckRoute struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Leader        string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"`
+	Server        string                 `protobuf:"bytes,3,opt,name=server,proto3" json:"server,omitempty"`
+	Worker        string                 `protobuf:"bytes,4,opt,name=worker,proto3" json:"worker,omitempty"`
+	Answered      bool                   `protobuf:"varint,5,opt,name=answered,proto3" json:"answered,omitempty"` // by the worker
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckRoute) Reset() {
+	*x = CheckRoute{}
+	mi := &file_orrery_proto_msgTypes[148]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckRoute) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckRoute) ProtoMessage() {}
+
+func (x *CheckRoute) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[148]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckRoute.ProtoReflect.Descriptor instead.
+func (*CheckRoute) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{148}
+}
+
+func (x *CheckRoute) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *CheckRoute) GetLeader() string {
+	if x != nil {
+		return x.Leader
+	}
+	return ""
+}
+
+func (x *CheckRoute) GetServer() string {
+	if x != nil {
+		return x.Server
+	}
+	return ""
+}
+
+func (x *CheckRoute) GetWorker() string {
+	if x != nil {
+		return x.Worker
+	}
+	return ""
+}
+
+func (x *CheckRoute) GetAnswered() bool {
+	if x != nil {
+		return x.Answered
+	}
+	return false
+}
+
 // OfferAttempts: Dispatcher to Executor, while the assignment of attempts to it is being committed. Repeated
 // until OfferAccepted. It commits neither side to anything.
 type OfferAttempts struct {
@@ -15644,7 +15731,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15656,7 +15743,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15669,7 +15756,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -15708,7 +15795,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15720,7 +15807,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15733,7 +15820,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -15813,7 +15900,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15825,7 +15912,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15838,7 +15925,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -16067,7 +16154,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16079,7 +16166,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16092,7 +16179,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -16143,7 +16230,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16155,7 +16242,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16168,7 +16255,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -16211,7 +16298,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16223,7 +16310,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16236,7 +16323,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Confinement) GetScope() string {
@@ -16274,7 +16361,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16286,7 +16373,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16299,7 +16386,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -16353,7 +16440,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16365,7 +16452,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16378,7 +16465,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -16436,7 +16523,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16448,7 +16535,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16461,7 +16548,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -16505,7 +16592,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16517,7 +16604,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16530,7 +16617,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -16568,7 +16655,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16580,7 +16667,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16593,7 +16680,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -16641,7 +16728,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16653,7 +16740,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16666,7 +16753,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -16694,7 +16781,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16706,7 +16793,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16719,7 +16806,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -16782,7 +16869,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16794,7 +16881,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16807,7 +16894,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -16913,7 +17000,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16925,7 +17012,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16938,7 +17025,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *Request) GetRequestId() string {
@@ -17975,7 +18062,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17987,7 +18074,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18000,7 +18087,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -18029,7 +18116,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18041,7 +18128,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18054,7 +18141,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -18087,7 +18174,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18099,7 +18186,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18112,7 +18199,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -18177,7 +18264,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18189,7 +18276,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18202,7 +18289,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *Objection) GetKind() string {
@@ -18244,7 +18331,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18256,7 +18343,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18269,7 +18356,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *Detach) GetJob() string {
@@ -18302,7 +18389,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18314,7 +18401,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18327,7 +18414,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -18390,7 +18477,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18402,7 +18489,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18415,7 +18502,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -18453,7 +18540,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18465,7 +18552,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18478,7 +18565,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *Pipeline) GetName() string {
@@ -18528,7 +18615,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18540,7 +18627,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18553,7 +18640,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -18589,7 +18676,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18601,7 +18688,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18614,7 +18701,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -18644,7 +18731,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18656,7 +18743,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18669,7 +18756,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -18717,7 +18804,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18729,7 +18816,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18742,7 +18829,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *JobRequest) GetName() string {
@@ -18773,7 +18860,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18785,7 +18872,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18798,7 +18885,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -18841,7 +18928,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18853,7 +18940,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18866,7 +18953,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *RunRequest) GetName() string {
@@ -18906,7 +18993,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18918,7 +19005,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18931,7 +19018,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -18952,7 +19039,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18964,7 +19051,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18977,7 +19064,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -19019,7 +19106,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19031,7 +19118,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19044,7 +19131,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -19122,7 +19209,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19134,7 +19221,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19147,7 +19234,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -19184,7 +19271,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19196,7 +19283,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19209,7 +19296,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -19243,7 +19330,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19255,7 +19342,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19268,7 +19355,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -19296,7 +19383,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19308,7 +19395,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19321,7 +19408,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -19349,7 +19436,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19361,7 +19448,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19374,7 +19461,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -19410,7 +19497,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19422,7 +19509,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19435,7 +19522,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -19477,7 +19564,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19489,7 +19576,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19502,7 +19589,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -19548,7 +19635,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19560,7 +19647,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19573,7 +19660,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -19729,7 +19816,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19741,7 +19828,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19754,7 +19841,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -19788,7 +19875,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19800,7 +19887,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19813,7 +19900,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -19843,7 +19930,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19855,7 +19942,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19868,7 +19955,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -19914,7 +20001,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19926,7 +20013,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19939,7 +20026,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -19996,7 +20083,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20008,7 +20095,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20021,7 +20108,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -20065,7 +20152,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20077,7 +20164,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20090,7 +20177,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -20125,7 +20212,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20137,7 +20224,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20150,7 +20237,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -20179,7 +20266,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20191,7 +20278,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20204,7 +20291,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -20240,7 +20327,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20252,7 +20339,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20265,7 +20352,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -20320,7 +20407,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20332,7 +20419,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20345,7 +20432,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -20521,7 +20608,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20533,7 +20620,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20546,7 +20633,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -20591,7 +20678,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20603,7 +20690,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20616,7 +20703,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -20680,7 +20767,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20692,7 +20779,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20705,7 +20792,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *BookRequest) GetName() string {
@@ -20834,7 +20921,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20846,7 +20933,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20859,7 +20946,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *PingRequest) GetName() string {
@@ -20980,7 +21067,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20992,7 +21079,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21005,7 +21092,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -21098,7 +21185,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21110,7 +21197,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21123,7 +21210,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -21171,7 +21258,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21183,7 +21270,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21196,7 +21283,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -21265,7 +21352,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21277,7 +21364,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21290,7 +21377,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -21356,7 +21443,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21368,7 +21455,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21381,7 +21468,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -21688,7 +21775,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21700,7 +21787,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21713,7 +21800,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -21784,7 +21871,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21796,7 +21883,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21809,7 +21896,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -21849,7 +21936,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21861,7 +21948,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21874,7 +21961,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Run) GetId() uint64 {
@@ -21951,7 +22038,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21963,7 +22050,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21976,7 +22063,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -22109,7 +22196,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22121,7 +22208,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22134,7 +22221,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -22169,7 +22256,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22181,7 +22268,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22194,7 +22281,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *SecretView) GetName() string {
@@ -22278,7 +22365,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22290,7 +22377,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22303,7 +22390,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -22384,7 +22471,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22396,7 +22483,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22409,7 +22496,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *Fill) GetOf() string {
@@ -22467,7 +22554,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22479,7 +22566,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22492,7 +22579,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -22546,7 +22633,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22558,7 +22645,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22571,7 +22658,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *TestHold) GetId() string {
@@ -22639,7 +22726,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22651,7 +22738,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22664,7 +22751,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -22750,7 +22837,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22762,7 +22849,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22775,7 +22862,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -22827,7 +22914,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22839,7 +22926,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22852,7 +22939,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -23001,7 +23088,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23013,7 +23100,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23026,7 +23113,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -23069,7 +23156,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23081,7 +23168,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23094,7 +23181,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{221}
+	return file_orrery_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -23187,7 +23274,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23199,7 +23286,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23212,7 +23299,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{222}
+	return file_orrery_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -23257,7 +23344,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23269,7 +23356,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23282,7 +23369,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{223}
+	return file_orrery_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -23316,7 +23403,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23328,7 +23415,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23341,7 +23428,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{224}
+	return file_orrery_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -23360,7 +23447,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23372,7 +23459,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23385,7 +23472,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{225}
+	return file_orrery_proto_rawDescGZIP(), []int{226}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -23397,7 +23484,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23409,7 +23496,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23422,7 +23509,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{226}
+	return file_orrery_proto_rawDescGZIP(), []int{227}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -23434,7 +23521,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23446,7 +23533,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23459,7 +23546,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{227}
+	return file_orrery_proto_rawDescGZIP(), []int{228}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -23474,7 +23561,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23486,7 +23573,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23499,7 +23586,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{228}
+	return file_orrery_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *Archived) GetName() string {
@@ -23541,7 +23628,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23553,7 +23640,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23566,7 +23653,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{229}
+	return file_orrery_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -23646,7 +23733,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23658,7 +23745,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23671,7 +23758,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{230}
+	return file_orrery_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -23723,7 +23810,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23735,7 +23822,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23748,7 +23835,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{231}
+	return file_orrery_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -23798,7 +23885,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23810,7 +23897,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23823,7 +23910,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{232}
+	return file_orrery_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -23858,7 +23945,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23870,7 +23957,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23883,7 +23970,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{233}
+	return file_orrery_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -23962,7 +24049,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23974,7 +24061,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23987,7 +24074,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{234}
+	return file_orrery_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -24042,7 +24129,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24054,7 +24141,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24067,7 +24154,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{235}
+	return file_orrery_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -24101,7 +24188,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24113,7 +24200,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24126,7 +24213,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{236}
+	return file_orrery_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -25171,7 +25258,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\x9a\x19\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xb9\x19\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -25208,7 +25295,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04rank\x18\x1a \x01(\rR\x04rank\x12&\n" +
 	"\x05watch\x18\x1b \x01(\v2\x10.orrery.v1.WatchR\x05watch\x12\x16\n" +
 	"\x06missed\x18\x1c \x01(\bR\x06missed\x12\x14\n" +
-	"\x05early\x18\x1d \x01(\bR\x05early\x12\x14\n" +
+	"\x05early\x18\x1d \x01(\bR\x05early\x12\x1d\n" +
+	"\tovertaken\x18\x86\x03 \x01(\bR\tovertaken\x12\x14\n" +
 	"\x05pause\x18\x1e \x01(\tR\x05pause\x12\x12\n" +
 	"\x04date\x18# \x01(\x05R\x04date\x12\x1b\n" +
 	"\twaits_for\x18$ \x03(\tR\bwaitsFor\x12\x1f\n" +
@@ -25747,7 +25835,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\"7\n" +
 	"\tAskLeader\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
-	"\x06member\x18\x02 \x01(\tR\x06member\"V\n" +
+	"\x06member\x18\x02 \x01(\tR\x06member\"\x84\x01\n" +
+	"\n" +
+	"CheckRoute\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x16\n" +
+	"\x06server\x18\x03 \x01(\tR\x06server\x12\x16\n" +
+	"\x06worker\x18\x04 \x01(\tR\x06worker\x12\x1a\n" +
+	"\banswered\x18\x05 \x01(\bR\banswered\"V\n" +
 	"\rOfferAttempts\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x17\n" +
@@ -26564,7 +26659,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 279)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 280)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
@@ -26714,175 +26809,176 @@ var file_orrery_proto_goTypes = []any{
 	(*NotLeader)(nil),              // 145: orrery.v1.NotLeader
 	(*LeaderKnown)(nil),            // 146: orrery.v1.LeaderKnown
 	(*AskLeader)(nil),              // 147: orrery.v1.AskLeader
-	(*OfferAttempts)(nil),          // 148: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 149: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 150: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 151: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 152: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 153: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 154: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 155: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 156: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 157: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 158: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 159: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 160: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 161: orrery.v1.ClientReply
-	(*Request)(nil),                // 162: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 163: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 164: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 165: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 166: orrery.v1.Objection
-	(*Detach)(nil),                 // 167: orrery.v1.Detach
-	(*RenameJob)(nil),              // 168: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 169: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 170: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 171: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 172: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 173: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 174: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 175: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 176: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 177: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 178: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 179: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 180: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 181: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 182: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 183: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 184: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 185: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 186: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 187: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 188: orrery.v1.ListPart
-	(*ListRest)(nil),               // 189: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 190: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 191: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 192: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 193: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 194: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 195: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 196: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 197: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 198: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 199: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 200: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 201: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 202: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 203: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 204: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 205: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 206: orrery.v1.Response
-	(*JobRuns)(nil),                // 207: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 208: orrery.v1.Streak
-	(*Run)(nil),                    // 209: orrery.v1.Run
-	(*Count)(nil),                  // 210: orrery.v1.Count
-	(*ReadyJob)(nil),               // 211: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 212: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 213: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 214: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 215: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 216: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 217: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 218: orrery.v1.ArchiveLocation
-	(*ArchiveState)(nil),           // 219: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 220: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 221: orrery.v1.ArchiveRow
-	(*ArchiveGap)(nil),             // 222: orrery.v1.ArchiveGap
-	(*ArchiveFile)(nil),            // 223: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 224: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 225: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 226: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 227: orrery.v1.Seal
-	(*Archived)(nil),               // 228: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 229: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 230: orrery.v1.NamedView
-	(*JobView)(nil),                // 231: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 232: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 233: orrery.v1.WorkerRecord
-	(*WriteWorker)(nil),            // 234: orrery.v1.WriteWorker
-	(*AdmitWorker)(nil),            // 235: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 236: orrery.v1.ListWorkersRequest
-	nil,                            // 237: orrery.v1.Job.TagsEntry
-	nil,                            // 238: orrery.v1.Job.MetadataEntry
-	nil,                            // 239: orrery.v1.Job.LabelsEntry
-	nil,                            // 240: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 241: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 242: orrery.v1.Job.ParamsEntry
-	nil,                            // 243: orrery.v1.Job.UsesEntry
-	nil,                            // 244: orrery.v1.Each.ParamsEntry
-	nil,                            // 245: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 246: orrery.v1.Values.PlainEntry
-	nil,                            // 247: orrery.v1.Values.SealedEntry
-	nil,                            // 248: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 249: orrery.v1.Processor.ConfigEntry
-	nil,                            // 250: orrery.v1.Scope.MembersEntry
-	nil,                            // 251: orrery.v1.Scope.QuotasEntry
-	nil,                            // 252: orrery.v1.Pause.MembersEntry
-	nil,                            // 253: orrery.v1.Result.ResultsEntry
-	nil,                            // 254: orrery.v1.Handed.SealedEntry
-	nil,                            // 255: orrery.v1.Repair.ResultsEntry
-	nil,                            // 256: orrery.v1.Repair.SealedEntry
-	nil,                            // 257: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 258: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 259: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 260: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 261: orrery.v1.Parent.ResultsEntry
-	nil,                            // 262: orrery.v1.Notification.SecretsEntry
-	nil,                            // 263: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 264: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 265: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 266: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 267: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 268: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 269: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 270: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 271: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 272: orrery.v1.Confinement.MembersEntry
-	nil,                            // 273: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 274: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 275: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 276: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 277: orrery.v1.TestHold.UsesEntry
-	nil,                            // 278: orrery.v1.WorkerRecord.TagsEntry
+	(*CheckRoute)(nil),             // 148: orrery.v1.CheckRoute
+	(*OfferAttempts)(nil),          // 149: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 150: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 151: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 152: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 153: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 154: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 155: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 156: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 157: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 158: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 159: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 160: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 161: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 162: orrery.v1.ClientReply
+	(*Request)(nil),                // 163: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 164: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 165: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 166: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 167: orrery.v1.Objection
+	(*Detach)(nil),                 // 168: orrery.v1.Detach
+	(*RenameJob)(nil),              // 169: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 170: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 171: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 172: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 173: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 174: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 175: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 176: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 177: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 178: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 179: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 180: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 181: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 182: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 183: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 184: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 185: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 186: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 187: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 188: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 189: orrery.v1.ListPart
+	(*ListRest)(nil),               // 190: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 191: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 192: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 193: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 194: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 195: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 196: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 197: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 198: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 199: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 200: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 201: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 202: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 203: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 204: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 205: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 206: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 207: orrery.v1.Response
+	(*JobRuns)(nil),                // 208: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 209: orrery.v1.Streak
+	(*Run)(nil),                    // 210: orrery.v1.Run
+	(*Count)(nil),                  // 211: orrery.v1.Count
+	(*ReadyJob)(nil),               // 212: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 213: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 214: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 215: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 216: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 217: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 218: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 219: orrery.v1.ArchiveLocation
+	(*ArchiveState)(nil),           // 220: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 221: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 222: orrery.v1.ArchiveRow
+	(*ArchiveGap)(nil),             // 223: orrery.v1.ArchiveGap
+	(*ArchiveFile)(nil),            // 224: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 225: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 226: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 227: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 228: orrery.v1.Seal
+	(*Archived)(nil),               // 229: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 230: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 231: orrery.v1.NamedView
+	(*JobView)(nil),                // 232: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 233: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 234: orrery.v1.WorkerRecord
+	(*WriteWorker)(nil),            // 235: orrery.v1.WriteWorker
+	(*AdmitWorker)(nil),            // 236: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 237: orrery.v1.ListWorkersRequest
+	nil,                            // 238: orrery.v1.Job.TagsEntry
+	nil,                            // 239: orrery.v1.Job.MetadataEntry
+	nil,                            // 240: orrery.v1.Job.LabelsEntry
+	nil,                            // 241: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 242: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 243: orrery.v1.Job.ParamsEntry
+	nil,                            // 244: orrery.v1.Job.UsesEntry
+	nil,                            // 245: orrery.v1.Each.ParamsEntry
+	nil,                            // 246: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 247: orrery.v1.Values.PlainEntry
+	nil,                            // 248: orrery.v1.Values.SealedEntry
+	nil,                            // 249: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 250: orrery.v1.Processor.ConfigEntry
+	nil,                            // 251: orrery.v1.Scope.MembersEntry
+	nil,                            // 252: orrery.v1.Scope.QuotasEntry
+	nil,                            // 253: orrery.v1.Pause.MembersEntry
+	nil,                            // 254: orrery.v1.Result.ResultsEntry
+	nil,                            // 255: orrery.v1.Handed.SealedEntry
+	nil,                            // 256: orrery.v1.Repair.ResultsEntry
+	nil,                            // 257: orrery.v1.Repair.SealedEntry
+	nil,                            // 258: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 259: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 260: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 261: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 262: orrery.v1.Parent.ResultsEntry
+	nil,                            // 263: orrery.v1.Notification.SecretsEntry
+	nil,                            // 264: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 265: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 266: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 267: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 268: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 269: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 270: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 271: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 272: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 273: orrery.v1.Confinement.MembersEntry
+	nil,                            // 274: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 275: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 276: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 277: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 278: orrery.v1.TestHold.UsesEntry
+	nil,                            // 279: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	237, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	238, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	239, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	238, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	239, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	240, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	9,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	10,  // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	240, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	241, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	241, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	242, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	11,  // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	8,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	10,  // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	242, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	243, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	5,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	243, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	244, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	3,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
 	1,   // 14: orrery.v1.Job.canary:type_name -> orrery.v1.CanaryStep
 	2,   // 15: orrery.v1.Job.approval:type_name -> orrery.v1.ApprovalRule
-	244, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	245, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	246, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	247, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	245, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	246, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	247, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	248, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	12,  // 20: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	12,  // 21: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	248, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	249, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	249, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	250, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	17,  // 24: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	15,  // 25: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	250, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	251, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	16,  // 27: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	170, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	251, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	171, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	252, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	8,   // 30: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	252, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	253, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	20,  // 32: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	253, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	254, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	23,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	254, // 35: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	255, // 35: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	26,  // 36: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	27,  // 37: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	28,  // 38: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -26917,20 +27013,20 @@ var file_orrery_proto_depIdxs = []int32{
 	45,  // 67: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
 	88,  // 68: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	48,  // 69: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	167, // 70: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	168, // 71: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	168, // 70: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	169, // 71: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
 	59,  // 72: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
 	61,  // 73: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
 	73,  // 74: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
 	75,  // 75: orrery.v1.Command.release:type_name -> orrery.v1.Release
 	62,  // 76: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	224, // 77: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	225, // 78: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	226, // 79: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	227, // 80: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	228, // 81: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	234, // 82: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	217, // 83: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	225, // 77: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	226, // 78: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	227, // 79: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	228, // 80: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	229, // 81: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	235, // 82: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	218, // 83: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
 	50,  // 84: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
 	64,  // 85: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
 	65,  // 86: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
@@ -26962,15 +27058,15 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 112: orrery.v1.Manual.values:type_name -> orrery.v1.Values
 	6,   // 113: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
 	42,  // 114: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	179, // 115: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	255, // 116: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	180, // 115: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	256, // 116: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
 	6,   // 117: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	256, // 118: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	257, // 118: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
 	103, // 119: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
 	102, // 120: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	200, // 121: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	201, // 121: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
 	29,  // 122: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	201, // 123: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	202, // 123: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
 	29,  // 124: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
 	19,  // 125: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
 	53,  // 126: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
@@ -26988,7 +27084,7 @@ var file_orrery_proto_depIdxs = []int32{
 	43,  // 138: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
 	6,   // 139: orrery.v1.Undone.values:type_name -> orrery.v1.Values
 	70,  // 140: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	208, // 141: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	209, // 141: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
 	103, // 142: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
 	70,  // 143: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
 	63,  // 144: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
@@ -27003,10 +27099,10 @@ var file_orrery_proto_depIdxs = []int32{
 	126, // 153: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
 	91,  // 154: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
 	18,  // 155: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	219, // 156: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	196, // 157: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	196, // 158: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	216, // 159: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	220, // 156: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	197, // 157: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	197, // 158: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	217, // 159: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
 	96,  // 160: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
 	0,   // 161: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
 	28,  // 162: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
@@ -27019,13 +27115,13 @@ var file_orrery_proto_depIdxs = []int32{
 	101, // 169: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
 	101, // 170: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
 	70,  // 171: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	196, // 172: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	197, // 172: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
 	100, // 173: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
 	99,  // 174: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
 	65,  // 175: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
 	67,  // 176: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
 	104, // 177: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	179, // 178: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	180, // 178: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
 	106, // 179: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
 	44,  // 180: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
 	28,  // 181: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
@@ -27035,15 +27131,15 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 185: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
 	6,   // 186: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
 	28,  // 187: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	257, // 188: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	258, // 189: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	258, // 188: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	259, // 189: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
 	22,  // 190: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	259, // 191: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	260, // 191: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
 	7,   // 192: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
 	114, // 193: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
 	110, // 194: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
 	109, // 195: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	260, // 196: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	261, // 196: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
 	111, // 197: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
 	113, // 198: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
 	6,   // 199: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
@@ -27053,7 +27149,7 @@ var file_orrery_proto_depIdxs = []int32{
 	2,   // 203: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
 	28,  // 204: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
 	28,  // 205: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	261, // 206: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	262, // 206: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
 	6,   // 207: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
 	112, // 208: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
 	118, // 209: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
@@ -27073,12 +27169,12 @@ var file_orrery_proto_depIdxs = []int32{
 	94,  // 223: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
 	12,  // 224: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
 	108, // 225: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	262, // 226: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	263, // 226: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
 	103, // 227: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
 	65,  // 228: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
 	28,  // 229: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
 	28,  // 230: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	263, // 231: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	264, // 231: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
 	6,   // 232: orrery.v1.Booking.values:type_name -> orrery.v1.Values
 	28,  // 233: orrery.v1.Booking.author:type_name -> orrery.v1.Author
 	128, // 234: orrery.v1.Booking.body:type_name -> orrery.v1.Body
@@ -27088,179 +27184,179 @@ var file_orrery_proto_depIdxs = []int32{
 	18,  // 238: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
 	28,  // 239: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
 	24,  // 240: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	216, // 241: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	217, // 241: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
 	138, // 242: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	264, // 243: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	265, // 244: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	265, // 243: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	266, // 244: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
 	24,  // 245: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
 	143, // 246: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
 	5,   // 247: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	266, // 248: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	267, // 249: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	267, // 248: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	268, // 249: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
 	144, // 250: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	153, // 251: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	154, // 251: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
 	5,   // 252: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
 	24,  // 253: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	268, // 254: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	269, // 255: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	269, // 254: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	270, // 255: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
 	116, // 256: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	270, // 257: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	271, // 257: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
 	6,   // 258: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	153, // 259: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	154, // 259: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
 	22,  // 260: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	152, // 261: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	271, // 262: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	153, // 263: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	272, // 264: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	153, // 261: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	272, // 262: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	154, // 263: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	273, // 264: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
 	24,  // 265: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
 	24,  // 266: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
 	24,  // 267: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
 	24,  // 268: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
 	24,  // 269: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
 	21,  // 270: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	162, // 271: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	206, // 272: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	163, // 271: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	207, // 272: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
 	28,  // 273: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	173, // 274: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	174, // 275: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	175, // 276: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	176, // 277: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	182, // 278: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	183, // 279: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	174, // 274: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	175, // 275: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	176, // 276: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	177, // 277: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	183, // 278: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	184, // 279: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
 	81,  // 280: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	184, // 281: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	187, // 282: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	197, // 283: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	205, // 284: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	178, // 285: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	185, // 286: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	177, // 287: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	186, // 288: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	185, // 281: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	188, // 282: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	198, // 283: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	206, // 284: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	179, // 285: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	186, // 286: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	178, // 287: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	187, // 288: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
 	86,  // 289: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
 	87,  // 290: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	198, // 291: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	199, // 291: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
 	89,  // 292: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	204, // 293: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	187, // 294: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	193, // 295: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	194, // 296: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	195, // 297: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	171, // 298: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	172, // 299: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	205, // 293: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	188, // 294: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	194, // 295: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	195, // 296: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	196, // 297: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	172, // 298: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	173, // 299: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
 	31,  // 300: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	199, // 301: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	176, // 302: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	179, // 303: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	200, // 301: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	177, // 302: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	180, // 303: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
 	44,  // 304: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	180, // 305: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	181, // 306: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	200, // 307: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	181, // 305: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	182, // 306: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	201, // 307: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
 	49,  // 308: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	202, // 309: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	203, // 310: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	203, // 309: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	204, // 310: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
 	45,  // 311: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
 	88,  // 312: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	163, // 313: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	164, // 314: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	165, // 315: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	167, // 316: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	169, // 317: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	201, // 318: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	174, // 319: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	164, // 313: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	165, // 314: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	166, // 315: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	168, // 316: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	170, // 317: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	202, // 318: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	175, // 319: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
 	75,  // 320: orrery.v1.Request.release:type_name -> orrery.v1.Release
 	71,  // 321: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
 	62,  // 322: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	224, // 323: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	225, // 324: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	229, // 325: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	191, // 326: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	234, // 327: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	236, // 328: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	217, // 329: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	225, // 323: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	226, // 324: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	230, // 325: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	192, // 326: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	235, // 327: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	237, // 328: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	218, // 329: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
 	50,  // 330: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
 	64,  // 331: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
 	65,  // 332: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
 	66,  // 333: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
 	68,  // 334: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
 	76,  // 335: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	176, // 336: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	182, // 337: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	177, // 336: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	183, // 337: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
 	45,  // 338: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	273, // 339: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	274, // 339: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
 	14,  // 340: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
 	32,  // 341: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
 	29,  // 342: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
 	19,  // 343: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	274, // 344: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	173, // 345: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	174, // 346: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	275, // 344: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	174, // 345: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	175, // 346: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
 	0,   // 347: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
 	33,  // 348: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
 	6,   // 349: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
 	6,   // 350: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	275, // 351: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	276, // 352: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	188, // 353: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	190, // 354: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	190, // 355: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	276, // 351: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	277, // 352: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	189, // 353: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	191, // 354: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	191, // 355: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
 	97,  // 356: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	188, // 357: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	189, // 357: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
 	6,   // 358: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
 	128, // 359: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
 	94,  // 360: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	231, // 361: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	232, // 361: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
 	108, // 362: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
 	18,  // 363: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
 	124, // 364: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	212, // 365: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	213, // 365: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
 	131, // 366: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	207, // 367: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	210, // 368: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	230, // 369: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	208, // 367: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	211, // 368: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	231, // 369: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
 	105, // 370: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
 	103, // 371: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
 	127, // 372: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	213, // 373: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	214, // 373: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
 	7,   // 374: orrery.v1.Response.values:type_name -> orrery.v1.Value
 	126, // 375: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
 	16,  // 376: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	166, // 377: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	167, // 377: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
 	84,  // 378: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
 	72,  // 379: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	189, // 380: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	192, // 381: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	214, // 382: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	214, // 383: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	219, // 384: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	221, // 385: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	233, // 386: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	190, // 380: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	193, // 381: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	215, // 382: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	215, // 383: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	220, // 384: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	222, // 385: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	234, // 386: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
 	69,  // 387: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	209, // 388: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	208, // 389: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	211, // 390: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	210, // 388: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	209, // 389: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	212, // 390: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
 	28,  // 391: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	215, // 392: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	215, // 393: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	277, // 394: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	216, // 395: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	216, // 396: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	218, // 397: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	223, // 398: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	222, // 399: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	220, // 400: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	216, // 392: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	216, // 393: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	278, // 394: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	217, // 395: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	217, // 396: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	219, // 397: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	224, // 398: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	223, // 399: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	221, // 400: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
 	108, // 401: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
 	131, // 402: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	222, // 403: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	218, // 404: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	223, // 403: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	219, // 404: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
 	129, // 405: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
 	129, // 406: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
 	97,  // 407: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
 	98,  // 408: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
 	97,  // 409: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	150, // 410: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	151, // 410: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
 	21,  // 411: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	278, // 412: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	235, // 413: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	279, // 412: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	236, // 413: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
 	13,  // 414: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
 	4,   // 415: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
 	4,   // 416: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
@@ -27347,7 +27443,7 @@ func file_orrery_proto_init() {
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[162].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[163].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -27414,23 +27510,23 @@ func file_orrery_proto_init() {
 		(*Request_CancelItems)(nil),
 		(*Request_RepairItems)(nil),
 	}
-	file_orrery_proto_msgTypes[201].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[202].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[217].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[218].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[221].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[222].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[234].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[235].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 	}
@@ -27440,7 +27536,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   279,
+			NumMessages:   280,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

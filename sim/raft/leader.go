@@ -258,11 +258,28 @@ func (n *Node) Servers() []string { return n.cfg.Servers }
 // TransferLeadership implements [store.Log]. The target is the server with the longest log; among equals, the one
 // that answered last. Proposals are refused until the transfer completes or an election timeout has passed.
 func (n *Node) TransferLeadership() {
-	if n.role != leader || n.lead.transferee != nil || len(n.peers) == 0 || n.host.Chance("raft/no-transfer") {
+	if len(n.peers) > 0 {
+		n.transferTo(n.successor())
+	}
+}
+
+var _ store.TargetedLog = (*Node)(nil)
+
+// TransferLeadershipTo implements [store.TargetedLog].
+func (n *Node) TransferLeadershipTo(server string) {
+	for _, p := range n.peers {
+		if p.name == server {
+			n.transferTo(p)
+		}
+	}
+}
+
+func (n *Node) transferTo(successor *peer) {
+	if n.role != leader || n.lead.transferee != nil || n.host.Chance("raft/no-transfer") {
 		return
 	}
 	n.host.Probe(probeTransferBegun)
-	n.lead.transferee = n.successor()
+	n.lead.transferee = successor
 	n.lead.until = n.host.Now() + n.cfg.ElectionTimeout.Hi
 	n.maybeTimeoutNow()
 	n.settle()

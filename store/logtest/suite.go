@@ -12,8 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Cluster is a set of servers, each with a log, and their clock. Servers are numbered from 0 and
-// are initially down.
+// Cluster is a set of servers, each with a log, and their clock. Servers are numbered from 0, in
+// the order of their names, and are initially down.
 type Cluster interface {
 	// Listen sets the function that receives the logs' messages, for all actors of a server. It
 	// is called once, first. Messages only arrive during Until, one at a time and in log order.
@@ -58,6 +58,7 @@ func Run(t *testing.T, newCluster func(t *testing.T, servers int) Cluster) {
 		{"a leader that is cut off loses leadership", testCutOff},
 		{"a quorum check proves leadership", testVerify},
 		{"leadership is handed over on request", testTransfer},
+		{"leadership is handed to the server that is named", testTargetedTransfer},
 		{"a snapshot and a tail equal the replay", testSnapshot},
 		{"a server far behind gets a snapshot", testFarBehind},
 		{"the log continues after a restart", testRestart},
@@ -402,6 +403,24 @@ func testTransfer(s *suite) {
 	next := s.leader(s.all()...) // may be the old one again
 	s.applied(append(proposals, s.propose(next, 5)...), s.all()...)
 	s.same(s.all()...)
+}
+
+// testTargetedTransfer demands nothing of a log that is no [store.TargetedLog].
+func testTargetedTransfer(s *suite) {
+	for _, next := range s.all() {
+		leads := func() bool { return s.Server(next).Leading != 0 }
+		for tries := 0; !leads(); tries++ { // a request may have no effect
+			log, ok := s.cluster.Log(s.leader(s.all()...)).(store.TargetedLog)
+			if !ok {
+				return
+			}
+			if tries == 10 {
+				s.Fatalf("leadership is not handed to server %d", next)
+			}
+			log.TransferLeadershipTo(slices.Sorted(slices.Values(log.Servers()))[next])
+			s.within(patience/10, leads)
+		}
+	}
 }
 
 func testSnapshot(s *suite) {

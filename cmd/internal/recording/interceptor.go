@@ -200,6 +200,15 @@ func (l logInterceptor) TransferLeadership() {
 	l.log.TransferLeadership()
 }
 
+func (l logInterceptor) TransferLeadershipTo(server string) {
+	l.effects.act(actTransfer)
+	if log, ok := l.log.(store.TargetedLog); ok {
+		log.TransferLeadershipTo(server)
+	} else {
+		l.log.TransferLeadership()
+	}
+}
+
 func (l logInterceptor) Servers() []string {
 	servers := l.log.Servers()
 	l.servers = append(l.servers, servers)

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // below is an actor's Env and ports, and records the calls to them.
@@ -30,6 +31,7 @@ func (p *below) Emit(any)                                     { p.ask("Emit") }
 func (p *below) Propose(seq, term uint64, entry []byte)       { p.ask("Propose", seq, term, entry) }
 func (p *below) Verify(seq, term uint64)                      { p.ask("Verify", seq, term) }
 func (p *below) TransferLeadership()                          { p.ask("TransferLeadership") }
+func (p *below) TransferLeadershipTo(server string)           { p.ask("TransferLeadershipTo " + server) }
 func (*below) Servers() []string                              { return []string{"m1", "m2"} }
 func (p *below) Applied(index uint64)                         { p.ask("Applied", index) }
 func (p *below) SnapshotChunk(id, i uint64, b []byte, l bool) { p.ask("SnapshotChunk", id, i, b, l) }
@@ -82,6 +84,10 @@ func TestAllActsAreRecorded(t *testing.T) {
 		},
 		{func() { p.Log.Verify(5, 2) }, "verify leadership, question 5 in term 2", "Verify5 2"},
 		{func() { p.Log.TransferLeadership() }, "hand over leadership", "TransferLeadership"},
+		{
+			func() { p.Log.(store.TargetedLog).TransferLeadershipTo("s2") },
+			"hand over leadership", "TransferLeadershipTo s2",
+		},
 		{func() { p.Log.Applied(6) }, "applied up to 6", "Applied6"},
 		{func() { p.Log.SnapshotChunk(8, 6, []byte{1}, true) }, "a piece of snapshot 8", "SnapshotChunk8 6 [1] true"},
 		{func() { p.Log.Restored(8, nil) }, "restored snapshot 8: done", "Restored8 <nil>"},

@@ -286,6 +286,20 @@ func (l *Log) TransferLeadership() {
 	}
 }
 
+var _ store.TargetedLog = (*Log)(nil)
+
+// TransferLeadershipTo implements [store.TargetedLog]. It has no effect during a restore either.
+func (l *Log) TransferLeadershipTo(server string) {
+	if l.replacing.Load() || server == l.cfg.Self {
+		return
+	}
+	for _, s := range l.voters() {
+		if string(s.ID) == server {
+			l.raft.LeadershipTransferToServer(s.ID, s.Address) // may have no effect
+		}
+	}
+}
+
 // transfer hands over to the server that replied last: raft might choose a dead one with a long log.
 func (l *Log) transfer() {
 	l.mu.Lock()
