@@ -94,8 +94,9 @@ var mayImport = map[string][]string{
 	"sim/scenario":           {"."},
 	"sim/search":             {".", "netsim", "sim/scenario"},
 	"sim/shrink":             {"sim/scenario"},
-	"sim/promise":            {".", "proto", "proto/orrerypb", "store"},
-	"sim/internal/reference": {"sim/scenario"},
+	"sim/promise":            {".", "proto", "proto/orrerypb", "store", "sim/internal/oracle"},
+	"sim/internal/oracle":    {},
+	"sim/internal/reference": {"sim/scenario", "sim/internal/oracle"},
 	"sim/blackbox":           {"proto/orrerypb", "sim/scenario", "sim/promise", "sim/internal/reference"},
 	"sim/script": {
 		".", "internal/attention", "proto", "proto/orrerypb", "store", "netsim", "sim/scenario", "sim/promise", "sim/blackbox",

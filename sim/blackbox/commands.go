@@ -281,7 +281,8 @@ func (j *judge) chain(key *orrerypb.OutboxKey, e *effects) {
 		return f.Job == job && (f.Root() == parent || slices.Contains(f.Parents, parent))
 	})
 	if i < 0 {
-		j.breach("%s ran after execution %d, but nothing in that chain starts it", job.Name, key.GetParent())
+		j.breach("%s ran after execution %d, but nothing in that chain starts it",
+			mention{Subject: reference.Subject{Job: job, Run: parent}, text: job.Name}, key.GetParent())
 		return
 	}
 	step := reference.Subject{Kind: reference.Chain, Job: job, Follow: j.ref.Follows()[i]}
@@ -352,7 +353,7 @@ func (j *judge) start(r *reference.Run, e *effects) {
 	step := reference.Subject{Kind: reference.Start, Job: r.Job, Run: r}
 	j.spent[r] += j.lateness(step)
 	prompt := j.mustBePrompt(step, members...)
-	j.check(j.ref.Assign(r, members), "%s was given to %v", j.name(r), members)
+	j.check(j.ref.Assign(r, members), "%s was given to %v", j.startOf(r), members)
 	j.check(j.ref.NoteAway(r, away), "%s has listed %v as away", j.name(r), away)
 	for i := 0; i < len(attempts) && j.going(); i++ {
 		if slot := int(attempts[i].GetSlot()); slot < len(r.Parts) && r.Parts[slot].State == reference.Assigned {

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/internal/reference"
 	"github.com/orrery-scheduler/orrery/sim/promise"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // effects are the events of an entry, as far as the reference has not accounted for them.
@@ -111,7 +112,7 @@ func (j *judge) matchRuns(e *effects) {
 			j.breach("%s had to be skipped, but the cluster skipped those to %s", j.name(r), promise.Moment(through))
 		}
 		if date := dateOf(birth.GetDate()); birth.GetKind() == "execution_created" && date != r.Date {
-			j.breach("%s is for %s instead of %s", j.name(r), date, r.Date)
+			j.breach("%s is for %s instead of %s", j.name(r).under(scenario.Waits), date, r.Date)
 		}
 	}
 }
@@ -120,11 +121,12 @@ func (j *judge) instead(e *effects) string {
 	if len(e.births) == 0 {
 		return ""
 	}
-	return "; the cluster created " + j.describe(e.births[0])
+	return "; the cluster created " + j.describe(e.births[0]).text
 }
 
-func (j *judge) describe(birth *orrerypb.Event) string {
+func (j *judge) describe(birth *orrerypb.Event) mention {
 	r := &reference.Run{
+		Job:     j.jobs[birth.GetUid()],
 		Def:     j.jobs[birth.GetUid()].Version,
 		Cause:   causes[birth.GetCause()],
 		Due:     j.time(birth.GetDueNs()),
@@ -152,7 +154,7 @@ func (j *judge) matchEnds(e *effects) {
 	}
 	if first != nil && j.going() {
 		j.breach("%s ended as %s without a reason",
-			j.name(j.runs[first.GetExecution()]), ending(outcomes[first.GetOutcome()], first.GetReason()))
+			j.endOf(j.runs[first.GetExecution()], first), ending(outcomes[first.GetOutcome()], first.GetReason()))
 	}
 }
 
@@ -163,10 +165,10 @@ func (j *judge) matchClosed(e *effects) {
 		delete(j.spent, r)
 		switch outcome := outcomes[end.GetOutcome()]; {
 		case end == nil:
-			j.breach("%s had to end as %s, but stayed open", j.name(r), ending(r.Outcome, r.Reason))
+			j.breach("%s had to end as %s, but stayed open", j.endOf(r, end), ending(r.Outcome, r.Reason))
 		case outcome != r.Outcome || (r.Reason != "" && end.GetReason() != r.Reason):
 			j.breach("%s had to end as %s, but ended as %s",
-				j.name(r), ending(r.Outcome, r.Reason), ending(outcome, end.GetReason()))
+				j.endOf(r, end), ending(r.Outcome, r.Reason), ending(outcome, end.GetReason()))
 		}
 	}
 	e.closed = len(j.ref.Closed)

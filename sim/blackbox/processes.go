@@ -104,24 +104,32 @@ func (j *judge) checkLaunch(part *reference.Part, p *promise.Process) {
 	if j.steady && !j.recall.on && part == r.Parts[0] && part.N == 1 {
 		j.judged++
 	}
-	if r.Recalled {
-		return
-	}
-	values, err := part.Values()
 	switch {
 	case p.Member != part.Member:
 		j.breach("%s started on %s instead of %s", j.name(r), p.Member, part.Member)
-	case j.history.RealTime: // the log of real processes has none of the following
-	case p.Date != 0 && p.Date.String() != r.Date:
-		j.breach("%s got the date %s instead of %s", j.name(r), p.Date, r.Date)
-	case p.Cause.String() != string(r.Cause):
+	case dateOf(int32(p.Date)) != r.Date && (p.Date != 0 || !j.history.Upgrade): // an earlier release passes none on
+		j.breach("%s got the date %s instead of %s", j.name(r).under(scenario.Waits), p.Date, r.Date)
+	case p.Cause.String() != string(r.Cause) && !r.Recalled && !j.history.RealTime:
 		j.breach("%s got the cause %s", j.name(r), p.Cause)
+	default:
+		j.checkValues(part, p)
+	}
+}
+
+// checkValues compares the item and the parameters of a process. Real ones do not log their index.
+func (j *judge) checkValues(part *reference.Part, p *promise.Process) {
+	values, err := part.Values()
+	run, item := j.name(part.Run), part.Run.Def.Each.Name
+	switch {
 	case err != nil:
-		j.breach("%s started, but %v", j.name(r), err)
+		j.breach("%s started, but %v", run.under(scenario.Handed), err)
+	case p.Params[item] != values[item]:
+		j.breach("%s got the item %q instead of %q", run.under(scenario.EachItemOnce), p.Params[item], values[item])
 	case !maps.Equal(p.Params, values):
-		j.breach("%s got the values %v instead of %v", j.name(r), p.Params, values)
-	case p.Total != 0 && (p.Index != part.Index || p.Total != part.Total):
-		j.breach("%s got the index %d of %d instead of %d of %d", j.name(r), p.Index, p.Total, part.Index, part.Total)
+		j.breach("%s got the values %v instead of %v", run.under(scenario.Handed), p.Params, values)
+	case p.Total != 0 && (p.Index != part.Index || p.Total != part.Total) && (part.Run.FansOut() || !part.Run.Recalled):
+		j.breach("%s got the index %d of %d instead of %d of %d",
+			run.under(scenario.EachItemOnce), p.Index, p.Total, part.Index, part.Total)
 	}
 }
 
@@ -158,7 +166,7 @@ func (j *judge) finish(fence uint64, w *orrerypb.Result) {
 		j.check(
 			j.ref.Report(part, result),
 			"%s ended on %s with %q",
-			j.name(part.Run),
+			j.name(part.Run).under(byReason[result.Reason]...),
 			part.Member,
 			cmp.Or(result.Reason, "success"),
 		)

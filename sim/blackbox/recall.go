@@ -61,6 +61,7 @@ func (j *judge) recallCommit(c *promise.Commit) bool {
 			j.recallUnplaced(item)
 		}
 	}
+	j.checkFollowUps(c)
 	j.ref.RecallDueParts()
 	j.ref.Now = j.now - j.clock.behind()
 	j.tryTakeOver()
@@ -99,6 +100,7 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 		}
 	}
 	if r := j.runs[e.GetExecution()]; r != nil && r.Phase != reference.Closed {
+		j.checkRecalled(r, e)
 		j.recallChange(c, r, e)
 	}
 }

@@ -26,6 +26,13 @@ import (
 func Timely(
 	s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location,
 ) promise.Verdict {
+	return Compare(s, h, limit, zone).Timely
+}
+
+// Compare is like [Timely], and also says which other promises the difference breaks.
+func Compare(
+	s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location,
+) promise.Comparison {
 	if limit == 0 && h.RealTime {
 		limit = 5 * time.Second
 	}
@@ -35,7 +42,7 @@ func Timely(
 	if j.unreadable != nil {
 		v.Notes = []string{j.unreadable.Error()}
 	}
-	return v
+	return j.comparison(v)
 }
 
 // judge leads the reference scheduler along a history. It stops at the first difference, since all later ones may
@@ -62,6 +69,7 @@ type judge struct {
 	spent    map[*reference.Run]time.Duration // how much of the limit the steps before a start have used
 
 	recall recall
+	about  mention // in the difference
 
 	judged     int
 	found      []promise.Evidence
@@ -137,6 +145,7 @@ func (j *judge) going() bool { return j.found == nil && j.unreadable == nil }
 func (j *judge) breach(format string, args ...any) {
 	if j.going() {
 		j.found = append(j.found, promise.Evidence{At: j.now, Text: fmt.Sprintf(format, args...)})
+		j.about = mentioned(args)
 	}
 }
 
@@ -218,7 +227,8 @@ func (j *judge) demand(until time.Duration) {
 		}
 		if overdue < wake {
 			j.now = overdue + j.clock.behind()
-			j.breach("%s: the cluster had to %s at %s, and had not by %s", j.subject(first.Subject), first.Kind,
+			j.breach("%s: the cluster had to %s at %s, and had not by %s",
+				j.step(first.Subject), first.Kind,
 				promise.Moment(j.seen[first.Subject].due+j.clock.behind()), promise.Moment(j.now))
 		}
 		j.ref.Now = wake
@@ -290,7 +300,7 @@ func (j *judge) subject(of reference.Subject) string {
 	case of.Part != nil:
 		return fmt.Sprintf("%s on %s", j.name(of.Run), of.Part.Member)
 	case of.Run != nil:
-		return j.name(of.Run)
+		return j.name(of.Run).text
 	case of.Job == nil:
 		return "all jobs"
 	}

@@ -82,9 +82,9 @@ func TestWhenStartsAreDemanded(t *testing.T) {
 }
 
 func TestAScheduleThatTheReferenceCannotReadIsNamed(t *testing.T) {
-	s := parse(t, "members 1 server\nlasts 1m\njob a cron \"~ * * * * *\"")
+	s := parse(t, "members 1 server\nlasts 1m\njob a cron \"@after 2026-01-05T00:00:30Z <PT2H\"")
 	v := blackbox.Timely(s, run(t, s, 1), 0, zone)
-	if len(v.Notes) != 1 || !strings.Contains(v.Notes[0], `job a: the reference scheduler cannot read "~"`) {
+	if len(v.Notes) != 1 || !strings.Contains(v.Notes[0], `job a: the reference scheduler cannot read "@after`) {
 		t.Errorf("notes: %q", v.Notes)
 	}
 }

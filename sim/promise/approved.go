@@ -2,7 +2,6 @@ package promise
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -63,11 +62,11 @@ func (x *execution) gotMembers() point {
 
 // approvalFault says why the last approval of an execution does not allow it to start, or returns "".
 func (t *checker) approvalFault(x *execution, rule orrery.Approval) string {
-	yes, parents := x.approval, t.heritageOf(x).parents
+	yes, parents := x.approval, t.parentsOf(x)
 	switch {
 	case !yes.before(x.gotMembers()):
 		return "nobody had approved it"
-	case t.proposal(x, yes.version) != t.proposal(x, x.version):
+	case yes.version.proposal() != x.version.proposal():
 		return fmt.Sprintf("version %d was approved, and it ran version %d", yes.version.number, x.version.number)
 	case slices.ContainsFunc(parents, func(parent *execution) bool { return yes.before(parent.created) }):
 		return "a repair had replaced its parent since the approval"
@@ -77,29 +76,17 @@ func (t *checker) approvalFault(x *execution, rule orrery.Approval) string {
 	return ""
 }
 
-// proposal describes what an execution would run under a version.
-func (t *checker) proposal(x *execution, v *version) string {
-	under, def := *x, v.def
-	under.version = v
-	text := fmt.Sprintln(def.Executor, def.ExecutorConfig, def.Scope(), def.Tags, def.Targets, def.MemberOf,
+// proposal describes what a version runs. The reference scheduler compares the values and the items.
+func (v *version) proposal() string {
+	def := v.def
+	return fmt.Sprintln(def.Executor, def.ExecutorConfig, def.Scope(), def.Tags, def.Targets, def.MemberOf,
 		def.Canary, def.Parallel, def.StopAfter, def.StopAfterPercent)
-	if t.Opening != nil {
-		return text // earlier values are not known
-	}
-	for _, name := range slices.Sorted(maps.Keys(def.Params)) {
-		value, _ := t.valueOf(&under, nil, name, def.Params[name])
-		text += fmt.Sprintln(name, value)
-	}
-	if x.continues() == nil && x.original().named == nil {
-		text += fmt.Sprintln(t.listOf(&under))
-	}
-	return text
 }
 
 // hasStarted reports whether a person has asked for an execution, the one that it repeats, or one before it.
 func (t *checker) hasStarted(person string, x *execution) bool {
 	return x.author == person || (x.repairs != nil && x.repairs.author == person) ||
-		slices.ContainsFunc(t.heritageOf(x).parents, func(parent *execution) bool { return parent.author == person })
+		slices.ContainsFunc(t.parentsOf(x), func(parent *execution) bool { return parent.author == person })
 }
 
 // unansweredTooLong reports whether an execution had waited for an approval as long as it may when it was skipped.

@@ -1,13 +1,6 @@
 package promise
 
-import (
-	"cmp"
-	"fmt"
-	"strings"
-
-	"github.com/orrery-scheduler/orrery"
-	wire "github.com/orrery-scheduler/orrery/proto"
-)
+import "math"
 
 // calendar compares the decisions for each job with an oracle: each fired due time, both
 // ends of each skipped span, and each next due time left by a decision or a write must be
@@ -25,21 +18,9 @@ func calendar(t *checker) {
 type calendarWalk struct {
 	*checker
 	job     *job
-	version *version // current; nil: none so far
-	oracle  *oracle  // nil: the schedule is invalid
-	latest  int64    // decided so far
-}
-
-// oracleKey identifies everything a schedule depends on. Jobs and versions with the same key
-// share an oracle.
-type oracleKey struct {
-	schedule, zone string
-	drawn          hashSource
-	dst            orrery.DST
-	from, until    int64
-	created, reach int64  // only for @every, which counts from then
-	days           string // with for_date
-	calendars      *calendars
+	version *version   // current; nil: none so far
+	oracle  *timetable // nil: the schedule is invalid
+	latest  int64      // decided so far
 }
 
 func (w *calendarWalk) walk() {
@@ -83,7 +64,7 @@ func (w *calendarWalk) written(v *version) {
 // version was written: it must still be fired unless it was decided before. 0 if there is
 // none.
 func (w *calendarWalk) onlyDue(v *version) int64 {
-	only := w.oracle.next(firstDay * dayNanos)
+	only := w.oracle.next(math.MinInt64)
 	if only <= w.latest || w.oracle.next(only) != 0 || only <= v.stamp-int64(v.def.MisfirePolicy(v.config).After) {
 		return 0
 	}
@@ -92,48 +73,11 @@ func (w *calendarWalk) onlyDue(v *version) int64 {
 
 func (w *calendarWalk) read(v *version) {
 	var err error
-	w.oracle, err = w.ledger().oracleOf(v)
+	w.oracle, err = w.ledger().timetableOf(v)
 	if err != nil {
 		w.violation(v.at, "%s was written at %s with an invalid schedule, %q: %v",
 			w.job.name, moment(v.at), v.def.Schedule, err)
 	}
-}
-
-// oracleOf returns the oracle of a version. An oracle lists whole days, so all promises share them.
-func (l *ledger) oracleOf(v *version) (*oracle, error) {
-	key := oracleKey{
-		schedule: v.def.Schedule,
-		zone:     cmp.Or(v.def.Timezone, v.config.Zone),
-		dst:      v.def.DST,
-		from:     unixNanos(v.def.StartsAt),
-		until:    unixNanos(v.def.ExpiresAt),
-	}
-	if !v.def.Days.IsZero() || v.def.ForDate != orrery.ForSame {
-		key.days = fmt.Sprint(v.def.Days, v.def.ForDate, v.def.Rules, v.def.Former)
-		key.calendars = v.calendars
-	}
-	if strings.Contains(key.schedule, "~") {
-		key.drawn = hashSourceOf(v.def, v.config)
-	}
-	if strings.Contains(key.schedule, "@every") {
-		key.created = v.job.created
-		key.reach = v.reach
-	}
-	if o := l.oracles[key]; o != nil {
-		return o, nil
-	}
-	o, err := newOracle(v.def, v.config, key.calendars, wire.Time(v.job.created), v.reach)
-	if err != nil {
-		return nil, err
-	}
-	if c := key.calendars; c != nil && c.former != nil {
-		former := *v
-		former.calendars = c.former
-		o.edited = c.edited
-		o.former, _ = l.oracleOf(&former)
-	}
-	l.oracles[key] = o
-	return o, nil
 }
 
 // decided checks a decision: starting from its head, fired due times and skipped spans must

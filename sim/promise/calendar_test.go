@@ -118,7 +118,7 @@ func silentFor(j orrery.Job, from, to time.Duration) func(*model) {
 
 // TestCalendarIsCheap bounds the cost of three days of a job that is due every second.
 func TestCalendarIsCheap(t *testing.T) {
-	o, err := newOracle(
+	o, err := newTimetable(
 		orrery.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, orrery.ClusterConfig{}, nil, epoch, 0,
 	)
 	if err != nil {
@@ -135,7 +135,7 @@ func TestCalendarIsCheap(t *testing.T) {
 }
 
 func BenchmarkOracle(b *testing.B) {
-	o, err := newOracle(
+	o, err := newTimetable(
 		orrery.Job{Schedule: "* * * * * *", Timezone: "Europe/Berlin"}, orrery.ClusterConfig{}, nil, epoch, 0,
 	)
 	if err != nil {

@@ -184,14 +184,14 @@ func (l *ledger) windows(c *catalog, covers coverage, from, to int64) (all []win
 			Days:     p.Days,
 			Compat:   orrery.CompatNone,
 		}
-		o, err := l.oracleOf(&version{
+		o, err := l.timetableOf(&version{
 			job:       &job{created: unixNanos(p.From)},
 			def:       starts,
 			config:    c.config,
 			calendars: c.calendars,
 		})
 		if err == nil {
-			for start := o.nextAsEdited(from - int64(p.For)); start != 0 && start <= to; start = o.nextAsEdited(start) {
+			for start := o.Next(from - int64(p.For)); start != 0 && start <= to; start = o.Next(start) {
 				add(start, start+int64(p.For))
 			}
 		}

@@ -28,7 +28,7 @@ func chainOnce(t *checker) {
 func walkChains(t *checker) *chainWalk {
 	w := &chainWalk{
 		checker:       t,
-		heritages:     map[orrery.ExecutionID]heritage{},
+		parents:       map[orrery.ExecutionID][]*execution{},
 		currentSince:  t.raised(currentValuesFrom),
 		decided:       map[*execution]bool{},
 		current:       map[orrery.UID]*version{},
@@ -53,7 +53,7 @@ func walkChains(t *checker) *chainWalk {
 			}
 			tr.repaired = true
 			if old := f.repair.repairs; old != nil && !slices.Contains(tr.chained, f.repair) {
-				w.inherit(tr, f.repair, w.heritages[old.id])
+				w.inherit(tr, f.repair, w.parents[old.id])
 			}
 		}
 	}
@@ -68,9 +68,9 @@ type chainWalk struct {
 	trees         map[orrery.ExecutionID]*tree
 	requiredByKey map[chainKey]*requiredDecision
 	required      []*requiredDecision
-	heritages     map[orrery.ExecutionID]heritage // of each child, and its repairs
-	currentSince  time.Duration                   // see currentValuesFrom
-	decided       map[*execution]bool             // the children that a decision has created, required or not
+	parents       map[orrery.ExecutionID][]*execution // of each child, and its repairs
+	currentSince  time.Duration                       // see currentValuesFrom
+	decided       map[*execution]bool                 // the children that a decision has created, required or not
 }
 
 // tree has the executions that follow from a root execution.
@@ -80,18 +80,17 @@ type tree struct {
 	ended    []*execution
 	decided  []orrery.UID
 	repaired bool
-	chained  []*execution      // those with parents
-	values   map[string]string // of the root
+	chained  []*execution // those with parents
 }
 
 // requiredDecision is a required chain decision.
 type requiredDecision struct {
-	key   chainKey
-	child *version
-	heritage
-	tree  *tree
-	at    time.Duration
-	taken *chainDecision // nil: not yet taken
+	key     chainKey
+	child   *version
+	parents []*execution
+	tree    *tree
+	at      time.Duration
+	taken   *chainDecision // nil: not yet taken
 }
 
 func (w *chainWalk) written(v *version) {
@@ -216,7 +215,7 @@ func satisfies(on orrery.NeedOn, outcome orrery.Outcome) bool {
 
 func (w *chainWalk) require(tr *tree, child *version, parent orrery.ExecutionID, parents []*execution) {
 	d := &requiredDecision{
-		key: chainKey{parent, child.job.uid}, child: child, heritage: w.heritageFor(child.job, tr, parents), tree: tr,
+		key: chainKey{parent, child.job.uid}, child: child, parents: parents, tree: tr,
 		at: parents[len(parents)-1].closed.at,
 	}
 	tr.open = tr.open + 1
@@ -247,7 +246,7 @@ func (w *chainWalk) chained(s *chainDecision, p point) {
 		return
 	}
 	d.taken = s
-	w.inherit(d.tree, x, d.heritage)
+	w.inherit(d.tree, x, d.parents)
 	w.checkRefusal(x)
 }
 
@@ -304,6 +303,31 @@ func (w *chainWalk) checkOrder(parent, child *execution) bool {
 					child.id, c.Job, c.Member, moment(c.Started), parent.id, p.Job, p.Member, w.span(p))
 				return true
 			}
+		}
+	}
+	return false
+}
+
+// itemsGoOnFrom is the version of Apply since which items continue in the next job.
+const itemsGoOnFrom = 8
+
+// followsItems reports whether a definition asks for the items of a job.
+func followsItems(def orrery.Job, job string) bool {
+	_, isParam := def.Params[job]
+	return def.Each.From == job && !isParam && slices.ContainsFunc(def.Needs, func(n orrery.Need) bool {
+		return n.Job == job && (n.On == orrery.NeedSuccess || n.On == orrery.NeedAlways)
+	})
+}
+
+// handsItemsTo reports whether an execution that has failed has items for a job all the same.
+func (x *execution) handsItemsTo(def orrery.Job) bool {
+	if !isFailure(x.outcome) || !x.handsOnItems || !followsItems(def, x.job.name) {
+		return false
+	}
+	succeeded := func(a *attempt) bool { return a.outcome == orrery.OutcomeSucceeded && a.ended.before(x.closed) }
+	for y := x; y != nil; y = y.repairs {
+		if slices.ContainsFunc(y.attempts, succeeded) || (y.marked != nil && !y.marked.GetSkip()) {
+			return true
 		}
 	}
 	return false

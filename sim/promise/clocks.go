@@ -326,7 +326,7 @@ func (w *timekeeping) early(j *job, d *decision, last int64) {
 
 // walk checks that each due time of a version was decided when it came, or when its pause ended.
 func (w *timekeeping) walk(v *version, end time.Duration, held spans, paused bool) {
-	o, err := w.ledger().oracleOf(v)
+	o, err := w.ledger().timetableOf(v)
 	if err != nil {
 		return // the calendar reports it
 	}

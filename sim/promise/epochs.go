@@ -119,6 +119,7 @@ func (h *History) stoppedAt(now time.Duration) *History {
 	stopped.End = now
 	stopped.Stopped = true
 	stopped.Breaks = nil
+	stopped.compared = nil
 	stopped.Processes = slices.Clone(h.Processes)
 	stopped.Requests = slices.Clone(h.Requests)
 	stopped.Leaders = slices.Clone(h.Leaders)
@@ -285,6 +286,7 @@ var reaches = map[string]reach{
 
 	"timely": firstEpoch, "booked": firstEpoch, "handed": firstEpoch, "foretold": firstEpoch,
 	"each-item-once": firstEpoch, "items-go-on": firstEpoch, "jobs-linearizable": firstEpoch,
+	"waits": firstEpoch, "backfilled": firstEpoch, "mended": firstEpoch, "heard": firstEpoch,
 }
 
 // alsoLeftOut has what else a checker leaves out in the epochs after the first.
@@ -292,7 +294,6 @@ var alsoLeftOut = map[string]string{
 	"every-due-decided-once": "the due times that a restore skips, and @reboot after it",
 	"chain-once":             "the search for missing decisions after a restore",
 	"archived":               "the rows that a new cluster writes again, and those of a lost one that arrive after the rebuild",
-	"paused":                 "pause-after after a restore",
 }
 
 // InEpochs returns the verdict of a promise's checker on a history that may have breaks, with notes on what could not

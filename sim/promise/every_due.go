@@ -45,7 +45,7 @@ type dueWalk struct {
 	job      *job
 	version  *version         // in force; nil: none
 	schedule *orrery.Schedule // nil: nothing is due
-	oracle   *oracle          // replaces the schedule for a job with days
+	oracle   *timetable       // replaces the schedule for a job with days
 	cursor   int64            // stamp up to which due times were checked
 	latest   int64            // the latest decided due time
 	missed   []missed
@@ -102,7 +102,7 @@ func (w *dueWalk) written(v *version) {
 	w.version = v
 	w.oracle = nil
 	if !v.def.Days.IsZero() {
-		w.oracle, _ = w.ledger().oracleOf(v)
+		w.oracle, _ = w.ledger().timetableOf(v)
 	}
 	if v.def.Disabled {
 		w.schedule = nil
@@ -197,8 +197,11 @@ func (w *dueWalk) decided(d *decision) {
 
 // firesOnce checks that a due time fires unless it has before, whatever the clocks did.
 func (w *dueWalk) firesOnce(d *decision, e element) {
+	hadFired := func(due int64) bool { // a run that was open at the step stays decided, even if it is skipped later
+		return w.job.hadFired(due, d.point) || (w.stepped.happened() && w.job.hadFired(due, w.stepped))
+	}
 	switch first := w.job.firedBefore(e.due, d.point); {
-	case e.passed && (!w.job.hadFired(e.due, d.point) || (e.to != 0 && !w.job.hadFired(e.to, d.point))):
+	case e.passed && (!hadFired(e.due) || (e.to != 0 && !hadFired(e.to))):
 		w.violation(d.at, "%s passed over %s at %s, which had not fired",
 			w.job.name, moment(w.wall(e.due)), moment(d.at))
 	case e.execution != nil && first != nil && e.due > w.cursor: // else element reports it
@@ -442,7 +445,11 @@ func (p policy) span(e element) {
 // checkSkip checks the reason of an execution that a policy skipped against the current overlap
 // policy and the executions open at that time.
 func (t *checker) checkSkip(x *execution) {
-	if x.outcome != orrery.OutcomeSkipped || x.elsewhere() { // the promise pinged-or-missed checks those
+	if x.outcome != orrery.OutcomeSkipped {
+		return
+	}
+	if x.elsewhere() {
+		t.checkUnpinged(x)
 		return
 	}
 	if x.gaveWay() {
@@ -493,5 +500,15 @@ func (t *checker) checkSkip(x *execution) {
 		x.reason != orrery.ReasonUnapproved:
 		t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, but no other was open",
 			x.id, x.job.name, moment(x.closed.at), x.reason)
+	}
+}
+
+// checkUnpinged checks that a due time of a job elsewhere was not given up early.
+func (t *checker) checkUnpinged(x *execution) {
+	t.checks++
+	limit := cmp.Or(x.version.def.StartDeadline, time.Hour)
+	if x.cause == orrery.CauseScheduled && !t.tooLate(x, x.closed, limit) && !x.superseded() {
+		t.violation(x.closed.at, "execution %d of %s was reported as missed at %s, before its start_deadline",
+			x.id, x.job.name, moment(x.closed.at))
 	}
 }

@@ -149,7 +149,13 @@ func (t *checker) checkUnplaced() {
 			since = x.firstPermitted()
 		}
 		// The wait begins with the decision, however long its entry takes to be committed.
-		if waited := at - since.wrote; waited < patience-patience/10 { // a clock may be this much too fast
+		waited := at - since.wrote
+		commits := t.ledger().commits
+		report := commits[slices.IndexFunc(commits, func(p point) bool { return p.at == at })]
+		if report.set == since.set {
+			waited = max(waited, time.Duration(report.stamp-since.stamp))
+		}
+		if waited < patience-patience/10 { // a clock may be this much too fast
 			t.violation(at, "execution %d of %s was reported to have no member after %v; it may wait %v for one",
 				x.id, x.job.name, waited, patience)
 		}

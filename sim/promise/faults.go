@@ -107,6 +107,28 @@ func (h *History) excusedPeriods(counts func(*Fault) bool) spans {
 	return join(all)
 }
 
+// outOfReach returns when a fault of a member or a server, or an election, may have kept a leader's messages from the
+// member.
+func (h *History) outOfReach(member string) spans {
+	const reconnect = 10 * time.Second // for an election, and for gossip to find a member again
+	var all []span
+	for i := range h.Faults {
+		if f := &h.Faults[i]; h.hitsServer(f) || slices.Contains(f.Members, member) {
+			to := h.End
+			if f.To >= 0 {
+				to = f.To
+			}
+			all = append(all, span{f.From, to + reconnect})
+		}
+	}
+	for _, l := range h.Leaders {
+		if l.To >= 0 {
+			all = append(all, span{l.To, l.To + reconnect})
+		}
+	}
+	return join(all)
+}
+
 // electedWithBadClock reports whether a leader's clock was bad when it was elected.
 func (h *History) electedWithBadClock(l Leadership) bool {
 	return slices.ContainsFunc(h.clockOf(l.Member), func(p piece) bool {

@@ -58,6 +58,9 @@ type History struct {
 
 	log *ledger // the parsed commits, for the checkers
 
+	reference Reference   // see CompareWith
+	compared  *Comparison // its result; nil: it was not asked yet
+
 	watched  map[orrery.UID]*watchedJob
 	listings []listing // of attention, at the end
 

@@ -11,94 +11,15 @@ func (x *execution) fansOut() bool { return x.version != nil && x.version.def.Fa
 
 func (x *execution) hasItems() bool { return x.version != nil && !x.version.def.Each.IsZero() }
 
-// itemsOf returns the items of an execution by slot, or false if its list is none. A repair has those that
-// had not succeeded.
-func (t *checker) itemsOf(x *execution) (all []item, ok bool) {
-	plan := t.planOf(x)
-	return plan.slots, plan.isList
-}
-
-// leavesOut reports whether a lost attempt of the execution that x continues has reported a success while x, or a
-// repair between the two, waited for its first member.
-func (t *checker) leavesOut(x *execution, a *attempt) bool {
-	if a.outcome != orrery.OutcomeLost || !a.result.GetSucceeded() || a.ended.at < t.raised(resumedFrom) {
-		return false
-	}
-	for repair := x; repair != a.x; repair = repair.repairs {
-		if repair.hasItems() && repair.created.before(a.ended) && a.ended.before(repair.firstAssigned()) &&
-			a.ended.before(repair.closed) {
-			return true
-		}
-	}
-	return false
-}
-
-// continues returns the latest execution with slots among those that x repairs, or nil.
-func (x *execution) continues() *execution {
-	old := x.repairs
-	for old != nil && !old.assigned {
-		old = old.repairs
-	}
-	return old
-}
-
-// eachItemOnce checks the processes of executions with items. Each gets its own item, none runs for an item that has
-// succeeded, also in a repair, and an execution succeeds only after a process has succeeded for each item.
+// eachItemOnce checks the processes of executions with items. Which items those are is up to the reference scheduler.
 func eachItemOnce(t *checker) {
 	if t.Opening != nil {
-		return // earlier lists are not known
+		return // earlier processes are not known
 	}
 	for _, x := range t.ledger().executions {
-		if !x.fansOut() || x.markedWhole() || !t.covers(x.job.name) {
-			continue
-		}
-		t.checks++
-		t.checkOthers(x)
-		slots, isList := len(x.chosen), true
-		if x.hasItems() {
-			var items []item
-			items, isList = t.itemsOf(x)
-			slots = len(items)
-			t.checkItems(x, items)
-		}
-		t.checkSuccesses(x, slots)
-		if !isList && x.outcome == orrery.OutcomeSucceeded {
-			t.violation(x.closed.at, "execution %d of %s succeeded at %s, although its list was none",
-				x.id, x.job.name, moment(x.closed.at))
-		}
-	}
-}
-
-// markedWhole reports whether a person has marked an execution as done, and not only some of its items.
-func (x *execution) markedWhole() bool { return x.marked != nil && x.named == nil }
-
-// checkOthers checks that an execution has not succeeded while an item that it did not run was still to do.
-func (t *checker) checkOthers(x *execution) {
-	for _, one := range t.planOf(x).others {
-		if x.outcome == orrery.OutcomeSucceeded && !one.settled() && one.state != itemAway {
-			t.violation(x.closed.at, "execution %d of %s succeeded at %s, although its item %s had not",
-				x.id, x.job.name, moment(x.closed.at), one.text)
-		}
-	}
-}
-
-// checkItems compares what each process was given with the item of its slot.
-func (t *checker) checkItems(x *execution, items []item) {
-	name := x.version.def.Each.Name
-	for _, p := range t.ledger().processes[x.id] {
-		t.checks++
-		if p.Attempt.Slot >= len(items) {
-			t.violation(p.Started, "attempt %v of %s started at %s, but its execution had %d items to run",
-				p.Attempt, p.Job, moment(p.Started), len(items))
-			continue
-		}
-		switch want := items[p.Attempt.Slot]; {
-		case name != "" && p.Params[name] != want.text:
-			t.violation(p.Started, "attempt %v of %s got %s=%q instead of %q",
-				p.Attempt, p.Job, name, p.Params[name], want.text)
-		case !t.RealTime && (p.Index != want.index || p.Total != want.total):
-			t.violation(p.Started, "attempt %v of %s got the index %d of %d instead of %d of %d",
-				p.Attempt, p.Job, p.Index, p.Total, want.index, want.total)
+		if x.fansOut() && !x.markedWhole() && t.covers(x.job.name) {
+			t.checks++
+			t.checkSuccesses(x, len(x.chosen))
 		}
 	}
 }
@@ -157,10 +78,15 @@ func parallelRespected(t *checker) {
 
 // totalOf returns the number of items or members that the percentages of an execution refer to; 0: it is not known.
 func (t *checker) totalOf(x *execution) int {
-	if slots := t.planOf(x).slots; len(slots) > 0 {
-		return slots[0].total
+	switch processes := t.ledger().processes[x.id]; {
+	case len(processes) > 0 && processes[0].Total > 0:
+		return processes[0].Total
+	case x.cause == orrery.CauseRepair, x.pinned:
+		return 0
+	case x.hasItems():
+		return len(x.version.def.Each.List) + x.version.def.Each.Shards
 	}
-	return 0
+	return len(x.chosen)
 }
 
 // shareOf returns how many slots a step of parallel stands for; 0: all, or it is not known.

@@ -124,13 +124,13 @@ func (w *timekeeping) checkWarned(v *version) {
 
 // finishAfter returns the first time after a stamp at which the job's clock shows its finish_by.
 func (t *checker) finishAfter(v *version, stamp int64) int64 {
-	o, err := t.ledger().oracleOf(v)
+	o, err := t.ledger().timetableOf(v)
 	clock, invalid := time.Parse(time.TimeOnly[:min(len(v.def.FinishBy), len(time.TimeOnly))], v.def.FinishBy)
 	if err != nil || invalid != nil {
 		return math.MaxInt64
 	}
-	for year, month, day := time.Unix(0, stamp).In(o.zone).Date(); ; day++ {
-		by := time.Date(year, month, day, clock.Hour(), clock.Minute(), clock.Second(), 0, o.zone).UnixNano()
+	for year, month, day := time.Unix(0, stamp).In(o.Zone()).Date(); ; day++ {
+		by := time.Date(year, month, day, clock.Hour(), clock.Minute(), clock.Second(), 0, o.Zone()).UnixNano()
 		if by > stamp {
 			return by
 		}
@@ -139,7 +139,7 @@ func (t *checker) finishAfter(v *version, stamp int64) int64 {
 
 // promised returns the date of the last due time that leads to a run of a job from one stamp to before another, or 0.
 func (t *checker) promised(v *version, p point, from, by int64) (date orrery.Date) {
-	o, err := t.ledger().oracleOf(v)
+	o, err := t.ledger().timetableOf(v)
 	if err != nil || from < unixNanos(v.def.StartsAt) || (o.until != 0 && o.until < by) {
 		return 0
 	}
@@ -212,7 +212,7 @@ func (o *outlook) end(need orrery.Need) int64 {
 	if slices.ContainsFunc(v.job.executions, func(x *execution) bool { return x.date == o.date && x.openAt(o.known) }) {
 		last = nil // one waits, and can make up for it
 	}
-	if schedule, err := o.ledger().oracleOf(v); err == nil {
+	if schedule, err := o.ledger().timetableOf(v); err == nil {
 		due = schedule.next(v.job.decidedBefore(o.known, v.dueAfter()))
 		if last != nil && (due == 0 || v.def.Disabled || schedule.dateFor(due) != o.date) {
 			return never
@@ -237,7 +237,7 @@ func (o *outlook) end(need orrery.Need) int64 {
 // unsettled reports whether a job, or one before it in its chain, has a run for the date that is open, to come
 // or has failed.
 func (o *outlook) unsettled(v *version) bool {
-	if schedule, err := o.ledger().oracleOf(v); err == nil {
+	if schedule, err := o.ledger().timetableOf(v); err == nil {
 		due := schedule.next(v.job.decidedBefore(o.known, v.dueAfter()))
 		if due != 0 && due < o.by && schedule.dateFor(due) == o.date {
 			return true

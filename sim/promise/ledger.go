@@ -37,18 +37,12 @@ type ledger struct {
 	formerOpen     map[orrery.ExecutionID]bool // those of them that are open
 	formerReopened map[*orrerypb.Event]bool    // the resumptions that have taken back the end of one of them
 
-	oracles   map[oracleKey]*oracle
-	byUID     map[orrery.UID]*job
-	byID      map[orrery.ExecutionID]*execution
-	byFence   map[orrery.Fence]*attempt         // the first with each fence
-	processes map[orrery.ExecutionID][]*Process // by start
-	heritages map[orrery.ExecutionID]heritage   // see heritageOf
-}
-
-// heritage is what a chained execution takes its values from.
-type heritage struct {
-	parents []*execution
-	values  map[string]string // of the root
+	timetables map[timetableKey]*timetable
+	byUID      map[orrery.UID]*job
+	byID       map[orrery.ExecutionID]*execution
+	byFence    map[orrery.Fence]*attempt           // the first with each fence
+	processes  map[orrery.ExecutionID][]*Process   // by start
+	parents    map[orrery.ExecutionID][]*execution // see parentsOf
 }
 
 // point is a position in the log.
@@ -199,7 +193,6 @@ type execution struct {
 	version     *version // that it runs: it follows edits until it has members
 	edited      point    // when it last did
 	holds       []pause  // while its job was paused or disabled
-	forced      point    // when a user released it
 	cause       orrery.CauseKind
 	due         int64
 	root        orrery.ExecutionID
@@ -237,11 +230,11 @@ type execution struct {
 	// The member of the first attempt of each slot, also if that was withdrawn; "": none yet.
 	chosen []string
 
-	away      []string  // the members that its roll has left out
-	named     []string  // the items or members that a person has started it for; nil: all
-	followsUp bool      // it is a repair that nobody has asked for
-	completes bool      // it repairs a roll that has succeeded, so it is outside its tree
-	plan      *itemPlan // see planOf
+	away         []string // the members that its roll has left out
+	named        []string // the items or members that a person has started it for; nil: all
+	handsOnItems bool     // it has fanned out, and ended under a version in which items go on
+	followsUp    bool     // it is a repair that nobody has asked for
+	completes    bool     // it repairs a roll that has succeeded, so it is outside its tree
 
 	author   string   // who has asked for it; "": nobody known
 	asked    point    // when it last asked for an approval
@@ -284,8 +277,7 @@ type attempt struct {
 	outcome   orrery.Outcome
 	result    *orrerypb.Result // as recorded
 
-	cancelled  bool  // a person has cancelled its item alone
-	pingedExit int64 // the exit code of a run elsewhere
+	cancelled bool // a person has cancelled its item alone
 }
 
 // over returns when the state learned that the attempt had ended.
@@ -357,7 +349,7 @@ func readLog(h *History) *ledger {
 		byFence:   make(map[orrery.Fence]*attempt, len(h.Processes)),
 		processes: make(map[orrery.ExecutionID][]*Process, len(h.Processes)),
 	}
-	l.oracles = map[oracleKey]*oracle{}
+	l.timetables = map[timetableKey]*timetable{}
 	l.catalogs = []*catalog{
 		{
 			calendars:  &calendars{dates: map[string][]string{}},

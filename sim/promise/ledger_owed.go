@@ -89,7 +89,7 @@ func (r *reader) isForAnotherDay(x *execution) bool {
 	if x.cause != orrery.CauseManual || x.date == 0 {
 		return false
 	}
-	o, err := r.oracleOf(x.version)
+	o, err := r.timetableOf(x.version)
 	return err == nil && x.date != o.dateFor(x.created.stamp)
 }
 
@@ -124,4 +124,21 @@ func (r *reader) datedJobs() map[string]bool {
 		}
 	}
 	return dated
+}
+
+// inPipeline reports whether a job takes the items of another, or hands on its own.
+func (r *reader) inPipeline(j *job) bool {
+	if r.piped != nil {
+		return r.piped[j]
+	}
+	r.piped = map[*job]bool{}
+	for _, next := range r.jobs {
+		if v := next.current(); v != nil && followsItems(v.def, v.def.Each.From) {
+			if first := r.ledger.named(v.def.Each.From, r.point); first != nil && first.def.FansOut() {
+				r.piped[first.job] = true
+				r.piped[next] = true
+			}
+		}
+	}
+	return r.piped[j]
 }

@@ -37,7 +37,6 @@ type reader struct {
 	books     []*orrerypb.BookRequest
 	requested map[orrery.ExecutionID]*orrerypb.Command // by the execution in its answer
 	finishes  []*orrerypb.FinishItem
-	exits     map[uint64]int64    // that pings report, by execution
 	wrote     map[uint64]*Logged  // entries by index
 	deletes   map[orrery.UID]bool // requested by clients
 }
@@ -84,7 +83,6 @@ func (r *reader) commands(c *Commit) {
 	r.deletes = nil
 	r.books = nil
 	r.requested = nil
-	r.exits = nil
 	for i, command := range c.Entry.GetCommands() {
 		r.latest = max(r.latest, command.GetAtNs())
 		switch body := command.GetBody().(type) {
@@ -118,13 +116,6 @@ func (r *reader) commands(c *Commit) {
 					version:    c.Answers[i].GetVersion(),
 					latest:     r.latest,
 				})
-			}
-		case *orrerypb.Command_Ping:
-			if code := body.Ping.GetRequest().GetExitCode(); code != 0 && effective(c, i) {
-				if r.exits == nil {
-					r.exits = map[uint64]int64{}
-				}
-				r.exits[c.Answers[i].GetExecution()] = int64(int32(code))
 			}
 		case *orrerypb.Command_Finish:
 			r.finishes = append(r.finishes, body.Finish.GetItems()...)
@@ -255,8 +246,6 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.execution(e).asked = r.point
 	case eventApproved:
 		r.approves(r.execution(e))
-	case store.EventForced:
-		r.execution(e).forced = r.point
 	case store.EventExecutionUpdated:
 		x := r.execution(e)
 		x.version = x.job.version(e.GetVersion())
@@ -654,6 +643,7 @@ func (r *reader) closed(e *orrerypb.Event) {
 	x.job.open--
 	r.open--
 	x.closed, x.reason = r.point, orrery.Reason(e.GetReason())
+	x.handsOnItems = x.fansOut() && r.raised >= itemsGoOnFrom
 	x.sparesSkips = r.raised >= version7
 	x.outcome = orrery.Outcome(e.GetOutcome())
 	if e.GetKind() == store.EventSkipped {
@@ -705,7 +695,6 @@ func (r *reader) attempted(e *orrerypb.Event) {
 	case !a.ended.happened():
 		a.result = r.result(e.GetAttempt())
 		a.ended = r.point
-		a.pingedExit = r.exits[e.GetExecution()]
 		if !e.GetLate() {
 			a.outcome = orrery.Outcome(e.GetOutcome())
 		}

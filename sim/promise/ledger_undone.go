@@ -188,7 +188,7 @@ func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
 	if r.raised < owedFrom || inPause || !r.isDated(j) || j.current().def.Elsewhere() {
 		return
 	}
-	o, err := r.oracleOf(j.current())
+	o, err := r.timetableOf(j.current())
 	if err != nil {
 		j.backlog.partial = true
 		return
@@ -201,7 +201,7 @@ func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
 }
 
 // datesOf returns the dates of the due times from one to another, as far as they are owed: for 62 days.
-func (o *oracle) datesOf(first, last int64) (dates []orrery.Date) {
+func (o *timetable) datesOf(first, last int64) (dates []orrery.Date) {
 	const days = 62
 	const step = int64(15 * time.Minute) // in every zone, a date begins at a multiple of it
 	latest := o.dateFor(last)

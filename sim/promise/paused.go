@@ -12,10 +12,6 @@ import (
 func paused(t *checker) {
 	l, w := t.ledger(), newTimekeeping(t)
 	for _, j := range l.jobs {
-		if t.covers(j.name) && t.Opening == nil &&
-			slices.ContainsFunc(j.versions, func(v *version) bool { return v.def.PauseAfter > 0 }) {
-			t.checkPauseAfter(j)
-		}
 		if !t.covers(j.name) || len(l.catalogs) == 1 {
 			continue
 		}
@@ -66,7 +62,7 @@ func (h *History) member(name string) Member {
 type pausedDecision struct {
 	*decision
 	t       *checker
-	oracle  *oracle
+	oracle  *timetable
 	windows []window
 }
 
@@ -76,7 +72,7 @@ func (t *checker) pausedDecision(d *decision) (p pausedDecision, ok bool) {
 	if d.version == nil || d.paused || len(l.catalogs) == 1 {
 		return p, false
 	}
-	o, err := l.oracleOf(d.version)
+	o, err := l.timetableOf(d.version)
 	p = pausedDecision{d, t, o, l.windows(l.catalogAt(d.point), d.version.coveredBy, d.due, d.stamp)}
 	return p, err == nil && p.windows != nil
 }
@@ -164,54 +160,3 @@ func (p pausedDecision) endsSchedule() bool {
 
 // failurePause, followed by the name of a job, is the pause that its pause_after begins.
 const failurePause = "failing-"
-
-// checkPauseAfter checks that a job is paused exactly when it has failed pause_after times in a row, until a later run
-// succeeds. Runs by hand, repairs and backfills do not count as failures.
-func (t *checker) checkPauseAfter(j *job) {
-	name := failurePause + j.name
-	failures := 0
-	want := false
-	began := point{}
-	causes := map[orrery.ExecutionID]bool{} // of pauses; one that succeeds after all ends the pause
-	pausedAt := func(p point) bool {
-		pause, exists := t.ledger().catalogAt(p).pauses[name]
-		return exists && pause.Resumed.IsZero()
-	}
-	ends := slices.DeleteFunc(slices.Clone(j.withFormerEnds()), func(x *execution) bool {
-		return !x.closed.happened() || j.deleted.before(x.closed)
-	})
-	slices.SortFunc(ends, func(a, b *execution) int { return a.closed.seq - b.closed.seq })
-	for i, x := range ends {
-		t.checks++
-		limit := j.versionAt(x.closed).def.PauseAfter
-		counts := (x.outcome == orrery.OutcomeFailed || x.outcome == orrery.OutcomeLost) && limit > 0 &&
-			x.reason != orrery.ReasonIncomplete &&
-			x.cause != orrery.CauseManual && x.cause != orrery.CauseRepair && x.backfill == nil && x.formerEnds == nil
-		if i == 0 || ends[i-1].closed.at < x.closed.at {
-			want = pausedAt(t.pointAt(x.closed.at - 1)) // a user may have resumed it
-		}
-		if x.outcome == orrery.OutcomeSucceeded && x.outdated() {
-			if causes[x.id] {
-				began = point{} // any success ends the pause now
-			}
-		} else if x.outcome == orrery.OutcomeSucceeded {
-			older := len(x.attempts) > 0 && x.attempts[0].assigned.before(began) &&
-				began.happened() && t.raised(version7) < began.at
-			failures, want = 0, want && older && !causes[x.id]
-		} else if counts {
-			failures++
-			if failures >= limit && !want {
-				failures = 0
-				want = true
-				began = x.closed
-				causes[x.id] = true
-			}
-		}
-		last := i+1 == len(ends) || ends[i+1].closed.at > x.closed.at
-		if last && pausedAt(t.pointAt(x.closed.at)) != want {
-			t.violation(x.closed.at, "%s was %s after execution %d had %s at %s; its pause_after is %d",
-				j.name, map[bool]string{true: "not paused", false: "paused"}[want],
-				x.id, outcomeText(x.outcome), moment(x.closed.at), limit)
-		}
-	}
-}

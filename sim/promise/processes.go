@@ -126,7 +126,7 @@ func (l *ledger) processOf(id orrery.AttemptID, fence orrery.Fence) *Process {
 // An execution is permitted to run at one moment, under the policy of that moment; it may
 // then run together with fewer than the limit of executions permitted earlier. A lost
 // attempt whose process continued does not count if it did not have to be stopped: its job
-// has at-least-once delivery, or allowed overlap when it was fired.
+// has at-least-once delivery, or its member could not learn of the limit.
 func noOverlap(t *checker) {
 	l := t.ledger()
 	running := map[orrery.UID][]*Process{} // perhaps still running, by start
@@ -140,11 +140,6 @@ func noOverlap(t *checker) {
 		alive := slices.DeleteFunc(running[p.UID], func(o *Process) bool { return o.until() <= p.Started })
 		running[p.UID] = append(alive, p)
 		t.checkConcurrent(x, p, alive)
-	}
-	for _, x := range l.executions {
-		if t.covers(x.job.name) {
-			t.checkQueue(x)
-		}
 	}
 }
 
@@ -194,8 +189,31 @@ func (t *checker) exceedsLimit(x *execution, p *Process, alive []*Process) bool 
 
 // excused reports whether a process of y does not count against a later execution.
 func (t *checker) excused(y *execution, other, p *Process) bool {
-	free := !other.Exclusive || (y.version != nil && limitOf(y.version) == 0)
-	return free && t.lostBy(other, max(other.Started, p.Started))
+	if !t.lostBy(other, max(other.Started, p.Started)) {
+		return false
+	}
+	return !other.Exclusive || (limitOf(y.version) == 0 && !t.couldLearnOfLimit(t.ledger().assignmentOf(other)))
+}
+
+// couldLearnOfLimit reports whether a leader could reach the member of a lost attempt for some heartbeats, between the
+// edit that has limited the overlap of its job and the loss.
+func (t *checker) couldLearnOfLimit(a *attempt) bool {
+	edited := forever
+	for _, v := range a.x.job.versions {
+		switch {
+		case a.firstLost.before(v.point):
+		case limitOf(v) == 0:
+			edited = forever
+		default:
+			edited = min(edited, v.at)
+		}
+	}
+	if edited == forever {
+		return false
+	}
+	cfg := t.Config.WithDefaults()
+	learned := t.outOfReach(a.member).calm(max(edited, a.assigned.at), 3*cfg.HeartbeatEvery)
+	return learned < a.firstLost.at-cfg.LostAfter
 }
 
 // limitOf returns how many executions may run concurrently under a version; 0: no limit.
@@ -225,47 +243,6 @@ func limitText(v *version, ran int) string {
 		return "its overlap policy was replace"
 	}
 	return fmt.Sprintf("at most %d may run concurrently, and %d did", v.def.MaxParallel, ran)
-}
-
-// checkQueue checks an execution that was skipped because its job's queue was full: the queue must have been full, and
-// queue_keep decides whether the newest or the oldest is dropped. Catch-ups and backfills have a separate queue.
-func (t *checker) checkQueue(x *execution) {
-	if x.reason != orrery.ReasonQueueFull || x.skippedBy == nil || x.skippedBy.def.Overlap != orrery.OverlapQueue {
-		return
-	}
-	t.checks++
-	limit := max(1, x.skippedBy.def.QueueLimit)
-	others := 0
-	older := 0
-	passed := 0 // younger ones that came to the queue while x was held, or waited for other jobs
-	for _, y := range t.ledger().executions {
-		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill ||
-			y.cause == orrery.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) || y.heldAt(x.closed) ||
-			(y.cause == orrery.CauseScheduled && y.missed.happened() && y.missed.before(x.closed))
-		if y == x || y.job != x.job || serial || !y.created.before(x.closed) ||
-			y.hadTurnAt(x.closed) || y.closed.before(x.closed) {
-			continue
-		}
-		if x.skippedBy.def.QueueLimit == 0 && !x.rivals(y) {
-			continue // the default limit only counts rivals
-		}
-		others++
-		if y.id < x.id {
-			older++
-		} else if y.created.before(x.holdEnded()) || y.created.before(x.freed) {
-			passed++
-		}
-	}
-	switch latest := x.skippedBy.def.QueueKeep == orrery.QueueKeepLatest; {
-	case others < limit:
-		t.violation(x.closed.at,
-			"execution %d of %s was skipped at %s because the queue was full, but only %d waited; its limit is %d",
-			x.id, x.job.name, moment(x.closed.at), others, limit)
-	case latest && older > 0, !latest && older+passed < others:
-		t.violation(x.closed.at,
-			"execution %d of %s was skipped at %s because the queue was full, but %d of %d others in it were older",
-			x.id, x.job.name, moment(x.closed.at), older, others)
-	}
 }
 
 // targetsRespected checks on which members, and on how many, an execution ran.
@@ -298,9 +275,28 @@ func targetsRespected(t *checker) {
 	}
 }
 
+// checkHome checks that a process of a job with member_of runs where that job has run. The reference scheduler knows
+// the member of each item.
+func (t *checker) checkHome(x *execution, p *Process) {
+	for _, parent := range t.parentsOf(x) {
+		var homes []string
+		for y := parent; y != nil && parent.job.name == x.version.def.MemberOf; y = y.repairs {
+			if y.marked != nil {
+				return // what a person has marked as done may have run nowhere
+			}
+			for _, a := range y.attempts {
+				homes = append(homes, a.member)
+			}
+		}
+		if homes != nil && !parent.elsewhere() && !slices.Contains(homes, p.Member) {
+			t.violation(p.Started, "attempt %v of %s ran on %s at %s, but %s had run on %v",
+				p.Attempt, p.Job, p.Member, moment(p.Started), parent.job.name, homes)
+		}
+	}
+}
+
 // checkCount checks the first attempts of an execution, which determine its slots: each
-// must be on its own member, no more than requested, and no fewer if all matching members
-// are available.
+// must be on its own member, and no more than requested. The reference scheduler demands enough.
 func (t *checker) checkCount(x *execution) {
 	begun := x.attempts[0].assigned
 	members := x.chosen
@@ -309,31 +305,9 @@ func (t *checker) checkCount(x *execution) {
 			t.violation(begun.at, "execution %d of %s has two slots on %s", x.id, x.job.name, m)
 		}
 	}
-	where := x.placement
-	_, confined := t.ledger().catalogAt(begun).scopes[x.version.def.Scope()]
-	anyRelease := x.version.def.Params == nil && !confined
-	matching, there := 0, 0
-	for _, m := range t.Members {
-		if where.Matches(m.Tags) &&
-			((m.Remote == nil && x.version.def.Uses == nil &&
-				len(t.ledger().catalogAt(begun).scopes) == 0 && x.version.def.Scope() == "") ||
-				t.suits(m, x.version, begun)) {
-			matching++
-			if t.InCore(m.Name) && t.pausedBetween(m.coveredBy, begun.at-time.Second, begun.at+time.Second) == nil &&
-				(anyRelease || t.Upgraded(m.Name) <= t.Healed) {
-				there++
-			}
-		}
-	}
-	asked := where.Count()
-	if asked == 0 || asked > matching {
-		asked = matching
-	}
-	calm := t.Healed > 0 && begun.at >= t.Healed+CalmBound(t.Config, Params{})
-	if len(members) > asked || (len(members) < min(asked, there) && calm) {
-		t.violation(begun.at,
-			"execution %d of %s was started on %d members at %s (%v); %d were requested of %d that match",
-			x.id, x.job.name, len(members), moment(begun.at), members, asked, matching)
+	if asked := x.placement.Count(); asked > 0 && len(members) > asked {
+		t.violation(begun.at, "execution %d of %s was started on %d members at %s (%v); %d were requested",
+			x.id, x.job.name, len(members), moment(begun.at), members, asked)
 	}
 }
 

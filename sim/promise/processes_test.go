@@ -177,7 +177,7 @@ func TestNoOverlap(t *testing.T) {
 			m.plan = silentFirst(true)
 			m.play(orrery.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell", Overlap: orrery.OverlapSkip})
 		}, violation: "execution 2 of copy ran on m1 at 00:00:30.010, while 1 ran on m1"},
-		"a lost attempt that could overlap may continue": {setup: func(m *model) {
+		"a lost attempt may continue if its member was silent before the edit": {setup: func(m *model) {
 			m.plan = silentFirst(true)
 			j := orrery.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell"}
 			m.with(j, 20*s)
@@ -186,6 +186,15 @@ func TestNoOverlap(t *testing.T) {
 			m.plan = takes(s)
 			m.heal()
 		}, checks: 2},
+		"a lost attempt must have ended if its member could learn of the edit": {setup: func(m *model) {
+			m.plan = func(string, *orrerypb.AttemptRef) plan { return plan{takes: 80 * s, lost: 50 * s, kept: true} }
+			j := orrery.Job{Name: "copy", Schedule: "@every 15s", Executor: "shell"}
+			m.with(j, 20*s)
+			j.Overlap = orrery.OverlapSkip
+			m.put(j)
+			m.plan = takes(s)
+			m.heal()
+		}, violation: "while 1 ran on m1"},
 		"other jobs are not checked": {setup: func(m *model) {
 			overlapping(orrery.Job{Overlap: orrery.OverlapSkip})(m)
 			m.put(orrery.Job{Name: "quiet", Schedule: "@every 15s", Overlap: orrery.OverlapSkip})
@@ -346,21 +355,12 @@ func TestTargetsRespected(t *testing.T) {
 		},
 		"more than were asked for": {
 			setup:     choose("m1", "m2", "m3"),
-			violation: "execution 1 of sweep was started on 3 members at 00:00:21 ([m1 m2 m3]); 2 were requested of 3 that match",
+			violation: "execution 1 of sweep was started on 3 members at 00:00:21 ([m1 m2 m3]); 2 were requested",
 		},
 		"two slots on one member": {
 			setup:     choose("m1", "m1"),
 			violation: "execution 1 of sweep has two slots on m1",
 		},
-		"fewer, and all members were there": {
-			setup:     choose("m1"),
-			violation: "was started on 1 members at 00:01:01 ([m1]); 2 were requested of 3 that match",
-		},
-		"fewer, during faults": {setup: func(m *model) {
-			m.choose = func(store.JobExecution, int) []string { return []string{"m1"} }
-			m.put(orrery.Job{Name: "sweep", Schedule: "@every 20s", Tags: map[string]string{"role": "web:2"}})
-			m.until(70 * time.Second)
-		}},
 	})
 }
 

@@ -46,15 +46,15 @@ var All = []Promise{
 	newPromise("retries-bounded", "attempts ≤ 1 + retries; each starts only after the previous one ended or was declared lost, and after the back-off", retriesBounded),
 	newPromise("chain-once", "each qualifying parent execution has exactly one decision for each child, and the child starts only after the parent ended", chainOnce),
 	newPromise("paused", "a job in a pause is not fired and a member in a pause gets no attempt; afterwards, exactly what is owed runs, promptly", paused),
-	newPromise("waits", "each run has the right date, the same along a chain; one with wait_for waits exactly until its jobs have ended as required on that date", waits),
+	newPromise("waits", "each run has the right date, the same along a chain; one with wait_for waits exactly until its jobs have ended as required on that date", nil),
 	newPromise("foretold", "a finish_by that cannot hold is reported once, as soon as a latest start is missed, and never without a reason", latenessReported),
-	newPromise("backfilled", "a backfill runs each due time once, in order and within parallel, gives way to the runs of today, and strands none when it is cancelled", backfilled),
+	newPromise("backfilled", "a backfill runs each due time once, in order and within parallel, gives way to the runs of today, and strands none when it is cancelled", nil),
 	newPromise("booked", "each confirmed booking, complete file and message becomes one execution, when its time has come and its job has room", booked),
-	newPromise("handed", "each parameter has the nearest value: the given one, a result of a parent's last attempt, the root's, or the default", parametersPassed),
+	newPromise("handed", "each parameter has the nearest value: the given one, a result of a parent's last attempt, the root's, or the default", nil),
 	newPromise(
 		"mended",
 		"a repair runs only what did not succeed, once, and its chain continues as if it had been the first end",
-		repairsOnlyFailures,
+		nil,
 	),
 	newPromise(
 		"within", "processes never use more of a resource than the cluster or their member has", capacityRespected,
@@ -67,13 +67,13 @@ var All = []Promise{
 	newPromise(
 		"items-go-on",
 		"each item that has succeeded goes on to the jobs that follow it, also after a repair",
-		itemsGoOn,
+		nil,
 	),
 	newPromise("approved", "nothing starts without a valid approval of what it runs, if its job asks for one", approved),
 	newPromise(
 		"heard",
 		"each due time of a job elsewhere is claimed by a ping or reported as missed, once, and no ping counts twice",
-		pingedOrMissed,
+		nil,
 	),
 	newPromise("apart", "no attempt is placed, and no process runs, where or as whom its scope forbids; a remote worker gets only the jobs that name it", scopesRespected),
 	newPromise("contained", "a remote worker that lies changes only the outcomes of its own attempts", contained),
@@ -88,7 +88,7 @@ var All = []Promise{
 	newPromise(
 		"timely",
 		"the cluster does what the reference scheduler does, and within a second whenever it is steady",
-		needsScenario,
+		timely,
 	),
 	newPromise(
 		"acked-is-durable",
@@ -152,11 +152,15 @@ func Find(name string) (Promise, bool) {
 	return All[i], true
 }
 
-// newPromise returns a promise with the given checker.
+// newPromise returns a promise that a checker judges, and the reference scheduler if it has a share in it. judge is
+// nil if the reference does so alone.
 func newPromise(name, sentence string, judge func(*checker)) Promise {
 	return Promise{Name: name, Sentence: sentence, Check: func(h *History, p Params) Verdict {
 		t := &checker{History: h, params: p}
-		judge(t)
+		if judge != nil {
+			judge(t)
+		}
+		t.askReference(name)
 		return t.verdict(name)
 	}}
 }
@@ -191,8 +195,7 @@ func (h *History) requiredUntil() time.Duration {
 	return h.End - inProgressMargin(h.Config)
 }
 
-// needsScenario is a placeholder for the checkers of timely and own-promises, which need the scenario:
-// see package blackbox.
+// needsScenario is a placeholder for the checker of own-promises, which needs the scenario: see package blackbox.
 func needsScenario(t *checker) {
 	t.notes = append(t.notes, "there is no scenario")
 }

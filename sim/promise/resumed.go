@@ -88,14 +88,6 @@ func (j *job) withFormerEnds() []*execution {
 	return slices.Concat(j.executions, j.formerEnds)
 }
 
-// asOf returns an execution with the end that it had at a point, or got next.
-func (x *execution) asOf(p point) *execution {
-	if i := slices.IndexFunc(x.formerEnds, func(end *execution) bool { return p.before(end.reopened) }); i >= 0 {
-		return x.formerEnds[i]
-	}
-	return x
-}
-
 // gaveWay reports whether an execution has ended as a repair that was withdrawn.
 func (x *execution) gaveWay() bool { return x.reason == orrery.ReasonResumed }
 
@@ -118,12 +110,6 @@ func (x *execution) firstPermitted() point {
 		return x.formerTurns[0].from
 	}
 	return x.permitted
-}
-
-// hadTurnAt reports whether the overlap policy had let an execution start by a point, and that was not taken back.
-func (x *execution) hadTurnAt(p point) bool {
-	return x.permitted.before(p) ||
-		slices.ContainsFunc(x.formerTurns, func(turn pause) bool { return turn.from.before(p) && p.before(turn.to) })
 }
 
 // checkReturn checks an attempt that stayed lost although its process went on, or succeeded. Its member must not have

@@ -83,7 +83,11 @@ func (t *checker) checkLostAfter(x *execution, a *attempt) {
 		return
 	}
 	lostAfter := t.Config.WithDefaults().LostAfter
-	if silence := time.Duration(a.lost.stamp - a.assigned.stamp); silence < lostAfter/2 && !t.givenUp(a) {
+	silence := time.Duration(a.lost.stamp - a.assigned.stamp)
+	if a.lost.set != a.assigned.set {
+		silence = a.lost.at - a.assigned.wrote
+	}
+	if silence < lostAfter/2 && !t.givenUp(a) {
 		t.violation(a.lost.at, "attempt %v of %s was declared lost at %s because %s was silent, %v after it was assigned; lost_after is %v",
 			a.id, x.job.name, moment(a.lost.at), a.member, silence, lostAfter)
 	}

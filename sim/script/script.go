@@ -4,6 +4,7 @@
 package script
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -108,26 +109,7 @@ var StateEvents = map[string]scenario.Event{
 
 // Upon returns the faults and steps that an event triggers. job is "" for events of a server.
 func (s *Script) Upon(e scenario.Event, job string) (faults []*Line, steps []scenario.Step) {
-	for i, l := range s.Lines {
-		if s.triggered(i, l.Fault.When, e, job) {
-			faults = append(faults, l)
-		}
-	}
-	for i, step := range s.steps {
-		if s.triggered(-1-i, step.When, e, job) {
-			steps = append(steps, step.Numbered(s.seen[-1-i]-max(step.When.Nth-1, 0)))
-		}
-	}
-	return faults, steps
-}
-
-// triggered counts an event for a line and reports whether it triggers the line.
-func (s *Script) triggered(line int, when scenario.When, e scenario.Event, job string) bool {
-	if when.Kind != scenario.Upon || when.Event != e || (when.Job != "" && !OfFamily(job, when.Job)) {
-		return false
-	}
-	s.seen[line]++
-	return when.Nth == 0 || s.seen[line] == when.Nth
+	return s.upon(Occurrence{Event: e, Job: job})
 }
 
 // OfFamily reports whether job is called name or belongs to the family name.
@@ -142,6 +124,9 @@ func OfFamily(job, name string) bool {
 func Judge(
 	s *scenario.Scenario, jobs *Jobs, h *promise.History, unseen map[string]string,
 ) (verdicts []promise.Verdict, kept bool) {
+	if _, blind := unseen[string(scenario.Timely)]; !blind {
+		h.CompareWith(Reference(s))
+	}
 	verdicts = append(verdicts, promise.Panics(h))
 	for _, p := range promise.All {
 		if slices.ContainsFunc(s.Waivers, func(x scenario.Waiver) bool { return string(x.Promise) == p.Name }) {
@@ -162,13 +147,7 @@ func Judge(
 		}
 		params := jobs.Params(s, p.Name)
 		verdicts = append(verdicts, h.InEpochs(p.Name, func(part *promise.History) promise.Verdict {
-			switch scenario.PromiseName(p.Name) {
-			case scenario.Timely:
-				return blackbox.Timely(s, part, params.Within, zone)
-			case scenario.OwnPromises:
-				return blackbox.Own(s, part, zone)
-			}
-			return p.Check(part, params)
+			return check(s, p, part, params)
 		}))
 	}
 	broken := func(v promise.Verdict) bool { return !v.Kept() }
@@ -180,6 +159,30 @@ func Judge(
 			return v.Promise == string(must.Promise) && broken(v)
 		})
 	})
+}
+
+// check judges one promise. A judge that panics is a finding, and the others continue.
+func check(s *scenario.Scenario, p promise.Promise, h *promise.History, params promise.Params) (v promise.Verdict) {
+	defer func() {
+		if r := recover(); r != nil {
+			failure := promise.Evidence{At: h.End, Text: fmt.Sprintf("the judge has failed: %v", r)}
+			v = promise.Conclude(p.Name, 0, []promise.Evidence{failure})
+		}
+	}()
+	if p.Name == string(scenario.OwnPromises) {
+		return blackbox.Own(s, h, zone)
+	}
+	return p.Check(h, params)
+}
+
+// Reference returns the reference scheduler for the runs of s.
+func Reference(s *scenario.Scenario) promise.Reference { return reference{s} }
+
+type reference struct{ scenario *scenario.Scenario }
+
+func (r reference) Compare(h *promise.History) promise.Comparison {
+	limit := new(Jobs).Params(r.scenario, string(scenario.Timely)).Within
+	return blackbox.Compare(r.scenario, h, limit, zone)
 }
 
 // Broken returns a promise about the jobs of s that held until the given time and is broken now. ok is false if there

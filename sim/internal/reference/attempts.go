@@ -158,7 +158,7 @@ func (s *Scheduler) processStep(p *Part) Step {
 		return step(of, p.stopped())
 	case s.memberIsFull(p):
 		return step(of, Never)
-	case err != nil && !r.Recalled:
+	case err != nil:
 		of.Kind = Report
 		return step(of, p.assigned)
 	}
@@ -264,7 +264,7 @@ func (p *Part) explains(reason string) error {
 			return errors.New("nothing had stopped it")
 		}
 	case "parameters":
-		if unfit == nil && !r.Recalled {
+		if unfit == nil {
 			return errors.New("each parameter has a value")
 		}
 	case "start_deadline":

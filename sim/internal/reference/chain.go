@@ -17,7 +17,7 @@ type tree struct {
 	handing     []*Run            // copies of the ends that count; each stays until the one in its place has ended
 	values      map[string]string // of the root, or of its latest repair
 	corrections []*Run            // the latest repairs of other jobs, if they were given values
-	recalled    []int             // the numbers of the runs whose ends were recalled, as under an earlier release
+	former      []int             // the numbers of the runs that have ended under an earlier release
 }
 
 // Follow is a run that is due because its parents have ended.

@@ -11,7 +11,7 @@
 //	scheduler.go  jobs, runs, and the agenda
 //	jobs.go       writing and deleting definitions; with rename.go, detach.go and credentials.go
 //	refusals.go   which requests are refused; with refusals_writes.go
-//	due.go        due times, and those that were missed; with schedule.go, cron.go and calendar.go
+//	due.go        due times, and those that were missed; with schedule.go and calendar.go
 //	pauses.go     pauses of jobs and of members
 //	requests.go   runs by hand and backfills; with repair.go, bookings.go, triggers.go and pings.go
 //	waits.go      waiting for other jobs, and while the job is paused or disabled; with approval.go and misfit.go

@@ -25,7 +25,7 @@ func (s *Scheduler) scheduledAfter(j *Job, after time.Duration) time.Duration {
 	if j.StartsAt != 0 {
 		after = max(after, j.StartsAt-1)
 	}
-	if due := j.schedule.next(s.clockOf(j), after); due < j.Expires {
+	if due := s.bySchedule(j, after); due < j.Expires {
 		return due
 	}
 	return Never

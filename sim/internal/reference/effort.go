@@ -6,14 +6,14 @@ import "fmt"
 // every machine, instead of hanging a search.
 type effort struct{ spent int }
 
-// maxEffort takes a few seconds. It is enough to read a schedule through 38 years, minute by minute.
+// maxEffort takes a few seconds. It is enough to list a million due times.
 const maxEffort = 20_000_000
 
 // What a round costs, roughly in proportion to its time and memory.
 const (
-	minuteEffort = 1   // a schedule looks at a minute
-	dueEffort    = 4   // a due time is computed
-	roundEffort  = 100 // a run is created, a promise is looked at, or the open runs are settled
+	cronEffort  = 10  // the oracle is asked
+	dueEffort   = 4   // a due time is computed
+	roundEffort = 100 // a run is created, a promise is looked at, or the open runs are settled
 )
 
 func (e *effort) spend(n int) {

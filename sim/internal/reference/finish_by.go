@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/sim/internal/oracle"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -71,11 +72,11 @@ func (s *Scheduler) promiseAfter(j *Job, after time.Duration) promise {
 	if due >= j.Expires || err != nil {
 		return promise{by: Never}
 	}
-	daily, _ := readCron(at.Format("5 4 15 * * *")) // it has only numbers
-	c := clock{start: s.Start, end: s.End + 3*day, zone: j.zone, effort: s.effort}
-	by := c.scan(&daily, due)
+	spec := oracle.Spec{Text: at.Format("5 4 15 * * *"), Zone: j.zone.String()}
+	daily, _ := s.readCron(spec, s.End+3*day) // it has only numbers
+	by := s.nextOf(daily, due)
 	if triggered {
-		return promise{s.dateAt(j, by-1), c.scan(&daily, by-day-2*time.Hour), by, true}
+		return promise{s.dateAt(j, by-1), s.nextOf(daily, by-day-2*time.Hour), by, true}
 	}
 	for next := following(due); next < by; next = following(due) {
 		due = next

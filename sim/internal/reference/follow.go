@@ -21,7 +21,7 @@ func (v *Version) follows(job string) bool {
 // followedAmong returns the end whose items a version takes, or nil.
 func (v *Version) followedAmong(ends []*Run) *Run {
 	for _, end := range ends {
-		if v.follows(end.Def.Name) && end.hasList() {
+		if v.follows(end.Def.Name) && end.hasList() && end.endedInThisRelease() {
 			return end
 		}
 	}
@@ -32,7 +32,8 @@ func (r *Run) followed() *Run { return r.Def.followedAmong(r.parents) }
 
 // handsItemsTo reports whether a run that has failed has items for a job all the same.
 func (r *Run) handsItemsTo(v *Version) bool {
-	return r.failed() && r.FansOut() && v.follows(r.Def.Name) && slices.ContainsFunc(r.rows(), (*Part).succeeded)
+	return r.failed() && r.FansOut() && v.follows(r.Def.Name) && r.endedInThisRelease() &&
+		slices.ContainsFunc(r.rows(), (*Part).succeeded)
 }
 
 // inPipeline reports whether a job takes the items of another, or hands on its own.

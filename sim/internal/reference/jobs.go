@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// Put creates or edits a job. It fails for a schedule that the reference cannot read, such as one with ~.
+// Put creates or edits a job. It fails for a schedule that the reference cannot read, such as one with @after.
 func (s *Scheduler) Put(def scenario.Job) (*Job, error) { return s.PutKeeping(def, FormerRules{}) }
 
 // PutKeeping is Put for an edit that gives a job other rules, and leaves its months so far under the former ones.
@@ -19,10 +18,7 @@ func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, erro
 	rolls := v.fansOut() && !v.Each.Given()
 	v.several = def.Everywhere || v.count() > 1 || rolls || (def.Compat == scenario.CompatDkron && v.Everywhere)
 	v.limitsQueue = def.QueueLimit > 0
-	v.zone = s.LoadZone(cmp.Or(v.Zone, s.Zone))
-	var err error
-	v.schedule, err = readSchedule(v.Job)
-	if err != nil {
+	if err := s.readSchedule(v); err != nil {
 		return nil, fmt.Errorf("job %s: %w", def.Name, err)
 	}
 	j := s.named[def.Name]
@@ -34,9 +30,12 @@ func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, erro
 	j.editors = append(without(j.editors, s.Author), s.Author)
 	j.leastHistory = min(cmp.Or(j.leastHistory, v.History), v.History)
 	s.edit(j, v)
+	if !j.dueOnce() {
+		return j, nil
+	}
 	only := s.dueAfter(j, s.Now-day)
 	if only <= s.Now && only > max(j.decided, s.Now-min(s.misfireAfter(), j.window())) &&
-		j.dueOnce() && s.dueAfter(j, only) == Never && len(j.overdue) == 0 {
+		s.dueAfter(j, only) == Never && len(j.overdue) == 0 {
 		j.next = only // it has just passed, and fires late
 	}
 	return j, nil
@@ -85,7 +84,8 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 
 // dueOnce reports whether a job may have a single due time.
 func (j *Job) dueOnce() bool {
-	return j.schedule.once != 0 || (j.Expires != Never && (j.StartsAt != 0 || j.schedule.every > 0))
+	return j.Schedule.Kind == scenario.AtOnce ||
+		(j.Expires != Never && (j.StartsAt != 0 || j.Schedule.Kind == scenario.Every))
 }
 
 func sameTimes(a, b scenario.Job) bool {
@@ -99,9 +99,7 @@ func sameTimes(a, b scenario.Job) bool {
 
 // sameCount reports whether W counts alike in two versions of a job with the same schedule.
 func sameCount(a, b *Version) bool {
-	hasWorkingDay := func(c cron) bool { return strings.Contains(strings.Join(c.special, ""), "W") }
-	mayDiffer := b.ForDate != "" && len(b.Days.Only)+len(b.Days.Except) > 0 &&
-		slices.ContainsFunc(b.schedule.crons, hasWorkingDay)
+	mayDiffer := b.ForDate != "" && len(b.Days.Only)+len(b.Days.Except) > 0 && b.countsWorkingDays
 	return !mayDiffer || (cmp.Or(a.Rules, currentRules) == cmp.Or(b.Rules, currentRules) && a.former == b.former)
 }
 

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/sim/internal/oracle"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // pause is a named pause.
 type pause struct {
 	scenario.Definition
-	schedule schedule
-	windows  []window // in order
+	windows []window // in order
 
 	resumed       time.Duration // when a window was last ended early; 0: never
 	resumedMissed scenario.Misfire
@@ -41,13 +41,10 @@ func (s *Scheduler) Pause(paused bool) {
 	s.reviewHolds(s.jobs...)
 }
 
-func (s *Scheduler) putPause(d scenario.Definition) (err error) {
+func (s *Scheduler) putPause(d scenario.Definition) error {
 	p := &pause{Definition: d}
-	if d.Cron != "" {
-		p.schedule.crons, err = readCrons(d.Cron)
-		if err != nil {
-			return fmt.Errorf("pause %s: %w", d.Name, err)
-		}
+	if _, err := s.startsOf(p); err != nil {
+		return fmt.Errorf("pause %s: %w", d.Name, err)
 	}
 	if old := s.pause(d.Name); old != nil && old.String() == d.String() {
 		return nil
@@ -82,13 +79,19 @@ func (s *Scheduler) Resume(name string, missed scenario.Misfire) {
 	}
 }
 
+// startsOf returns the times at which the windows of a pause with a schedule begin.
+func (s *Scheduler) startsOf(p *pause) (*oracle.Schedule, error) {
+	spec := oracle.Spec{Text: p.Cron, Name: p.Name, Zone: p.Zone, Days: s.daysOf(p.Days), Created: s.stamp(p.From)}
+	return s.readCron(spec, s.End)
+}
+
 func (s *Scheduler) windowsOf(p *pause) (all []window) {
 	bounds := window{from: cmp.Or(p.From, -Never), until: cmp.Or(p.Until, Never), missed: p.Missed}
 	if p.Cron == "" {
 		all = []window{bounds}
 	}
-	c := clock{start: s.Start, end: s.End, zone: s.LoadZone(cmp.Or(p.Zone, s.Zone)), days: s.daysOf(p.Days, "")}
-	for from := p.schedule.next(c, -p.For); from < bounds.until; from = p.schedule.next(c, from) {
+	starts, _ := s.startsOf(p) // it was read when the pause was written
+	for from := s.nextOf(starts, -p.For); from < bounds.until; from = s.nextOf(starts, from) {
 		all = append(all, window{max(from, bounds.from), min(from+p.For, bounds.until), p.Missed})
 	}
 	for i, w := range all {

@@ -50,6 +50,8 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 			parents = append([]*Run{}, t.parents(needs)...)
 		}
 		r = s.create(m.Job, Run{Cause: m.Cause, parents: parents, tree: t})
+		r.inherited = s.handedTo(t, m.Job)
+		s.refreshValues(r)
 		t.decided = append(t.decided, m.Job)
 	default:
 		r = s.create(m.Job, Run{

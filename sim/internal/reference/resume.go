@@ -44,6 +44,9 @@ func (s *Scheduler) StaysLost(p *Part, n int, result Result) {
 		return
 	}
 	p.provisional = false
+	if s.Former {
+		return
+	}
 	repair := p.Run.repairedBy
 	for repair != nil && repair.Phase == Closed && len(repair.Parts) == 0 {
 		repair = repair.repairedBy

@@ -2,142 +2,106 @@ package reference
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/sim/internal/oracle"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-// schedule says when something is due by itself. The zero value never is.
-type schedule struct {
-	every time.Duration
-	once  time.Duration
-	crons []cron // any of them
+// readSchedule sets the zone of a version, which its schedule may name. It fails if that cannot be read.
+func (s *Scheduler) readSchedule(v *Version) error {
+	if strings.Contains(v.Schedule.Cron, "@after") { // its grace period is no rule here
+		return fmt.Errorf("the reference scheduler cannot read %q", v.Schedule.Cron)
+	}
+	c, err := s.readCron(oracle.Spec{Text: v.Schedule.Cron, Zone: v.Zone}, s.End)
+	if err != nil {
+		return err
+	}
+	v.zone = c.Zone()
+	v.countsWorkingDays = c.CountsWorkingDays()
+	return nil
 }
 
-// clock is what a schedule depends on.
-type clock struct {
-	start  time.Time
-	end    time.Duration // due times after it do not matter
-	anchor time.Duration // the first due time of an interval
-	zone   *time.Location
-	gap    scenario.Gap
-	repeat scenario.Repeat
-	days   days
-	effort *effort
-}
-
-func (s *Scheduler) clockOf(j *Job) clock {
-	first := s.Start.Add(j.created).Truncate(time.Second).Sub(s.Start)
-	if every := j.schedule.every; every > 0 && j.reaches < first {
-		first -= (first - j.reaches) / every * every
-	}
-	return clock{
-		start: s.Start, end: s.End + day, anchor: cmp.Or(j.StartsAt, first), effort: s.effort,
-		zone: j.zone, gap: j.Gap, repeat: j.Repeat, days: s.daysOf(j.Days, j.ForDate).under(j.Rules, j.former),
-	}
-}
-
-func readSchedule(j scenario.Job) (sc schedule, err error) {
-	switch j.Schedule.Kind {
-	case scenario.Every:
-		sc.every = j.Schedule.Every
-	case scenario.AtOnce:
-		sc.once = j.Schedule.At
-	case scenario.Cron:
-		sc.crons, err = readCrons(j.Schedule.Cron)
-	}
-	return sc, err
-}
-
-var shorthands = map[string]string{
-	"@minutely": "* * * * *", "@hourly": "0 * * * *", "@daily": "0 0 * * *", "@midnight": "0 0 * * *",
-	"@weekly": "0 0 * * 0", "@monthly": "0 0 1 * *", "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *",
-}
-
-func readCrons(text string) (all []cron, err error) {
-	for one := range strings.SplitSeq(text, ";") {
-		if one = strings.TrimSpace(one); one == "@reboot" {
-			continue
-		}
-		c, err := readCron(cmp.Or(shorthands[one], one))
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, c)
-	}
-	return all, nil
-}
-
-// next returns the first due time after a time.
-func (sc schedule) next(c clock, after time.Duration) time.Duration {
-	c.effort.spend(dueEffort)
-	switch {
-	case sc.every > 0 && after < c.anchor:
-		return c.anchor
-	case sc.every > 0:
-		return after - (after-c.anchor)%sc.every + sc.every
-	case sc.once != 0 && sc.once > after:
-		return sc.once
-	}
-	due := Never
-	for i := range sc.crons {
-		due = min(due, c.scan(&sc.crons[i], after))
-	}
-	return due
-}
-
-// scan looks at one minute after another, and reads the wall clock at each.
-func (c clock) scan(expr *cron, after time.Duration) time.Duration {
-	runs := map[time.Time]bool{}
-	named := func(wall time.Time) bool {
-		if !expr.hours[wall.Hour()] || !expr.minutes[wall.Minute()] {
-			return false
-		}
-		date := dateOf(wall)
-		if _, known := runs[date]; !known {
-			runs[date] = c.days.runs(expr, date)
-		}
-		return runs[date]
-	}
-	first := c.start.Add(after).Truncate(time.Minute)
-	before := c.wall(first.Add(-time.Minute))
-	for minute := first; minute.Sub(c.start) <= c.end; minute = minute.Add(time.Minute) {
-		c.effort.spend(minuteEffort)
-		at, wall := minute.Sub(c.start), c.wall(minute)
-		for skipped := before.Add(time.Minute); skipped.Before(wall); skipped = skipped.Add(time.Minute) {
-			if expr.fixed && c.gap != scenario.GapSkip && at > after && named(skipped) {
-				return at // the end of the gap
-			}
-		}
-		before = wall
-		if !named(wall) || (expr.fixed && c.leftOut(minute)) {
-			continue
-		}
-		for second, has := range expr.seconds {
-			if due := at + time.Duration(second)*time.Second; has && due > after {
-				return due
-			}
-		}
+// bySchedule returns the first time after another that the schedule of a job names, or Never.
+func (s *Scheduler) bySchedule(j *Job, after time.Duration) time.Duration {
+	s.effort.spend(dueEffort)
+	switch sc := j.Schedule; {
+	case sc.Kind == scenario.Every && after < s.anchor(j):
+		return s.anchor(j)
+	case sc.Kind == scenario.Every:
+		return after - (after-s.anchor(j))%sc.Every + sc.Every
+	case sc.Kind == scenario.AtOnce && sc.At > after:
+		return sc.At
+	case sc.Kind == scenario.Cron:
+		c, _ := s.readCron(s.specOf(j), s.End+day) // it was read when the job was written
+		return s.nextOf(c, after)
 	}
 	return Never
 }
 
-// wall returns what the clocks of the zone show, as a time in UTC.
-func (c clock) wall(t time.Time) time.Time {
-	_, offset := t.In(c.zone).Zone()
-	return t.UTC().Add(time.Duration(offset) * time.Second)
+// anchor returns the first due time of a job with an interval.
+func (s *Scheduler) anchor(j *Job) time.Duration {
+	first := s.Start.Add(j.created).Truncate(time.Second).Sub(s.Start)
+	if j.reaches < first {
+		first -= (first - j.reaches) / j.Schedule.Every * j.Schedule.Every
+	}
+	return cmp.Or(j.StartsAt, first)
 }
 
-// leftOut reports whether the clocks show a minute twice, and this is the occurrence at which a fixed time is not due.
-func (c clock) leftOut(minute time.Time) bool {
-	const around = 3 * time.Hour
-	back := 2*around - c.wall(minute.Add(around)).Sub(c.wall(minute.Add(-around)))
-	switch {
-	case back <= 0 || c.repeat == scenario.RepeatBoth:
-		return false
-	case c.repeat == scenario.RepeatLast:
-		return c.wall(minute.Add(back)).Equal(c.wall(minute))
+// specOf describes the schedule of a job to the oracle. It leaves out what the text does not depend on, so that jobs
+// share their due times.
+func (s *Scheduler) specOf(j *Job) oracle.Spec {
+	spec := oracle.Spec{Text: j.Schedule.Cron, Zone: j.Zone, Days: s.daysOf(j.Days)}
+	spec.DST = oracle.DST{
+		SkipGap:    j.Gap == scenario.GapSkip,
+		RepeatLast: j.Repeat == scenario.RepeatLast,
+		RepeatBoth: j.Repeat == scenario.RepeatBoth,
 	}
-	return c.wall(minute.Add(-back)).Equal(c.wall(minute))
+	spec.Days.Shift = int64(daysOf(j.ForDate))
+	spec.Days.Rules = j.Rules
+	if until, err := time.Parse(time.DateOnly, j.former.Until); err == nil {
+		spec.Days.FormerRules = j.former.Rules
+		spec.Days.FormerUntil = until.UnixNano() / int64(day)
+	}
+	if j.StartsAt != 0 {
+		spec.From = s.stamp(j.StartsAt)
+	}
+	if strings.Contains(spec.Text, "~") {
+		spec.Name = j.Name
+		spec.Dkron = j.Compat == scenario.CompatDkron
+	}
+	if strings.Contains(spec.Text, "@every") {
+		spec.Created = s.stamp(j.created)
+		spec.Reach = s.stamp(j.reaches)
+	}
+	return spec
 }
+
+// readCron returns the times of an expression up to an end. Its zone is the cluster's unless it names one.
+func (s *Scheduler) readCron(spec oracle.Spec, end time.Duration) (*oracle.Schedule, error) {
+	spec.Zone = cmp.Or(spec.Zone, s.Zone)
+	spec.Until = s.stamp(end + time.Minute)
+	key := fmt.Sprint(spec)
+	if s.crons[key] == nil {
+		c, err := oracle.Read(spec, func(name string) (*time.Location, error) { return s.LoadZone(name), nil })
+		if err != nil {
+			return nil, fmt.Errorf("the reference scheduler cannot read %q: %w", spec.Text, err)
+		}
+		s.crons[key] = c
+	}
+	return s.crons[key], nil
+}
+
+// nextOf returns the first time of an expression after another, or Never.
+func (s *Scheduler) nextOf(c *oracle.Schedule, after time.Duration) time.Duration {
+	s.effort.spend(cronEffort)
+	if next := c.Next(s.stamp(after)); next != 0 {
+		return time.Unix(0, next).Sub(s.Start)
+	}
+	return Never
+}
+
+// stamp converts a time to unix nanoseconds.
+func (s *Scheduler) stamp(at time.Duration) int64 { return s.Start.Add(at).UnixNano() }

@@ -9,28 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
-func TestEntriesAreReadAsByTheProduct(t *testing.T) {
-	for _, entry := range []string{
-		"2026-05-14 Ascension", "2026-12-24..2027-01-02", "12-25",
-		"12-24..01-02", "03-01..03-03 Fair", "SAT,SUN", "mon-fri", "FRI-SUN",
-		"MON#2", "FRIL", "TUE,THU#1", "11-THU#4 Thanksgiving", "05-MONL",
-	} {
-		calendars, listed := orrery.NewCalendars(orrery.Calendar{Name: "days", Dates: []string{entry}}), 0
-		for date := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC); date.Year() < 2028; date = date.AddDate(0, 0, 1) {
-			_, want := calendars.On("days", orrery.DateOf(date, time.UTC))
-			if lists(entry, date) != want {
-				t.Fatalf("%q on %s: want %v", entry, date.Format(time.DateOnly), want)
-			}
-			if want {
-				listed++
-			}
-		}
-		if listed == 0 {
-			t.Errorf("%q has no date", entry)
-		}
-	}
-}
-
 // The cases are those of the user docs.
 func TestDueTimes(t *testing.T) {
 	berlin, err := orrery.LoadZone("Europe/Berlin")

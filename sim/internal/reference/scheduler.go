@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/sim/internal/oracle"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -51,6 +52,7 @@ type Scheduler struct {
 	Upgraded bool // an earlier release created the cluster, so jobs without a scope may run as the users of scopes
 	Former   bool // the state still has the version of an earlier release, in which no run is owed
 
+	crons     map[string]*oracle.Schedule // see readCron
 	calendars map[string][]string
 	pauses    []*pause
 	holds     []*hold // those of them that runs are held by: in force at the last step of the kind Hold
@@ -70,6 +72,7 @@ func New(c Cluster) *Scheduler {
 	return &Scheduler{
 		Cluster:   c,
 		named:     map[string]*Job{},
+		crons:     map[string]*oracle.Schedule{},
 		calendars: map[string][]string{},
 		resources: map[string]int{},
 		scopes:    map[string]scenario.Definition{},
@@ -122,12 +125,12 @@ type Version struct {
 	scenario.Job
 	Number uint64 // from 1
 
-	several  bool // it asks for several members itself, whatever the cluster's settings say
-	schedule schedule
-	zone     *time.Location
-	former   FormerRules
+	several bool // it asks for several members itself, whatever the cluster's settings say
+	zone    *time.Location
+	former  FormerRules
 
-	limitsQueue bool // its author has written a queue_limit
+	limitsQueue       bool // its author has written a queue_limit
+	countsWorkingDays bool // its schedule has a W
 }
 
 // Run is an execution, or the record of due times that were skipped together.
@@ -145,7 +148,7 @@ type Run struct {
 	Outcome Outcome
 	Reason  string // of an outcome other than success, in the product's words
 
-	Recalled bool // its beginning was not seen, so its values and notifications are unknown
+	Recalled bool // its beginning was not seen, so its times and notifications are unknown
 
 	work
 

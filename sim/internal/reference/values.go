@@ -60,18 +60,14 @@ func (v *Version) declared(values map[string]string) map[string]string {
 }
 
 func (r *Run) value(p scenario.Param) string {
-	inherited := r.inherited
-	if inherited == nil && r.parents != nil { // it was recalled
-		inherited = r.tree.values
-	}
-	return cmp.Or(r.given[p.Name], r.handed(cmp.Or(p.From, p.Name)), inherited[p.Name], p.Default, r.emptyResult(p))
+	return cmp.Or(r.given[p.Name], r.handed(cmp.Or(p.From, p.Name)), r.inherited[p.Name], p.Default, r.emptyResult(p))
 }
 
 // emptyResult returns an object without items if a parameter takes its value from a run that had none, or else "".
 func (r *Run) emptyResult(p scenario.Param) string {
 	for _, parent := range r.parents {
 		meant := strings.HasPrefix(p.From, parent.Def.Name+".") || (len(r.parents) == 1 && !strings.Contains(p.From, "."))
-		if meant && parent.hasList() &&
+		if meant && parent.endedInThisRelease() && parent.hasList() &&
 			!slices.ContainsFunc(parent.rows(), func(p *Part) bool { return p.standing != letGo }) {
 			return "{}"
 		}
@@ -89,12 +85,13 @@ func merged(first, second map[string]string) map[string]string {
 
 // lacksSource reports whether a parameter names a job that was added to needs too late for a chained run.
 func (r *Run) lacksSource(p scenario.Param) bool {
-	seenEnding := func(o *Run) bool { return !slices.Contains(r.tree.recalled, o.number) }
-	return slices.ContainsFunc(r.parents, seenEnding) && r.Def.Schedule.Join != scenario.JoinAny &&
+	return slices.ContainsFunc(r.parents, (*Run).endedInThisRelease) && r.Def.Schedule.Join != scenario.JoinAny &&
 		slices.ContainsFunc(r.Def.Schedule.Needs, func(n scenario.Need) bool {
 			return strings.HasPrefix(p.From, n.Job+".") && r.parentsNamed(n.Job) == nil
 		})
 }
+
+func (r *Run) endedInThisRelease() bool { return !slices.Contains(r.tree.former, r.number) }
 
 func (r *Run) parentsNamed(name string) []*Run {
 	return where(r.parents, func(o *Run) bool { return o.Def.Name == name })
@@ -111,7 +108,7 @@ func (r *Run) handed(path string) (value string) {
 	for _, need := range r.Def.Schedule.Needs {
 		parents = append(parents, r.parentsNamed(need.Job)...)
 	}
-	for _, parent := range append(parents, r.formerParents()...) {
+	for _, parent := range append(parents, where(r.formerParents(), (*Run).endedInThisRelease)...) {
 		name := strings.TrimPrefix(path, parent.Def.Name+".")
 		if r.source != nil && parent == r.followed() {
 			value = cmp.Or(value, r.source.ownResult(name))
@@ -131,11 +128,14 @@ func (s *Scheduler) handDown(r *Run) {
 		t.handing = where(t.handing, func(o *Run) bool { return o.Def.Name != r.Def.Name })
 		t.corrections = where(t.corrections, func(o *Run) bool { return o.Job != r.Job })
 	}
-	if s.recalling {
-		t.recalled = append(t.recalled, r.number)
+	if s.Former {
+		t.former = append(t.former, r.number)
 	}
 	if r.counts {
 		t.handing = append(t.handing, r.frozen())
+	}
+	if s.Former && replaces && len(t.values) > 0 {
+		return // under an earlier release, a chain keeps its first values
 	}
 	if r.parents == nil {
 		t.values = map[string]string{}
@@ -184,7 +184,7 @@ func (s *Scheduler) handedTo(t *tree, j *Job) map[string]string {
 // refreshValues gives a chained run the current values of its chain, if that still satisfies its needs.
 func (s *Scheduler) refreshValues(r *Run) {
 	parents := where(r.tree.handing, func(o *Run) bool { return names(r.Def.Schedule.Needs, o.Job) })
-	if r.parents != nil && r.Def.satisfiedBy(parents) {
+	if !s.Former && r.parents != nil && r.Def.satisfiedBy(parents) {
 		r.parents = append(r.formerParents(), parents...)
 		r.inherited = s.handedTo(r.tree, r.Job)
 	}

@@ -1,4 +1,4 @@
-package promise
+package oracle
 
 import (
 	"cmp"
@@ -6,12 +6,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/orrery-scheduler/orrery"
 )
 
 // readFields parses five fields, six with seconds first, or seven with years last.
-func readFields(texts []string, job hashSource, days days) (*fields, error) {
+func readFields(texts []string, job hashSource, days Days) (*fields, error) {
 	crontab := len(texts) == 5
 	if crontab {
 		texts = append([]string{"0"}, texts...)
@@ -266,10 +264,6 @@ func (r *fieldReader) specialWeekday(item string) func(date) bool {
 type hashSource struct {
 	name  string
 	dkron bool // it draws from the sum of the name's characters, the same for each field
-}
-
-func hashSourceOf(def orrery.Job, cfg orrery.ClusterConfig) hashSource {
-	return hashSource{def.Name, followsDkron(def, cfg)}
 }
 
 // draw returns a number below n for a field.

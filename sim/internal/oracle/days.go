@@ -1,65 +1,55 @@
-package promise
+package oracle
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/orrery-scheduler/orrery"
 )
 
 const (
-	maxMoved = 366     // how many days a due time moves at most
-	unixDate = 719_163 // 1970-01-01
+	maxMoved = 366 // how many days a due time moves at most
 
 	rulesByDays  = 6 // W counts the days on which runs start, from Monday to Friday
 	rulesByDates = 8 // W counts the dates that they are for, in the month of those
 )
 
-// days says on which local days a schedule may be due. It reads the text of each entry for each day.
-type days struct {
-	only, except []string // entries of calendars
-	shift        int64    // from a local day to the date that its runs are for
-	instead      int64    // the direction in which a closed day moves; 0: it is dropped
+// Days says on which local days a schedule may be due. The zero value allows all.
+type Days struct {
+	Only, Except []string // entries of calendars
+	Shift        int64    // from a local day to the date that its runs are for
+	Instead      int64    // the direction in which a closed day moves; 0: it is dropped
 
-	rules  orrery.Rules
-	former orrery.FormerRules
+	Rules       int // by which W counts; 0: the current ones
+	FormerRules int // those for the dates before FormerUntil; 0: none
+	FormerUntil int64
 }
 
-// daysOf returns the days of a job. calendars may be nil.
-func daysOf(def orrery.Job, c *calendars) days {
-	entries := func(names []string) (all []string) {
-		for _, name := range names {
-			if c != nil && c.dates[name] != nil {
-				all = append(all, c.dates[name]...)
-			} else {
-				all = append(all, name)
-			}
+// Entries replaces the names of calendars by their entries. Any other name is an entry itself.
+func Entries(names []string, calendars map[string][]string) (all []string) {
+	for _, name := range names {
+		if dates := calendars[name]; dates != nil {
+			all = append(all, dates...)
+		} else {
+			all = append(all, name)
 		}
-		return all
 	}
-	return days{
-		only: entries(def.Days.Only), except: entries(def.Days.Except),
-		shift:   map[orrery.ForDate]int64{orrery.ForPrevious: -1, orrery.ForNext: 1}[def.ForDate],
-		instead: map[orrery.Instead]int64{orrery.InsteadPrevious: -1, orrery.InsteadNext: 1}[def.Days.Instead],
-		rules:   cmp.Or(def.Rules, rulesByDates), former: def.Former,
-	}
+	return all
 }
 
 // open reports whether the date of a local day's runs is allowed.
-func (s days) open(day int64) bool {
-	has := func(entry string) bool { return dateOf(day + s.shift).in(entry) }
-	return (s.only == nil || slices.ContainsFunc(s.only, has)) && !slices.ContainsFunc(s.except, has)
+func (s Days) open(day int64) bool {
+	has := func(entry string) bool { return dateOf(day + s.Shift).in(entry) }
+	return (s.Only == nil || slices.ContainsFunc(s.Only, has)) && !slices.ContainsFunc(s.Except, has)
 }
 
 // runs reports whether a local day has due times: its own, or those of the closed days next to it.
-func (s days) runs(day int64, scheduled func(date) bool) bool {
+func (s Days) runs(day int64, scheduled func(date) bool) bool {
 	if !s.open(day) {
 		return false
 	}
 	for from := day; !scheduled(dateOf(from)); {
-		if from -= s.instead; s.open(from) || max(day-from, from-day) > maxMoved {
+		if from -= s.Instead; s.open(from) || max(day-from, from-day) > maxMoved {
 			return false
 		}
 	}
@@ -73,9 +63,9 @@ type workingMonth struct {
 }
 
 // counts returns what W counts for the runs of a local day: their date or, under earlier rules, the day itself.
-func (s days) counts(d date) (all []workingMonth) {
-	shift := s.shift
-	if s.only == nil && s.except == nil {
+func (s Days) counts(d date) (all []workingMonth) {
+	shift := s.Shift
+	if s.Only == nil && s.Except == nil {
 		shift = 0
 	}
 	if subject := dateOf(d.number + shift); s.rulesOn(subject) >= rulesByDates {
@@ -92,22 +82,22 @@ func (s days) counts(d date) (all []workingMonth) {
 
 // count lists the working days in the month of d. The offsets lead from each day to the local day that must be open,
 // and to the one that must be from Monday to Friday.
-func (s days) count(d date, toOpen, toWeekday int64) workingMonth {
+func (s Days) count(d date, toOpen, toWeekday int64) workingMonth {
 	c := workingMonth{date: d}
 	for day := 1; day <= d.length; day++ {
 		number := d.number + int64(day-d.day)
-		if (s.only != nil || dateOf(number+toWeekday).weekday%6 != 0) && s.open(number+toOpen) {
+		if (s.Only != nil || dateOf(number+toWeekday).weekday%6 != 0) && s.open(number+toOpen) {
 			c.workdays = append(c.workdays, day)
 		}
 	}
 	return c
 }
 
-func (s days) rulesOn(d date) orrery.Rules {
-	if orrery.Date(unixDate+d.number) < s.former.Until {
-		return s.former.Rules
+func (s Days) rulesOn(d date) int {
+	if s.FormerRules != 0 && d.number < s.FormerUntil {
+		return s.FormerRules
 	}
-	return s.rules
+	return cmp.Or(s.Rules, rulesByDates)
 }
 
 // in reports whether an entry of a calendar has the date: 2027-05-06, 12-24..01-01, SAT,SUN or 11-THU#4, with a label
@@ -133,13 +123,18 @@ func (d date) in(entry string) bool {
 	return from <= text && text <= to
 }
 
-// dateFor returns the date of a run that is due at a stamp.
-func (o *oracle) dateFor(stamp int64) orrery.Date {
+// DateFor returns the date of a run that is due at a stamp.
+func (o *Schedule) DateFor(stamp int64) int64 {
 	unix := floor(stamp, nanos(1))
 	day := floor(o.reads(unix), daySeconds)
 	if o.fields != nil && o.reads(unix)-o.reads(unix-1) > 1 && slices.Contains(o.of(day-1), stamp) {
 		// A gap moved it past midnight.
 		day--
 	}
-	return orrery.Date(unixDate + day + o.days.shift)
+	return day + o.days.Shift
+}
+
+// CountsWorkingDays reports whether the schedule has a W.
+func (o *Schedule) CountsWorkingDays() bool {
+	return (o.fields != nil && o.fields.working != nil) || slices.ContainsFunc(o.list, (*Schedule).CountsWorkingDays)
 }

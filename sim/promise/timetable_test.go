@@ -180,7 +180,7 @@ func TestOracleOnKnownTimes(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			o, err := newOracle(
+			o, err := newTimetable(
 				orrery.Job{Schedule: c.schedule, Timezone: c.zone, DST: c.dst}, orrery.ClusterConfig{}, nil, epoch, 0,
 			)
 			if err != nil {
@@ -219,7 +219,7 @@ func TestOracleRefuses(t *testing.T) {
 		"0 0 L-x * *":                    "days before the last",
 		"0 0 * * MON#6":                  "count of weeks",
 	} {
-		_, err := newOracle(orrery.Job{Schedule: schedule}, orrery.ClusterConfig{}, nil, epoch, 0)
+		_, err := newTimetable(orrery.Job{Schedule: schedule}, orrery.ClusterConfig{}, nil, epoch, 0)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want an error with %q", schedule, err, want)
 		}
@@ -373,7 +373,7 @@ func sameDues(t *rapid.T, job orrery.Job, at time.Time) (compared int) {
 	if err != nil {
 		return 0 // never due
 	}
-	o, err := newOracle(job, orrery.ClusterConfig{}, nil, created, 0)
+	o, err := newTimetable(job, orrery.ClusterConfig{}, nil, created, 0)
 	if err != nil {
 		t.Fatalf("%q: %v", job.Schedule, err)
 	}
@@ -454,7 +454,7 @@ func TestDaysAgainstTheScheduler(t *testing.T) {
 			t.Fatal(err)
 		}
 		job.ExpiresAt = epoch.AddDate(2, 0, 0)
-		o, err := newOracle(job, cfg, &calendars{dates: map[string][]string{"holidays": entries}}, epoch, 0)
+		o, err := newTimetable(job, cfg, &calendars{dates: map[string][]string{"holidays": entries}}, epoch, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,4 +1,9 @@
-package promise
+// Package oracle computes due times as a person would with a calendar and a wall clock: it goes through the dates,
+// lists the times of day in the schedule, and looks up in the zone data when the clock showed them. It is slow, and
+// shares no code with the scheduler. The reference scheduler and the checkers both read schedules with it.
+//
+// All times are unix nanoseconds, and 0 is none. Dates count days from 1970-01-01.
+package oracle
 
 import (
 	"cmp"
@@ -8,16 +13,29 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/orrery-scheduler/orrery"
 )
 
-// An oracle computes the due times of a job as a person would with a calendar and a wall
-// clock: it goes through the dates, lists the times of day in the schedule, and looks up
-// in the zone data when the clock showed them. It is slow and shares no code with the
-// scheduler; from package orrery it uses only the job's definition and the zone data.
-type oracle struct {
-	list        []*oracle // for a list of schedules
+// Spec is all that due times depend on.
+type Spec struct {
+	Text  string
+	Name  string // of the job, from which ~ draws
+	Dkron bool   // ~ draws as Dkron's does
+	Zone  string // unless Text names one
+	DST   DST
+	Days  Days
+
+	From, Until int64 // no due time is before From, or at or after Until
+	Created     int64 // without From, an interval counts from this second
+	Reach       int64 // and continues backwards up to this time
+}
+
+// DST says what becomes of a fixed time of day when clocks change. By the zero value, it is due at the end of a gap,
+// and the first time that the clock shows it.
+type DST struct{ SkipGap, RepeatLast, RepeatBoth bool }
+
+// Schedule yields the due times of a [Spec]. It is not safe for concurrent use.
+type Schedule struct {
+	list        []*Schedule // for a list of schedules
 	zone        *time.Location
 	fields      *fields       // nil: another kind of schedule, or never due by itself
 	every       time.Duration // 0: none; with fields, these give the due times after the anchor
@@ -25,10 +43,8 @@ type oracle struct {
 	reach       int64 // the anchor moves back by whole periods, up to this time; 0: not at all
 	once        int64 // 0: none
 	from, until int64 // limits of the job; 0: none
-	dst         orrery.DST
-	days        days
-	edited      int64   // stamp of the last edit of calendars
-	former      *oracle // for the due times up to then; nil: there was none
+	dst         DST
+	days        Days
 
 	dates [4]datedDues // a cache, by the last bits of the day's number
 	day   int64        // of today
@@ -51,19 +67,11 @@ const (
 	lastDay  = 84_005
 )
 
-// next returns the first due time after a given time, both in unix nanoseconds, or 0.
-func (o *oracle) next(after int64) int64 {
-	if o.former != nil && after < o.edited {
-		if due := o.former.next(after); due != 0 && due <= o.edited {
-			return due
-		}
-		after = o.edited
-	}
-	return o.nextAsEdited(after)
-}
+// Zone returns the time zone in which the schedule is read.
+func (o *Schedule) Zone() *time.Location { return o.zone }
 
-// nextAsEdited is like next, as if the calendars had always been as they are.
-func (o *oracle) nextAsEdited(after int64) int64 {
+// Next returns the first due time after a time, or 0.
+func (o *Schedule) Next(after int64) int64 {
 	if o.from != 0 {
 		after = max(after, o.from-1)
 	}
@@ -74,7 +82,7 @@ func (o *oracle) nextAsEdited(after int64) int64 {
 	return due
 }
 
-func (o *oracle) unbounded(after int64) int64 {
+func (o *Schedule) unbounded(after int64) int64 {
 	switch {
 	case o.list != nil:
 		return o.earliest(after)
@@ -82,7 +90,7 @@ func (o *oracle) unbounded(after int64) int64 {
 		if o.once > after {
 			return o.once
 		}
-	case o.every != 0 && after < o.anchor && o.days.only == nil && o.days.except == nil:
+	case o.every != 0 && after < o.anchor && o.days.Only == nil && o.days.Except == nil:
 		return o.anchor
 	case o.fields != nil:
 		for day := max(firstDay, floor(after, dayNanos)); day <= lastDay &&
@@ -99,7 +107,7 @@ func (o *oracle) unbounded(after int64) int64 {
 }
 
 // earliest returns the first due time among a list of schedules.
-func (o *oracle) earliest(after int64) int64 {
+func (o *Schedule) earliest(after int64) int64 {
 	first := int64(0)
 	for _, one := range o.list {
 		if due := one.unbounded(after); due != 0 && (first == 0 || due < first) {
@@ -111,7 +119,7 @@ func (o *oracle) earliest(after int64) int64 {
 
 // on returns the due times of a UTC day, in order. They come from the local dates up to a
 // day before and after it, since no clock is more than 16 hours off.
-func (o *oracle) on(day int64) []int64 {
+func (o *Schedule) on(day int64) []int64 {
 	if o.day == day && o.today != nil {
 		return o.today
 	}
@@ -130,7 +138,7 @@ func (o *oracle) on(day int64) []int64 {
 }
 
 // of returns the due times of a local date.
-func (o *oracle) of(number int64) []int64 {
+func (o *Schedule) of(number int64) []int64 {
 	known := &o.dates[number&3]
 	if !known.known || known.number != number {
 		*known = datedDues{number: number, known: true, dues: known.dues[:0]}
@@ -142,7 +150,7 @@ func (o *oracle) of(number int64) []int64 {
 }
 
 // ofDate goes through all seconds of a local date.
-func (o *oracle) ofDate(dues []int64, number int64) []int64 {
+func (o *Schedule) ofDate(dues []int64, number int64) []int64 {
 	offsets := o.offsets(number)
 	for h, on := range o.fields.hour {
 		if !on {
@@ -164,7 +172,7 @@ func (o *oracle) ofDate(dues []int64, number int64) []int64 {
 
 // at returns the due times for one reading of the clock, given in seconds as if the clock
 // showed UTC.
-func (o *oracle) at(dues []int64, reading int64, offsets []int64) []int64 {
+func (o *Schedule) at(dues []int64, reading int64, offsets []int64) []int64 {
 	if len(offsets) == 1 {
 		return append(dues, nanos(reading-offsets[0]))
 	}
@@ -178,27 +186,27 @@ func (o *oracle) at(dues []int64, reading int64, offsets []int64) []int64 {
 	switch {
 	case o.fields.interval:
 		return append(dues, shown...)
-	case len(shown) == 0 && o.dst.Gap == orrery.GapSkip:
+	case len(shown) == 0 && o.dst.SkipGap:
 		return dues
 	case len(shown) == 0:
 		return append(dues, nanos(o.afterGap(reading, offsets)))
-	case o.dst.Repeat == orrery.RepeatFirst:
-		return append(dues, shown[0])
-	case o.dst.Repeat == orrery.RepeatLast:
+	case o.dst.RepeatBoth:
+		return append(dues, shown...)
+	case o.dst.RepeatLast:
 		return append(dues, shown[len(shown)-1])
 	}
-	return append(dues, shown...)
+	return append(dues, shown[0])
 }
 
 // reads returns what the zone's clock shows at a unix second.
-func (o *oracle) reads(unix int64) int64 {
+func (o *Schedule) reads(unix int64) int64 {
 	_, offset := time.Unix(unix, 0).In(o.zone).Zone()
 	return unix + int64(offset)
 }
 
 // afterGap returns the first second at which the clock has passed a reading that it
 // skipped.
-func (o *oracle) afterGap(reading int64, offsets []int64) int64 {
+func (o *Schedule) afterGap(reading int64, offsets []int64) int64 {
 	unix := reading - slices.Max(offsets)
 	for o.reads(unix) < reading {
 		unix++
@@ -208,7 +216,7 @@ func (o *oracle) afterGap(reading int64, offsets []int64) int64 {
 
 // offsets returns the offsets of the zone around a local date. No clock is changed twice
 // within a quarter of an hour.
-func (o *oracle) offsets(number int64) []int64 {
+func (o *Schedule) offsets(number int64) []int64 {
 	const around, often = 26 * 3600, 15 * 60
 	var found []int64
 	for unix := number*daySeconds - around; unix <= (number+1)*daySeconds+around; unix += often {
@@ -251,7 +259,7 @@ type fields struct {
 	second, minute, hour, month, year []bool // by value
 	day, weekday                      []func(date) bool
 	working                           []func(workingMonth) bool // the items of day with W
-	days                              days
+	days                              Days
 	either                            bool // day or weekday is enough
 	interval                          bool // it follows elapsed time when clocks change
 }
@@ -284,34 +292,27 @@ var namedSchedules = map[string]string{
 	"@daily": "0 0 * * *", "@midnight": "0 0 * * *", "@hourly": "0 * * * *", "@minutely": "* * * * *",
 }
 
-// newOracle parses the schedule of a job created at the given time.
-func newOracle(
-	def orrery.Job, cfg orrery.ClusterConfig, c *calendars, created time.Time, reach int64,
-) (*oracle, error) {
-	text, zone := ownZone(def.Schedule)
-	location, err := orrery.LoadZone(cmp.Or(zone, def.Timezone, cfg.Zone))
+// Read parses a schedule. It fails if the text is invalid, or with the error of loadZone.
+func Read(spec Spec, loadZone func(name string) (*time.Location, error)) (*Schedule, error) {
+	text, zone := ownZone(spec.Text)
+	location, err := loadZone(cmp.Or(zone, spec.Zone))
 	if err != nil {
 		return nil, err
 	}
-	o := &oracle{
-		zone:  location,
-		dst:   def.DST,
-		days:  daysOf(def, c),
-		from:  unixNanos(def.StartsAt),
-		until: unixNanos(def.ExpiresAt),
-	}
-	o.anchor = cmp.Or(o.from, unixNanos(created.Truncate(time.Second)))
+	o := &Schedule{zone: location, dst: spec.DST, days: spec.Days, from: spec.From, until: spec.Until}
+	o.anchor = cmp.Or(o.from, nanos(floor(spec.Created, nanos(1))))
 	if o.from == 0 {
-		o.reach = reach
+		o.reach = spec.Reach
 	}
+	job := hashSource{spec.Name, spec.Dkron}
 	lines := regexp.MustCompile("[;\n]+").Split(text, -1)
 	if len(lines) == 1 || (!strings.ContainsAny(text, ";@") && len(strings.Fields(text)) < 8) {
-		return o, o.read(text, hashSourceOf(def, cfg))
+		return o, o.read(text, job)
 	}
 	for _, line := range lines {
 		line, _ = ownZone(line)
-		one := &oracle{zone: location, dst: def.DST, days: o.days, anchor: o.anchor, reach: o.reach, until: o.until}
-		if err := one.read(line, hashSourceOf(def, cfg)); err != nil {
+		one := &Schedule{zone: location, dst: o.dst, days: o.days, anchor: o.anchor, reach: o.reach, until: o.until}
+		if err := one.read(line, job); err != nil {
 			return nil, err
 		}
 		o.list = append(o.list, one)
@@ -330,7 +331,7 @@ func ownZone(text string) (rest, zone string) {
 }
 
 // read parses a single schedule.
-func (o *oracle) read(text string, job hashSource) (err error) {
+func (o *Schedule) read(text string, job hashSource) (err error) {
 	text = strings.Join(strings.Fields(text), " ")
 	word, said, _ := strings.Cut(text, " ")
 	switch {
@@ -341,7 +342,7 @@ func (o *oracle) read(text string, job hashSource) (err error) {
 		var at time.Time
 		said, _, _ = strings.Cut(said, " ")
 		at, err = time.Parse(time.RFC3339, said)
-		o.once = unixNanos(at)
+		o.once = at.UnixNano()
 	default:
 		o.fields, err = readFields(strings.Fields(cmp.Or(namedSchedules[text], text)), job, o.days)
 	}
@@ -358,7 +359,7 @@ var lengths = map[string]time.Duration{
 }
 
 // readEvery parses a period. One in days keeps the time of day when clocks change.
-func (o *oracle) readEvery(text string) error {
+func (o *Schedule) readEvery(text string) error {
 	text, from, _ := strings.Cut(text, " from ")
 	for _, layout := range []string{time.RFC3339, time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04:05"} {
 		if at, err := time.ParseInLocation(layout, strings.Replace(from, " ", "T", 1), o.zone); err == nil {
@@ -389,7 +390,7 @@ func (o *oracle) readEvery(text string) error {
 }
 
 // eachDays returns a schedule with the anchor's time of day, every period days from its date on.
-func (o *oracle) eachDays(period int64) *fields {
+func (o *Schedule) eachDays(period int64) *fields {
 	reading := o.reads(floor(o.anchor, int64(time.Second)))
 	first, second := floor(reading, daySeconds), reading-floor(reading, daySeconds)*daySeconds
 	f := &fields{
@@ -406,11 +407,4 @@ func (o *oracle) eachDays(period int64) *fields {
 	}}
 	f.weekday = []func(date) bool{func(date) bool { return true }}
 	return f
-}
-
-func unixNanos(t time.Time) int64 {
-	if t.IsZero() {
-		return 0
-	}
-	return t.UnixNano()
 }

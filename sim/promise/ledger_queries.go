@@ -1,0 +1,96 @@
+package promise
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// waitsAt reports whether an execution waited for other jobs just before a point.
+func (x *execution) waitsAt(p point) bool {
+	again := slices.ContainsFunc(x.laterWaits, func(w pause) bool { return w.from.before(p) && !w.to.before(p) })
+	return (again || (x.waiting.before(p) && !x.freed.before(p))) && !x.closed.before(p)
+}
+
+// heldAt reports whether an execution was held just before a point.
+func (x *execution) heldAt(p point) bool {
+	return slices.ContainsFunc(x.holds, func(h pause) bool { return h.from.before(p) && !h.to.before(p) }) &&
+		!x.closed.before(p)
+}
+
+// holdEnded returns when the last hold of an execution ended, or a wait for other jobs that took it back.
+func (x *execution) holdEnded() (end point) {
+	if x.holds != nil {
+		end = x.holds[len(x.holds)-1].to
+	}
+	for _, w := range x.laterWaits {
+		end = later(end, w.to)
+	}
+	return end
+}
+
+// keepsTurn reports whether an execution is chained and owed, so that it only gives way to one for the same work.
+func (x *execution) keepsTurn() bool {
+	return x.owed && x.cause == orrery.CauseChain && x.backfill == nil
+}
+
+// rivals reports whether one of two executions of a job may be dropped in favour of the other.
+func (x *execution) rivals(y *execution) bool {
+	return (!x.keepsTurn() && !y.keepsTurn()) || x.sameWork(y)
+}
+
+// openAt reports whether an execution was open just before a point.
+func (x *execution) openAt(p point) bool {
+	return x.created.before(p) && !x.closed.before(p) && !slices.ContainsFunc(x.formerEnds, func(y *execution) bool {
+		return y.closed.before(p) && !y.reopened.before(p)
+	})
+}
+
+// versionAt returns the version in force just before a point, or nil.
+func (j *job) versionAt(p point) *version {
+	for _, v := range slices.Backward(j.versions) {
+		if v.before(p) && !j.deleted.before(p) {
+			return v
+		}
+	}
+	return nil
+}
+
+// named returns the version of the job that had a name just before a point, or nil.
+func (l *ledger) named(name string, p point) *version {
+	for _, j := range l.jobs {
+		if j.name == name && j.versionAt(p) != nil {
+			return j.versionAt(p)
+		}
+	}
+	return nil
+}
+
+// endOn returns the execution of a job that last ended on a date before a point, or nil. Skips do not count. With a
+// backfill, only its executions do.
+func (j *job) endOn(date orrery.Date, p point, b *backfill) (last *execution) {
+	for _, x := range j.withFormerEnds() {
+		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && x.reason != "over" &&
+			x.standsForDate() && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
+			last = x
+		}
+	}
+	return last
+}
+
+func later(p, q point) point {
+	if p.seq > q.seq {
+		return p
+	}
+	return q
+}
+
+// elsewhere reports whether pings run an execution, instead of a member.
+func (x *execution) elsewhere() bool { return x.version != nil && x.version.def.Elsewhere() }
+
+// superseded reports whether a later due time was decided by the time that an execution closed.
+func (x *execution) superseded() bool {
+	return slices.ContainsFunc(x.job.executions, func(y *execution) bool {
+		return y.id > x.id && y.due != 0 && y.created.before(x.closed)
+	})
+}

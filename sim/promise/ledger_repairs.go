@@ -1,0 +1,57 @@
+package promise
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// original returns the execution that x repairs, directly or not, or else x.
+func (x *execution) original() *execution {
+	for x.repairs != nil {
+		x = x.repairs
+	}
+	return x
+}
+
+func (x *execution) onSeveral() bool {
+	lostItems := x.continues() != nil && x.continues().hasItems() && x.marked == nil
+	return x.hasItems() || len(x.chosen) > 1 || (x.repairs != nil && !lostItems && x.repairs.onSeveral()) ||
+		x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
+}
+
+// continues returns the latest execution with slots among those that x repairs, or nil.
+func (x *execution) continues() *execution {
+	old := x.repairs
+	for old != nil && !old.assigned {
+		old = old.repairs
+	}
+	return old
+}
+
+// markedWhole reports whether a person has marked an execution as done, and not only some of its items.
+func (x *execution) markedWhole() bool { return x.marked != nil && x.named == nil }
+
+// lacksMembers reports whether members that were away at the start of a roll are still left out after an execution.
+func (x *execution) lacksMembers() bool { return len(x.stillAway()) > 0 }
+
+// stillAway returns those members, by their indexes in the roll.
+func (x *execution) stillAway() map[int]string {
+	away := map[int]string{}
+	for i, member := range x.away {
+		away[len(x.chosen)+i] = member
+	}
+	if x.away != nil || x.repairs == nil || (x.completes && x.named == nil) || x.hasItems() {
+		return away
+	}
+	away = x.repairs.stillAway()
+	maps.DeleteFunc(away, func(index int, member string) bool {
+		return slices.Contains(x.named, member) || slices.Contains(x.named, strconv.Itoa(index))
+	})
+	return away
+}
+
+// standsForDate reports whether the end of an execution counts for wait_for and finish_by.
+func (x *execution) standsForDate() bool { return !x.dropped && !x.someItems && !x.completes }

@@ -1,0 +1,120 @@
+package promise
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// Reference holds histories against the reference scheduler. Package script has one for each scenario.
+type Reference interface {
+	// Compare gets a history that begins with an empty state, and has no breaks.
+	Compare(*History) Comparison
+}
+
+// Comparison is what the reference scheduler has found in a history. It stops at the first difference.
+type Comparison struct {
+	Timely Verdict       // has the difference, if there is one
+	Until  time.Duration // how far it has come
+
+	// Recalled has the executions that were open while it only followed the cluster: before an upgrade was complete,
+	// or after a step of the time. It has compared their values and items, and nothing else.
+	Recalled map[uint64]bool
+
+	Job      string   // that the difference is about; "": none
+	Concerns []string // the names of the other promises that it breaks
+}
+
+// CompareWith sets the reference for timely, and for the promises that report its differences. Without one, their
+// verdicts say what was not checked.
+func (h *History) CompareWith(r Reference) {
+	h.reference = r
+	h.compared = nil
+	for _, b := range h.Breaks {
+		b.before.CompareWith(r)
+	}
+}
+
+// comparison asks the reference on the first call. It returns nil if that cannot judge the history.
+func (h *History) comparison() *Comparison {
+	first := h.until(0)
+	if first.reference == nil || first.Opening != nil {
+		return nil
+	}
+	if first.compared == nil {
+		first.compared = new(first.reference.Compare(first))
+	}
+	return first.compared
+}
+
+// timely reports every difference.
+func timely(t *checker) {
+	c := t.comparison()
+	if c == nil {
+		needsScenario(t)
+		return
+	}
+	t.checks = c.Timely.Judged
+	t.found = slices.Clone(c.Timely.Evidence)
+	t.notes = slices.Clone(c.Timely.Notes)
+}
+
+// share is the part of a promise that the reference scheduler judges.
+type share struct {
+	about    func(*execution) bool // selects the executions that it is about, among those with a version
+	recalled bool                  // it is also judged for those that the reference has recalled
+}
+
+// shares has them by the names of the promises. docs/dev/checkers.md says why the others have none.
+var shares = map[string]share{
+	"waits":      {about: func(x *execution) bool { return x.date != 0 }},
+	"backfilled": {about: (*execution).ofBackfill},
+	"heard":      {about: (*execution).elsewhere},
+	"mended":     {about: func(x *execution) bool { return x.repairs != nil }},
+	"paused":     {about: func(x *execution) bool { return x.version.def.PauseAfter > 0 }},
+	"no-overlap": {about: func(x *execution) bool { return x.reason == orrery.ReasonQueueFull }},
+
+	"targets-respected": {about: func(x *execution) bool { return x.assigned && x.placement.Count() != 1 }},
+
+	"handed":         {recalled: true, about: func(x *execution) bool { return len(x.version.def.Params) > 0 }},
+	"approved":       {recalled: true, about: func(x *execution) bool { return x.approval.happened() }},
+	"each-item-once": {recalled: true, about: (*execution).hasItems},
+	"items-go-on": {recalled: true, about: func(x *execution) bool {
+		return followsItems(x.version.def, x.version.def.Each.From)
+	}},
+}
+
+// askReference adds the reference's share of a promise: its difference if that concerns the promise, a check for each
+// execution that it has compared, and notes on the others.
+func (t *checker) askReference(name string) {
+	s, ok := shares[name]
+	if !ok {
+		return
+	}
+	c := t.comparison()
+	if c != nil && slices.Contains(c.Concerns, name) && (c.Job == "" || t.covers(c.Job)) {
+		t.checks++
+		t.found = append(t.found, c.Timely.Evidence...)
+	}
+	for _, x := range t.ledger().executions {
+		switch {
+		case x.version == nil || !t.covers(x.job.name) || !s.about(x):
+		case c == nil, x.created.at > t.until(0).End:
+			t.noteOnce("the reference scheduler judges neither recordings nor what follows a restore")
+		case x.created.at > c.Until:
+			t.noteOnce("the reference scheduler has stopped early")
+		case c.Recalled[uint64(x.id)] && !s.recalled:
+			t.noteOnce("the reference scheduler leaves out the runs during an upgrade, or after a step of the time")
+		default:
+			t.checks++
+		}
+	}
+}
+
+// noteOnce says what could not be checked, unless the promise is broken anyway.
+func (t *checker) noteOnce(note string) {
+	if len(t.found) == 0 && !slices.Contains(t.notes, note) {
+		t.notes = append(t.notes, note)
+	}
+}
