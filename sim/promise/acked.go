@@ -186,6 +186,9 @@ func isWrite(r *orrerypb.Request) bool {
 		*orrerypb.Request_RunItems,
 		*orrerypb.Request_CancelItems,
 		*orrerypb.Request_RepairItems,
+		*orrerypb.Request_RenameJob,
+		*orrerypb.Request_Detach,
+		*orrerypb.Request_WriteJobs,
 		*orrerypb.Request_Release:
 		return true
 	}

@@ -78,6 +78,9 @@ func (r *reader) putNamed(e *orrerypb.Event) {
 			write = w
 		}
 	}
+	if write.version == 0 && r.followRename(e.GetName()) {
+		return
+	}
 	write.reservesUsers = !r.upgraded
 	r.revise(func(c *catalog) { c.put(write) })
 }
@@ -136,7 +139,7 @@ type coverage func(orrery.Pause) bool
 
 func (v *version) coveredBy(p orrery.Pause) bool {
 	named := slices.ContainsFunc(p.Jobs, func(pattern string) bool {
-		ok, _ := path.Match(pattern, v.job.name)
+		ok, _ := path.Match(pattern, v.def.Name)
 		return ok
 	})
 	return len(p.Members) == 0 && (len(p.Jobs) == 0 || named) &&

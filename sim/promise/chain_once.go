@@ -257,7 +257,7 @@ func (w *chainWalk) checkRefusal(x *execution) {
 	switch {
 	case x.outcome != orrery.OutcomeSkipped || !w.covers(x.job.name):
 	case x.reason == orrery.ReasonDeleted && v == nil:
-	case x.reason == orrery.ReasonDisabled && v != nil && v.def.Disabled:
+	case x.reason == orrery.ReasonDisabled && ((v != nil && v.def.Disabled) || x.job.detachedAt(x.closed)):
 	case x.reason == orrery.ReasonOver && v != nil &&
 		(v.def.Ephemeral || (!v.def.ExpiresAt.IsZero() && v.def.ExpiresAt.UnixNano() <= x.closed.stamp)):
 	case x.reason == orrery.ReasonEarly && v != nil && v.def.StartsAt.UnixNano() > x.closed.stamp:

@@ -428,6 +428,10 @@ func (p policy) span(e element) {
 			p.fail("skipped due times up to %s because of the start_deadline, but the last was %v late; it is %v",
 				last, age, p.Deadline)
 		}
+	case orrery.ReasonDisabled:
+		if !p.job.detachedAt(p.decision.point) {
+			p.fail("skipped due times up to %s as disabled, but no detach had disabled it", last)
+		}
 	case orrery.ReasonMisfire:
 		switch {
 		case age < p.After:
@@ -445,7 +449,7 @@ func (p policy) span(e element) {
 // checkSkip checks the reason of an execution that a policy skipped against the current overlap
 // policy and the executions open at that time.
 func (t *checker) checkSkip(x *execution) {
-	if x.outcome != orrery.OutcomeSkipped {
+	if x.outcome != orrery.OutcomeSkipped || (x.reason == orrery.ReasonDisabled && x.job.detachedAt(x.closed)) {
 		return
 	}
 	if x.elsewhere() {

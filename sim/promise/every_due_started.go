@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -136,7 +137,6 @@ func (h *History) unplaced() (reported map[orrery.ExecutionID]time.Duration, fro
 // time.
 func (t *checker) checkUnplaced() {
 	reported, _ := t.unplaced()
-	patience := t.Config.WithDefaults().MisfireAfter
 	for _, x := range t.ledger().executions {
 		at, ok := reported[x.id]
 		if !ok || !t.covers(x.job.name) || !x.permitted.happened() || at < x.released.at || at <= x.holdEnded().at {
@@ -155,11 +155,28 @@ func (t *checker) checkUnplaced() {
 		if report.set == since.set {
 			waited = max(waited, time.Duration(report.stamp-since.stamp))
 		}
-		if waited < patience-patience/10 { // a clock may be this much too fast
+		if patience := t.shortestWaits(since, report).MisfireAfter; waited < patience-patience/10 { // a clock may be this much too fast
 			t.violation(at, "execution %d of %s was reported to have no member after %v; it may wait %v for one",
 				x.id, x.job.name, waited, patience)
 		}
 	}
+}
+
+// shortestWaits returns the settings at a point, with the shortest misfire_after and lost_after until another.
+func (h *History) shortestWaits(from, to point) orrery.ClusterConfig {
+	least := h.Config.WithDefaults()
+	if h.Opening != nil {
+		least = wire.ToConfig(h.Opening.Meta.GetConfig()).WithDefaults()
+	}
+	for _, s := range h.ledger().settings {
+		if s.before(from) {
+			least = s.config
+		} else if s.before(to) {
+			least.MisfireAfter = min(least.MisfireAfter, s.config.MisfireAfter)
+			least.LostAfter = min(least.LostAfter, s.config.LostAfter)
+		}
+	}
+	return least
 }
 
 // mayGiveUp reports whether the misfire policy allows dropping an execution that found no member: in

@@ -351,7 +351,7 @@ func (t *checker) checkWarningsSent(j *job) {
 	wanted := 0
 	required := 0
 	for _, e := range t.Effects {
-		if e.Kind == store.NotificationLate && e.Job == j.name && j.versions[0].at <= e.At {
+		if e.Kind == store.NotificationLate && j.hadName(e.Job) && j.versions[0].at <= e.At {
 			rows[e.ID] = true
 		}
 	}

@@ -28,6 +28,7 @@ type ledger struct {
 	revived     []revival
 	unasked     []*job       // deleted without a request
 	gaps        []*execution // records of missed due times that were not caught up
+	settings    []settings
 	inspections []inspection
 	mostOpen    int // concurrent executions
 	mostJobs    int // existing at the same time
@@ -43,6 +44,12 @@ type ledger struct {
 	byFence    map[orrery.Fence]*attempt           // the first with each fence
 	processes  map[orrery.ExecutionID][]*Process   // by start
 	parents    map[orrery.ExecutionID][]*execution // see parentsOf
+}
+
+// settings are those of the cluster from a point on.
+type settings struct {
+	point
+	config orrery.ClusterConfig
 }
 
 // point is a position in the log.
@@ -140,6 +147,8 @@ type version struct {
 	// It was not written, but continues the previous version with other calendars, settings or reach.
 	revised bool
 
+	rewritten bool // by a rename or a detach
+
 	reach int64 // that of its job
 }
 
@@ -183,7 +192,7 @@ type execution struct {
 	settled    bool // its success has ended undone work or lateness
 	mayRecover bool // whether its success is a recovery depends on what came before the history
 
-	undone point // when a state before version 7 made its due time due again
+	undone point // when a person, or a state before version 7, made its due time due again
 
 	newer orrery.Outcome // if it has ended again: that of the newest run that had ended then; none unless that is newer
 

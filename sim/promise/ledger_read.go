@@ -28,6 +28,8 @@ type reader struct {
 	endedOwed bool              // the execution that ended last was
 	afterOwed map[chainKey]bool // the decisions that followed such an end
 
+	deletedPause orrery.Pause // the latest
+
 	// Of the current commit.
 	commit    *Commit
 	puts      map[jobVersion]*orrerypb.Job
@@ -117,6 +119,10 @@ func (r *reader) commands(c *Commit) {
 					latest:     r.latest,
 				})
 			}
+		case *orrerypb.Command_RerunEarly:
+			if j := r.byUID[orrery.UID(body.RerunEarly.GetBase().GetUid())]; j != nil && effective(c, i) {
+				r.rerunEarly(j, command.GetAtNs())
+			}
 		case *orrerypb.Command_Finish:
 			r.finishes = append(r.finishes, body.Finish.GetItems()...)
 		case *orrerypb.Command_PutJob:
@@ -178,6 +184,8 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.written(e)
 	case store.EventJobDeleted:
 		r.deleted(e)
+	case store.EventJobRenamed:
+		r.renamed(r.job(e), e.GetName())
 	case store.EventJobOver:
 		r.over(r.job(e))
 	case store.EventDecided:
@@ -199,7 +207,7 @@ func (r *reader) event(e *orrerypb.Event) {
 			passed:  true,
 			catchUp: orrery.CauseKind(e.GetCause()) == orrery.CauseCatchUp,
 		})
-	case store.EventDueMoved:
+	case store.EventDueMoved, store.EventDueAgain:
 		r.moved(r.job(e), e)
 	case store.EventClockSet:
 		r.set++
@@ -219,6 +227,7 @@ func (r *reader) event(e *orrerypb.Event) {
 			b.withdrawn = r.point
 		}
 	case store.EventPauseDeleted:
+		r.deletedPause = r.catalogAt(r.point).pauses[e.GetName()]
 		r.revise(func(c *catalog) { delete(c.pauses, e.GetName()) })
 	case store.EventExecutionCreated:
 		r.created(e)
@@ -328,6 +337,7 @@ func (r *reader) event(e *orrerypb.Event) {
 		if len(r.configs) > 0 {
 			r.config = wire.ToConfig(r.configs[0]).WithDefaults()
 			r.configs = r.configs[1:]
+			r.settings = append(r.settings, settings{r.point, r.config})
 			r.configured()
 		}
 	}
@@ -362,6 +372,7 @@ func (r *reader) continued(v *version) *version {
 	next := *v
 	next.point = r.point
 	next.revised = true
+	next.rewritten = false
 	v.job.versions = append(v.job.versions, &next)
 	return &next
 }
@@ -373,7 +384,7 @@ func (r *reader) moved(j *job, e *orrerypb.Event) {
 	if n := len(j.decisions); n > 0 {
 		until = max(until, j.decisions[n-1].last())
 	}
-	if next == 0 || next > until {
+	if next == 0 || (next > until && e.GetKind() != store.EventDueAgain) {
 		return
 	}
 	if v := j.current(); v != nil && next < j.created {
@@ -383,11 +394,7 @@ func (r *reader) moved(j *job, e *orrerypb.Event) {
 	j.updated = min(j.updated, r.stamp)
 	j.decisions = append(j.decisions, &decision{point: r.point, due: e.GetDueNs(), next: next, undone: true})
 	if r.raised < version7 { // it fires them again
-		for _, x := range j.executions {
-			if x.due > r.stamp && !x.undone.happened() {
-				x.undone = r.point
-			}
-		}
+		r.rerunEarly(j, r.stamp)
 	}
 }
 
@@ -486,6 +493,10 @@ func (r *reader) written(e *orrerypb.Event) {
 	r.dated = nil
 	r.piped = nil
 	j := r.job(e)
+	if e.GetKind() == store.EventJobPut && r.puts[jobVersion{j.uid, e.GetVersion()}] == nil && j.current() != nil {
+		r.rewritten(j, e)
+		return
+	}
 	j.over = point{}
 	j.updated = r.stamp
 	if r.stamp < j.created {

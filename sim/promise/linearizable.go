@@ -13,6 +13,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // jobsLinearizable treats each job as a register and checks that there is an order of all
@@ -33,6 +34,9 @@ func jobsLinearizable(t *checker) {
 			r = asAPIResponse(r)
 		}
 		c.addRequest(&r)
+	}
+	for i := range t.Commits {
+		c.addJointWrites(&t.Commits[i])
 	}
 	for _, name := range c.names {
 		if ops := c.byJob[name]; t.covers(name) && !c.selfDeleting[name] && len(ops) > 0 {
@@ -177,6 +181,39 @@ func (c *clientOps) addRequest(r *Request) {
 	}
 }
 
+// addJointWrites adds what the batches, renames and detaches of a commit have done to each job. Their answers do not
+// say that, so each counts at the moment of the commit.
+func (c *clientOps) addJointWrites(commit *Commit) {
+	write := func(name string, leaves register) {
+		r := &Request{Client: "a batch, rename or detach", Sent: commit.At, Answered: commit.At}
+		c.add(name, operation{request: r, verb: jointWrite, leaves: leaves}, outcome{known: true, register: leaves})
+	}
+	batched := map[string]int{} // the numbers of the definitions
+	for i, command := range commit.Entry.GetCommands() {
+		if !effective(commit, i) {
+			continue
+		}
+		for _, put := range command.GetWriteJobs().GetPuts() {
+			batched[put.GetJob().GetName()] = c.definitions.number(put.GetJob())
+		}
+		for _, gone := range command.GetWriteJobs().GetDeletes() {
+			write(gone.GetName(), register{})
+		}
+		if rename := command.GetRenameJob(); rename != nil {
+			write(rename.GetJob(), register{})
+		}
+	}
+	for _, e := range commit.Events {
+		name := e.GetJob()
+		if e.GetKind() != store.EventJobPut || (batched[name] == 0 && !c.isRewrite(e)) {
+			continue
+		}
+		def := c.ledger().byUID[orrery.UID(e.GetUid())].version(e.GetVersion()).def
+		c.selfDeleting[name] = c.selfDeleting[name] || def.Ephemeral || !def.ExpiresAt.IsZero()
+		write(name, register{true, e.GetUid(), e.GetVersion(), def.Disabled, batched[name]})
+	}
+}
+
 // add adds an operation. If its end is unknown, it lasts forever.
 func (c *clientOps) add(name string, op operation, out outcome) {
 	o := porcupine.Operation{Input: op, Call: int64(op.request.Sent), Output: out, Return: int64(op.request.Answered)}
@@ -258,16 +295,17 @@ type register struct {
 	uid        uint64 // 0: no client knows it
 	version    uint64
 	disabled   bool
-	definition int // its number in definitions, without disabled
+	definition int // its number in definitions, without disabled; 0: the cluster has rewritten it
 }
 
 // operation is a read or write of the register by a client.
 type operation struct {
 	request    *Request
 	verb       verb
-	check      uint64 // the required version; 0: any
-	definition int    // of a put
-	disabled   bool   // for put and set
+	check      uint64   // the required version; 0: any
+	definition int      // of a put
+	disabled   bool     // for put and set
+	leaves     register // of a joint write
 }
 
 type verb uint8
@@ -278,6 +316,7 @@ const (
 	setJob  // on or off
 	flipJob // toggle
 	readJob
+	jointWrite // see addJointWrites
 )
 
 // outcome is the answer to the client.
@@ -293,6 +332,8 @@ type outcome struct {
 // nothing sees it.
 func step(state register, op operation, out outcome) (bool, register) {
 	switch {
+	case op.verb == jointWrite:
+		return true, op.leaves
 	case !out.known:
 		return true, op.effect(state, 0)
 	case out.code == orrery.NotFound && op.verb != putJob:
@@ -300,7 +341,7 @@ func step(state register, op operation, out outcome) (bool, register) {
 	case out.code != "":
 		return true, state // refused because of the version or another reason
 	case op.verb == readJob:
-		return state.agrees(out.register) && state.definition == out.definition &&
+		return state.agrees(out.register) && cmp.Or(state.definition, out.definition) == out.definition &&
 			state.disabled == out.disabled, state.withUID(out.uid)
 	case !out.changed:
 		return op.verb == setJob && state.agrees(out.register) && state.disabled == op.disabled, state.withUID(out.uid)
@@ -407,7 +448,7 @@ func (d definitions) number(job *orrerypb.Job) int {
 
 // text describes an operation and its answer.
 func (op operation) text(out outcome) string {
-	if op.verb == readJob {
+	if op.verb == readJob || op.verb == jointWrite {
 		return out.text()
 	}
 	asked := strings.SplitN(requestText(op.request.Request), " ", 2)[0]

@@ -30,6 +30,10 @@ func neverTwice(t *checker) {
 		if x.booked == nil && x.accepted == 0 {
 			continue
 		}
+		if e.renamed[x.job] {
+			t.noteOnce("without the jobs that were renamed")
+			continue
+		}
 		t.checks++
 		unknowable[e.checkRepeats(x)]++
 		unknowable[e.checkWithdrawn(x)]++

@@ -58,6 +58,7 @@ type errands struct {
 	byKey      map[jobKey]*errand
 	runs       map[uint64][]*errandRun    // by execution: a new cluster may use an id again
 	everywhere map[string]bool            // by job
+	renamed    map[string]bool            // the old and the new names
 	written    map[string]time.Duration   // when each job was last written
 	deleted    map[string][]time.Duration // by job
 }
@@ -66,6 +67,7 @@ func readErrands(t *checker) *errands {
 	e := &errands{
 		checker: t, byID: map[errandID]*errand{}, byKey: map[jobKey]*errand{}, runs: map[uint64][]*errandRun{},
 		everywhere: map[string]bool{}, written: map[string]time.Duration{}, deleted: map[string][]time.Duration{},
+		renamed: map[string]bool{},
 	}
 	for i := range t.Commits {
 		if c := &t.Commits[i]; admitted(c) {
@@ -109,9 +111,13 @@ func (e *errands) readCommit(c *Commit) {
 			e.enter(request, key, c.At)
 		case command.GetSettleHeld().GetRun():
 			releases[command.GetSettleHeld().GetJob()] = true
+		case command.GetRenameJob() != nil:
+			e.renamed[command.GetRenameJob().GetJob()] = true
+			e.renamed[command.GetRenameJob().GetTo()] = true
 		case command.GetPutJob() != nil:
-			def := wire.ToJob(command.GetPutJob().GetJob())
-			e.everywhere[def.Name] = def.Placement(e.Config).Targets == orrery.TargetsAll
+			e.put(command.GetPutJob())
+		default:
+			e.put(command.GetWriteJobs().GetPuts()...)
 		}
 	}
 	for _, event := range c.Events {
@@ -138,6 +144,13 @@ func (e *errands) readCommit(c *Commit) {
 			x.runs = append(x.runs, run)
 			e.runs[run.id] = append(e.runs[run.id], run)
 		}
+	}
+}
+
+func (e *errands) put(puts ...*orrerypb.PutJob) {
+	for _, put := range puts {
+		def := wire.ToJob(put.GetJob())
+		e.everywhere[def.Name] = def.Placement(e.Config).Targets == orrery.TargetsAll
 	}
 }
 

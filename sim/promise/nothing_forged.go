@@ -39,7 +39,7 @@ func nothingForged(t *checker) {
 	}
 	for i := range t.Processes {
 		p := &t.Processes[i]
-		if x := t.ledger().byID[p.Attempt.Execution]; x != nil && (x.job.uid != p.UID || x.job.name != p.Job) {
+		if x := t.ledger().byID[p.Attempt.Execution]; x != nil && (x.job.uid != p.UID || !x.job.hadName(p.Job)) {
 			t.violation(p.Started,
 				"a process of %s (job %d) was started on %s at %s as attempt %v, which is of %s (job %d)",
 				p.Job, p.UID, p.Member, moment(p.Started), p.Attempt, x.job.name, x.job.uid)

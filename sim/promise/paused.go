@@ -119,7 +119,7 @@ func (p pausedDecision) owed(due int64) bool {
 func (p pausedDecision) check() {
 	now := p.windowAt(p.stamp).pause
 	for _, e := range p.elements {
-		if now != "" && e.reason == orrery.ReasonPaused && p.endsSchedule() {
+		if ((now != "" && e.reason == orrery.ReasonPaused) || e.reason == orrery.ReasonDisabled) && p.endsSchedule() {
 			continue
 		}
 		for due, n := e.due, 0; due != 0 && due <= max(e.due, e.to) && n < maxMissed; due, n = p.oracle.next(due), n+1 {

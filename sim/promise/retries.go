@@ -82,7 +82,7 @@ func (t *checker) checkLostAfter(x *execution, a *attempt) {
 	if !a.lost.happened() || a.lostFor != orrery.ReasonSilent || a.lost.term != a.assigned.term {
 		return
 	}
-	lostAfter := t.Config.WithDefaults().LostAfter
+	lostAfter := t.shortestWaits(a.assigned, a.lost).LostAfter
 	silence := time.Duration(a.lost.stamp - a.assigned.stamp)
 	if a.lost.set != a.assigned.set {
 		silence = a.lost.at - a.assigned.wrote

@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -109,7 +110,7 @@ func (w *revisions) event(c *Commit, e *orrerypb.Event) {
 		}
 	case store.EventDecided:
 		w.decided(c, e)
-	case store.EventDueMoved:
+	case store.EventDueMoved, store.EventDueAgain:
 		if j := w.jobs[orrery.UID(e.GetUid())]; j != nil {
 			j.head = e.GetNextNs()
 			if j.head != 0 && j.head <= j.latest { // decided by a clock that was ahead
@@ -136,6 +137,7 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 		w.violation(c.At, "%s was written at %s; it was deleted at %s", e.GetJob(), moment(c.At), moment(j.deleted))
 	case e.GetReason() == string(orrery.ReasonOver): // it is no longer due once it has succeeded
 	case j.head == e.GetNextNs() && len(w.ledger().catalogs) > 1: // every-due-decided-once checks that it is in a pause
+	case w.isRewrite(e) && (e.GetNextNs() == j.head || e.GetNextNs() == 0): // it keeps the head, or disables the job
 	case j.head != 0 && j.head <= e.GetAtNs():
 		w.violation(c.At, "%s was %s at %s, when the due time at %s of version %d was not decided",
 			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), moment(w.wall(j.head)), j.version)
@@ -158,6 +160,13 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 		w.violation(c.At, "%s was %s at %s, and is due at %s next; its due times are decided up to %s",
 			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), moment(w.wall(j.head)), moment(w.wall(j.latest)))
 	}
+}
+
+// isRewrite reports whether a rename or a detach has caused an event.
+func (h *History) isRewrite(e *orrerypb.Event) bool {
+	j := h.ledger().byUID[orrery.UID(e.GetUid())]
+	return e.GetKind() == store.EventJobPut &&
+		slices.ContainsFunc(j.versions, func(v *version) bool { return v.rewritten && v.number == e.GetVersion() })
 }
 
 // putDisabled reports whether a put wrote a disabled version.
