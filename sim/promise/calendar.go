@@ -40,6 +40,9 @@ func (w *calendarWalk) walk() {
 // written checks the next due time of a new version. If the schedule did not change, it
 // continues from before, which revision-atomic checks.
 func (w *calendarWalk) written(v *version) {
+	if v.overtakes {
+		w.latest = v.stamp
+	}
 	fired := w.version != nil && !w.version.def.Disabled
 	same := v.revised || (w.version != nil && w.version.def.SameSchedule(v.def))
 	w.version = v

@@ -265,7 +265,13 @@ func (h *History) periodsWhen(edges []time.Duration, rest time.Duration, is func
 // checkJob checks the decisions of a job.
 func (w *timekeeping) checkJob(j *job) {
 	latest := int64(0)
+	versions := j.versions
 	for _, d := range j.decisions {
+		for ; len(versions) > 0 && versions[0].seq < d.seq; versions = versions[1:] {
+			if versions[0].overtakes {
+				latest = versions[0].stamp
+			}
+		}
 		if d.undone {
 			w.undone(j, d)
 			latest = d.stamp

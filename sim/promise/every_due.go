@@ -94,6 +94,9 @@ func (w *dueWalk) end(p point, what string) {
 // starts after the write and after everything decided, except that the only due time of a
 // schedule is still required if it has just passed.
 func (w *dueWalk) written(v *version) {
+	if v.overtakes {
+		w.latest = v.stamp
+	}
 	former := w.version
 	same := former != nil && !former.def.Disabled && !v.def.Disabled && (v.revised || former.def.SameSchedule(v.def))
 	if former != nil && !v.revised && !(same && w.ledger().pausedAt(former, v.point)) {

@@ -141,6 +141,7 @@ type version struct {
 	next   int64                // the head it set or kept; 0: none
 
 	namesRules bool // otherwise def has those of the state that it was written in
+	overtakes  bool // its head is before a due time that a ping has claimed, so the time in between is undecided
 
 	calendars *calendars // current at the write
 

@@ -521,6 +521,10 @@ func (r *reader) written(e *orrerypb.Event) {
 		v.toggle = true
 		v.def.Disabled = e.GetKind() == store.EventJobDisabled
 	}
+	if n := len(j.decisions); n > 0 {
+		d := j.decisions[n-1]
+		v.overtakes = d.version != nil && d.version.def.Elsewhere() && v.stamp < v.next && v.next < d.last()
+	}
 	j.versions = append(j.versions, v)
 	r.facts = append(r.facts, fact{point: r.point, written: v})
 }

@@ -156,6 +156,9 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 	j.version = e.GetVersion()
 	j.head = e.GetNextNs()
 	j.disabled = e.GetKind() == store.EventJobDisabled || (e.GetKind() == store.EventJobPut && w.putDisabled(c, e))
+	if v := w.ledger().byUID[orrery.UID(e.GetUid())].version(j.version); v != nil && v.overtakes {
+		j.latest = v.stamp
+	}
 	if j.head != 0 && (j.head <= j.latest || j.disabled) {
 		w.violation(c.At, "%s was %s at %s, and is due at %s next; its due times are decided up to %s",
 			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), moment(w.wall(j.head)), moment(w.wall(j.latest)))
