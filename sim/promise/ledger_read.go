@@ -373,6 +373,7 @@ func (r *reader) continued(v *version) *version {
 	next.point = r.point
 	next.revised = true
 	next.rewritten = false
+	next.overtakes = false
 	v.job.versions = append(v.job.versions, &next)
 	return &next
 }
