@@ -171,7 +171,7 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 		if e.Schedule == nil {
 			return nil, e.Unreadable
 		}
-		command.NextNs = wire.Nanos(e.Schedule.Reaching(e.at).Next(e.decidedUntil(settled)))
+		command.NextNs = wire.Nanos(e.firstDue(e.Schedule, settled))
 	}
 	return &orrerypb.Command_SetEnabled{SetEnabled: command}, nil
 }
@@ -282,7 +282,7 @@ func (e jobEdit) next(job orrery.Job, settled orrery.Decision) (time.Time, error
 	if due := store.OnlyDue(schedule); due.After(e.decided(settled)) && e.at.Sub(due) < late {
 		return due, nil
 	}
-	return schedule.Reaching(e.at).Next(e.decidedUntil(settled)), nil
+	return e.firstDue(schedule, settled), nil
 }
 
 // decided returns the latest due time that is decided after the edit.
@@ -294,9 +294,18 @@ func (e jobEdit) decided(settled orrery.Decision) time.Time {
 	return last
 }
 
-// decidedUntil returns the time after which a new version's due times begin.
-func (e jobEdit) decidedUntil(settled orrery.Decision) time.Time {
-	return later(e.at, e.decided(settled))
+// firstDue returns the due time with which a new version begins, or zero. It follows all decided ones, except one that
+// a ping has claimed ahead.
+func (e jobEdit) firstDue(s *orrery.Schedule, settled orrery.Decision) time.Time {
+	s = s.Reaching(e.at)
+	decided := e.decided(settled)
+	claimed := schedule.Claimed(e.State.GetLastDecidedNs(), e.State.GetPingNs(), wire.Nanos(e.at))
+	if claimed && feature.Has(e.Version, feature.Claims) {
+		if first := s.Next(e.at); first.Before(decided) {
+			return first
+		}
+	}
+	return s.Next(later(e.at, decided))
 }
 
 func later(a, b time.Time) time.Time {

@@ -56,18 +56,30 @@ func (c *transaction) noteEarly(j *job) bool {
 
 // markEarly marks the executions of a job whose due times are ahead.
 func (c *transaction) markEarly(j *job) {
+	for _, x := range c.decidedAhead(j) {
+		x.Early = true
+		c.save(x)
+	}
+}
+
+// decidedAhead returns the executions of a job whose due times are ahead.
+func (c *transaction) decidedAhead(j *job) (ahead []*execution) {
 	for _, id := range append(openIDs(c.Tx, j.Uid), keptIDs(c.Tx, j.Uid)...) {
 		if x := c.execution(id); hasDueTime(x) && max(x.DueNs, x.SkippedToNs) > c.At {
-			x.Early = true
-			c.save(x)
+			ahead = append(ahead, x)
 		}
 	}
+	return ahead
 }
 
 // undecide makes a job's future due times undecided again, if next is a decided due time in the future.
 func (c *transaction) undecide(j *job, next int64) bool {
 	if !c.Has(feature.SetClock) || next <= c.At || next > j.LastDecidedNs {
 		return false
+	}
+	if c.precedesClaim(j, next) {
+		c.overtakeClaim(j)
+		return true
 	}
 	c.noteEarly(j) // the last chance: a stamp from before the step may have hidden that they are ahead
 	c.markEarly(j)
@@ -191,10 +203,4 @@ func (c *transaction) keepEarly(early map[string]fired.Spans) {
 			c.saveJob(j)
 		}
 	}
-}
-
-// claimedByPing reports whether the last decided due time of a job is ahead only because a ping may come
-// a minute early.
-func claimedByPing(j *job, now int64) bool {
-	return j.def.Job.Elsewhere() && j.LastDecidedNs-now <= int64(time.Minute)
 }

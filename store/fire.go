@@ -74,7 +74,7 @@ func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBe
 	switch {
 	case head != 0 && head <= c.At:
 		return apply.Outdated("job %q has due times that are to be decided before it is written", j.Name)
-	case next != 0 && next <= decided:
+	case next != 0 && next <= decided && !c.precedesClaim(j, next):
 		return apply.Outdated("job %q was decided up to a later time than the next due time of the write", j.Name)
 	}
 	return nil

@@ -149,7 +149,7 @@ func (a *checker) checkDecisions() {
 	decided := make(map[uint64]int64)
 	for _, x := range a.executions {
 		cause := orrery.CauseKind(x.Cause)
-		if (cause != orrery.CauseScheduled && cause != orrery.CauseCatchUp) || x.Early || x.CarriedOver {
+		if (cause != orrery.CauseScheduled && cause != orrery.CauseCatchUp) || x.Early || x.Overtaken || x.CarriedOver {
 			continue
 		}
 		before, some := decided[x.Uid]

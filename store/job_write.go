@@ -158,6 +158,9 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 		}
 		j.Scope = j.def.Job.Scope()
 	}
+	if c.precedesClaim(j, next) {
+		c.overtakeClaim(j)
+	}
 	c.setHead(j, next)
 	j.Over = j.Over && staysOver(former, j.def)
 	if j.Disabled || j.Over {

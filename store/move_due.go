@@ -35,7 +35,7 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 		if j == nil || !enabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs {
 			continue
 		}
-		if j.LastDecidedNs > c.Meta.LastAtNs && !claimedByPing(j, c.At) {
+		if j.LastDecidedNs > c.Meta.LastAtNs && !c.mayHaveClaim(j) {
 			if c.noteEarly(j) {
 				answer.Changed = true
 			}

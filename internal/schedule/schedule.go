@@ -314,6 +314,12 @@ func (s *Schedule) ClaimsEarly(due, at time.Time) bool {
 	return ahead > 0 && ahead <= maxClaimAhead && ahead < at.Sub(s.Prev(at))
 }
 
+// Claimed reports whether a decided due time is still ahead only because a ping has claimed it. pinged is the time of
+// the job's latest ping, or 0. All are in Unix nanoseconds.
+func Claimed(decided, pinged, now int64) bool {
+	return decided > now && decided-min(pinged, now) <= int64(maxClaimAhead)
+}
+
 // SpecNanos encodes a time for a Spec: 0 for none, and times outside the horizon as
 // its nearest end, where nothing is due either.
 func SpecNanos(t time.Time) int64 {
