@@ -155,6 +155,9 @@ func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Ev
 	case "execution_ready":
 		r.Cause = causes[e.GetCause()]
 		j.ref.RecallPhase(r, reference.Ready)
+		if r.Cause == reference.CatchUp && missesMember(c, e.GetUid()) { // it lacks what the others have lacked
+			j.ref.RecallUnplaced(r, nil)
+		}
 	case "attempt_assigned":
 		r.Cause = causes[e.GetCause()]
 		j.expectProcess(
@@ -186,6 +189,13 @@ func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Ev
 	case "execution_closed", "skipped":
 		j.ref.RecallEnd(r, outcomes[e.GetOutcome()], e.GetReason())
 	}
+}
+
+// missesMember reports whether an entry reports a run of a job for lack of a member.
+func missesMember(c *promise.Commit, job uint64) bool {
+	return slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool {
+		return e.GetKind() == "missed" && e.GetReason() == "unplaced" && e.GetUid() == job
+	})
 }
 
 // recallUnplaced reads an assignment without members, for which there is no event.

@@ -161,6 +161,7 @@ func (s *Scheduler) RecallAttempt(r *Run, part, n int, member string) *Part {
 
 // RecallAttemptEnd notes the end of an attempt, which ends its part unless [Scheduler.RecallBackoff] follows.
 func (s *Scheduler) RecallAttemptEnd(p *Part, outcome Outcome, result Result) {
+	s.free(p)
 	reason := result.Reason
 	if stopping := p.stopping(); stopping != "" && outcome != Succeeded {
 		outcome, reason = stopOutcome(stopping), stopping
@@ -217,6 +218,7 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 	for _, r := range s.open {
 		times := []*time.Duration{
 			&r.shift, &r.Created, &r.began, &r.ready, &r.started, &r.stopped, &r.heldSince, &r.question.since,
+			&r.itemEnded, &r.rejoined, &r.lastHeld,
 		}
 		for _, p := range r.Parts {
 			times = append(times, &p.assigned, &p.launched, &p.exited, &p.retryAt, &p.retryBy, &p.cancelled)
@@ -246,6 +248,8 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 		}
 	}
 	s.reconfigured += by
+	s.redefined += by
+	s.Led += by
 	clear(s.freed)
 }
 

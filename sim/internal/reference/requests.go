@@ -18,8 +18,10 @@ func (s *Scheduler) RunByHand(j *Job, date string, values map[string]string, ite
 	s.settle(j)
 }
 
-// Boot runs an @reboot job on a member whose machine has started. What is left there of an earlier start ends.
+// Boot runs an @reboot job on a member whose machine has started. What is left there of an earlier start ends. The
+// run never queues.
 func (s *Scheduler) Boot(j *Job, member string) {
+	defer s.settle(j)
 	r := s.create(j, Run{Cause: Booted, Date: s.dateAt(j, s.Now), pinned: []string{member}})
 	for _, earlier := range slices.Clone(j.open) {
 		if earlier != r && earlier.Cause == Booted && slices.Equal(earlier.pinned, r.pinned) {
@@ -30,10 +32,15 @@ func (s *Scheduler) Boot(j *Job, member string) {
 			}
 		}
 	}
-	if !s.hold(r) {
-		s.makeReady(r)
+	if s.hold(r) {
+		return
 	}
-	s.settle(j)
+	s.makeWay(r)
+	if r.hasRoom() {
+		s.makeReady(r)
+	} else {
+		s.close(r, Skipped, "overlap")
+	}
 }
 
 // Cancel stops a run at a user's request. One that has ended keeps its outcome, and its losses are final.
