@@ -149,6 +149,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	w.netChance = w.stream("net")
 	w.net = netsim.New(netConfig(s.Network))
 	w.history = &promise.History{Start: s.Starts, Config: slowestConfig(s), MayBreak: s.UsesRestores()}
+	w.history.CompareWith(script.Reference(s))
 	w.jobs = script.JobsOf(s)
 	w.cluster, err = opts.engine().Open(&Site{w})
 	if err != nil {
