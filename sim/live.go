@@ -221,7 +221,13 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 	l.sentNow = true
 	l.steps = append(l.steps, st)
 	w.current = 0
-	w.takeStep(w.nemesis.user, st.Numbered(1), done)
+	st = st.Numbered(1)
+	w.takeStep(w.nemesis.user, st, func(r *orrerypb.Response) {
+		w.noteRefusal(st)(r)
+		if done != nil {
+			done(r)
+		}
+	})
 	return nil
 }
 
