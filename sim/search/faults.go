@@ -64,6 +64,23 @@ func (m *mutator) healCore() {
 	})
 }
 
+// mayKeepWrongTime reports whether most clocks may stay wrong forever. The cluster then follows them, as it should,
+// but the judges expect the true time once it has settled.
+func mayKeepWrongTime(s *scenario.Scenario) bool {
+	wrong, forever := 0, false
+	for _, f := range s.Faults {
+		forever = forever || f.Core
+		if f.Verb != scenario.Skew && f.Verb != scenario.Jump {
+			continue
+		}
+		wrong += len(f.Targets)
+		if slices.Contains(f.Targets, scenario.All) || slices.Contains(f.Targets, scenario.Majority) {
+			wrong += len(s.Gossiping())
+		}
+	}
+	return forever && 2*wrong >= len(s.Gossiping())
+}
+
 // drawFor draws the duration of a fault, rarely without an end.
 func (m *mutator) drawFor() scenario.Range {
 	if m.rarely() {

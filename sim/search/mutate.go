@@ -46,7 +46,7 @@ func (m *mutator) mutate(check func(*scenario.Scenario) error) (*scenario.Scenar
 		m.s = m.entry.Scenario.Clone()
 		m.seed = m.entry.Seed
 		how := m.applyFew()
-		if how != "" && m.s.Check() == nil && check(m.s) == nil {
+		if how != "" && !mayKeepWrongTime(m.s) && m.s.Check() == nil && check(m.s) == nil {
 			return m.s, how
 		}
 	}

@@ -62,7 +62,11 @@ func (w *workload) build(name string) (err error) {
 	// An upgrade and a restore must be able to finish.
 	needsAll := slices.Contains(w.topics.all, upgrades) || w.s.UsesRestores()
 	if w.members.Servers >= 3 && !needsAll && w.percent(40) {
+		healed := w.s.Faults
 		w.healCore()
+		if mayKeepWrongTime(w.s) {
+			w.s.Faults = healed
+		}
 	}
 	return w.s.Check()
 }
