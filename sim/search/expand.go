@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 	"time"
@@ -51,7 +52,7 @@ func (w *workload) expand(text string, j *job) string {
 		case "line":
 			return j.String()
 		case "first":
-			return j.first
+			return cmp.Or(j.first, j.name)
 		case "second":
 			return j.second
 		case "from":

@@ -159,6 +159,8 @@ var features = []*topic{
 			{35, anyJob, "at <now> put pause hold " + pauseOptions},
 			{20, anyJob, "at <now> delete pause hold"},
 			{35, anyJob, "at <now> put pause extra from <now> jobs <job> {|missed all} // at <later> {resume|resume|delete} pause extra"},
+			{20, localJob, "at " + moment + " put pause sudden from 0s {jobs <job>|members role=web} // at <now>..<end> delete pause sudden every 30s"},
+			{20, localJob, "about every 20s release <job>"},
 		},
 	},
 	{
@@ -191,6 +193,7 @@ var features = []*topic{
 		steps: []template{
 			{100, dailyJob, "at <now> " + backfill + "{|| // at <later> cancel backfill <job> {|running}}"},
 			{50, dailyJob, "at <now> " + backfill},
+			{20, dailyJob, "about every 30s {cancel backfill <job> {|running}|repair <job>}"},
 		},
 	},
 	{
@@ -207,6 +210,7 @@ var features = []*topic{
 		steps: []template{
 			{60, valuedJob, "at <now>..<later> run <job> with n=* every 15s"},
 			{15, valuedJob, "at <now> backfill <job> dates <date -2d>..<date -1d> with n=7"},
+			{15, valuedJob, "at <now> run <job> key p due <later> with n=5 // at <soon> put <job> manually {|params n, required}"},
 		},
 	},
 	{
@@ -219,6 +223,7 @@ var features = []*topic{
 			{40, localJob, "at <now>..<later> run <job> key b-* {|due <later>} every {3s|10s}"},
 			{40, localJob, "at <now> run <job> key c due {<time 20s>|<end>} // at <later> cancel booking <job> key c"},
 			{50, valuedJob, "at <now>..<later> run <job> key v{|-*} {|due <later>} with n=* every 10s"},
+			{30, failingJob, "at <now> run <job> key f // about every 15s {repair <job>|run <job> key f|cancel booking <job> key f}"},
 		},
 	},
 	{
@@ -286,6 +291,8 @@ var features = []*topic{
 			},
 			{30, having("watches"), "at <now> put file /in/b on m1 // at <later> delete file /in/b on m1"},
 			{100, having("listens"), "at <now>..<later> put message topic with n=* every {3s|20s}"},
+			{50, having("watches"), "at <now>..<later> put file /in/all-* on m1, <last> every 15s"},
+			{40, having("(watches|listens)"), "at <now> put <edited>"},
 		},
 	},
 	{
@@ -304,6 +311,7 @@ var features = []*topic{
 			{60, remoteJob, "at {20500ms|<now>}..<end> ping <job> start {|rid r-*} every {20s|30s|1m}"},
 			{75, remoteJob, "at {23500ms|<now>}..<end> ping <job> {|exit 3} {|rid r-*} every {20s|30s|1m}"},
 			{50, remoteJob, "at {<now>|firing <job>} ping <job> {|log|exit 1}"},
+			{15, remoteJob, "at <now> ping <job> start // at <soon> {delete <job>|put <edited>|put <job> every 20s}"},
 		},
 	},
 	{ // Runs for their own dates or with their own values fail, and are dismissed.
@@ -370,6 +378,7 @@ var features = []*topic{
 			{40, having("each"), "{about every 10s|at {2nd|5th} starting <job>} cancel <job> item {1|2}"},
 			{30, having("each id"), "at <now> run <job> item {b|a, c}"},
 			{40, severalJob, "about every 30s {run <job>|repair <job>|repair <job> done|cancel <job>} item <member>"},
+			{30, having("each .* params n"), "about every 20s repair <job> item {0|1} with n=*"},
 		},
 	},
 	{
@@ -443,6 +452,9 @@ var features = []*topic{
 				"at <now> rename job <job> to renamed{| // at <later> {rename job renamed to <job>|put <line>|repair renamed|run renamed}}",
 			},
 			{30, localJob, "at {2nd|3rd} {finishing|firing} <job> rename job <job> to moved"},
+			{30, anyJob, "at <now> put pause named from 0s jobs <job> // at <soon> rename job <job> to held // at <later> resume pause named"},
+			{40, having("(pause-after|each|member-of|waits|approval|uses|watches|listens)"), "at <now> rename job {<job>|<first>} to other"},
+			{10, anyJob, "at <now> rename job <job> to <any>"},
 		},
 	},
 	{
@@ -458,7 +470,7 @@ var features = []*topic{
 			{50, anyJob, "at <now> apply batch put <edited> | {put added after <job>|delete <any>}"},
 			{30, anyJob, "at <now> pause writes // at <soon> put <edited> // at <later> resume writes"},
 			{20, anyJob, "at <now> put secret db // at <later> delete secret db"},
-			{40, anyJob, "at <now> put cluster {misfire-after {5s|30s}|notify-when {failure|all}}"},
+			{40, anyJob, "at <now> put cluster {misfire-after {5s|30s}|lost-after {25s|45s}|notify-when {failure|all}}"},
 			{20, timedJob, "at <now> rerun early <job>"},
 		},
 	},

@@ -51,7 +51,7 @@ func (s shares) wantAtLeast(t *testing.T, percent int) {
 	}
 }
 
-// undrawn are the fields of the language that only written scenarios have. Times is short for several jobs.
+// undrawn are the fields of the language that no scenario without faults has: those are small.
 var undrawn = []string{"Times"}
 
 // fields reports each field of a struct, and whether it is set.

@@ -16,7 +16,7 @@ import (
 //	<edited>    is that definition with a change
 //	<first>     and <second> are two jobs above it
 //	<from>      may be another parameter, from the results of its parent
-//	<any>       is any job, <member> any member, and <last> the last worker
+//	<any>       is any job, <member> any member, and <last> the last one
 //	<now>       is a random time of the run, and <end> its end
 //	<soon>      is up to 15 s after <now>, and <later> up to 45 s
 //	" // "      begins another line

@@ -38,7 +38,14 @@ var troubles = []*topic{
 			},
 			{15, longJob, "at {1st|2nd} losing <job> {heal|" + newLeader + "}"},
 			{10, longJob, "at <now> {leave|namesake} runner of <job> for 5s..50s"},
+			{
+				15, longJob, // a lease outlasts the setting under which it was granted
+				"at 5s put cluster lost-after 1m // at <now> partition runner of <job> ¦ rest for 70s // " +
+					"at <soon> put cluster lost-after 25s{| // at <later> " + newLeader + "}",
+			},
 			{10, anyJob, "at 1s drift any {fast|slow} 0.1%"},
+			{25, longJob, "at {1st|2nd} losing <job> {repair <job>|repair <job> done|cancel <job>}"},
+			{10, longJob, "at <now> partition <last> ¦ rest for 90s // at <later> namesake <last> for 40s // about every 40s cancel <job>"},
 		},
 	},
 	{
@@ -61,6 +68,7 @@ var troubles = []*topic{
 			{30, anyJob, "at {|1s after} restarting {" + reboot + " that-member for 1s..5s|" + newLeader + "}"},
 			{30, anyJob, "at <now> " + reboot + " {all|majority} for {2s..10s|20s..70s}"},
 			{20, anyJob, "at <now> crash follower for 40s..70s // at 5s after restarting transfer-leader"},
+			{20, anyJob, "about every 15s power-loss <last> for 1s..4s"},
 		},
 	},
 	{
@@ -69,6 +77,7 @@ var troubles = []*topic{
 			{60, anyJob, "about every {15s|40s} " + newLeader},
 			{60, localJob, "at " + moment + " " + newLeader},
 			{20, anyJob, "at {2nd|3rd} {leading|electing|snapshotting} {crash|pause} that-member for 1s..10s"},
+			{10, anyJob, "at <now> {slow leader 12ms..20ms|disk-slow leader 150ms..400ms} for 20s..50s"},
 		},
 	},
 	{
@@ -77,6 +86,11 @@ var troubles = []*topic{
 			{60, anyJob, "sometimes drop {1%|5%} duplicate {1%|10%} {|delay 1ms..200ms}"},
 			{50, localJob, "at {1st|3rd} {assigning|finishing} <job> {clog|partition} {that-member > rest|rest > that-member} for 1s..15s"},
 		},
+	},
+	{ // More is open at once than the leader reads in one page.
+		name: "crowds", weight: 1,
+		lines:  []string{"job crowd at <time 0s> takes {100ms|1s} times 530 {|on role=web} start-deadline 1m"},
+		faults: []template{{80, anyJob, "at {1st|100th} {firing|finishing} crowd " + newLeader}},
 	},
 	{
 		name: "swarms", weight: 2,

@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"regexp"
 	"slices"
@@ -93,22 +94,27 @@ func (f *finder) visit(node ast.Node) bool {
 		}
 	case *ast.CaseClause:
 		condition := f.between(n.Pos(), n.Colon)
-		knob := len(n.List) == 1 && isKnob(n.List[0])
-		if !knob && condition != "case err != nil" {
+		planted := len(n.List) == 1 && isKnob(n.List[0])
+		if !planted && condition != "case err != nil" {
 			f.add(n.Pos(), condition, n.Body)
 		}
 	}
 	return true
 }
 
+// knob matches the ways to ask for a knob.
+var knob = regexp.MustCompile(`^[\w.]*(Knob\(|knobs\[|\(Knob)`)
+
 // isKnob reports whether a condition can only hold while a knob is set.
 func isKnob(condition ast.Expr) bool {
 	switch e := condition.(type) {
 	case *ast.BinaryExpr:
-		return e.Op == token.LAND && (isKnob(e.X) || isKnob(e.Y))
-	case *ast.CallExpr:
-		method, ok := e.Fun.(*ast.SelectorExpr)
-		return ok && strings.EqualFold(method.Sel.Name, "knob")
+		if e.Op == token.LAND {
+			return isKnob(e.X) || isKnob(e.Y)
+		}
+		return e.Op == token.LOR && isKnob(e.X) && isKnob(e.Y)
+	case *ast.CallExpr, *ast.IndexExpr:
+		return knob.MatchString(types.ExprString(e))
 	}
 	return false
 }
