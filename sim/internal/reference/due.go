@@ -46,7 +46,8 @@ func (s *Scheduler) fireStep(j *Job) Step {
 	if w, held := s.pauseOfJob(j, due); held {
 		at = w.until
 	}
-	if w, held := s.pauseOfJob(j, s.Now); held && at <= s.Now && (at > due || s.Now-due >= s.misfireAfter()) {
+	missed := s.Now-due >= min(s.misfireAfter(), cmp.Or(j.StartDeadline, Never))
+	if w, held := s.pauseOfJob(j, s.Now); held && at <= s.Now && (at > due || missed) {
 		at = w.until
 	}
 	if s.paused {

@@ -117,11 +117,11 @@ func readList(text string) (texts []string, err error) {
 	return texts, nil
 }
 
-// LacksItems reports whether a run has nothing to start: its list is empty, or is none. It ends when it would get its
-// first member.
+// LacksItems reports whether a run has nothing to start: its list is empty, or is none, or its member_of stands for
+// several members. It ends when it would get its first member.
 func (r *Run) LacksItems() bool {
 	if !r.hasItems() {
-		return false
+		return len(r.parentMembers()) > 1
 	}
 	items, _, _ := r.items()
 	return len(items) == 0

@@ -166,10 +166,20 @@ func (s *Scheduler) Define(d scenario.Definition) error {
 	case scenario.KindResource:
 		s.resources[d.Name] = d.Capacity
 	case scenario.KindScope:
+		s.followQuota(d)
 		s.scopes[d.Name] = d
 		s.redefined = s.Now
 	}
 	return nil
+}
+
+// followQuota lets the runs of a scope begin to wait for members, if they have waited for a quota that ends.
+func (s *Scheduler) followQuota(scope scenario.Definition) {
+	for _, r := range s.open {
+		if r.Phase == Ready && r.Def.Scope == scope.Name && s.quotaOf(r) != "" && scope.Runs == 0 {
+			r.ready = s.Now
+		}
+	}
 }
 
 // Undefine deletes what [Scheduler.Define] has written. Nothing may use it.

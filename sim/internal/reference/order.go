@@ -80,9 +80,9 @@ func (s *Scheduler) endItem(p *Part) {
 	}
 }
 
-// rejoinedAt returns when a run last went to the back under the current leader, or 0.
+// rejoinedAt returns when a run last went to the back under the current leader and since its last hold, or 0.
 func (s *Scheduler) rejoinedAt(r *Run) time.Duration {
-	if r.rejoined < s.Led {
+	if r.rejoined < max(s.Led, r.lastHeld) {
 		return 0
 	}
 	return r.rejoined

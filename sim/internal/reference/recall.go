@@ -230,15 +230,18 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 		}
 	}
 	for _, r := range s.Runs {
-		if r.hasDueTime() && r.Due > s.Now+by && r.Outcome != Skipped {
+		if r.hasDueTime() && r.Due > s.Now+by && r.Outcome != Skipped && !r.dueAgain {
 			r.Job.claimed = append(r.Job.claimed, r.Due)
 			if !s.Former && !r.Job.Disabled && !r.Job.over {
 				r.Job.early = max(r.Job.early, r.Due)
 			}
 		}
 	}
-	for _, p := range where(s.pauses, func(p *pause) bool { return p.resumed > s.Now+by }) {
-		p.resumed = s.Now + by
+	s.End += max(by, 0)
+	for _, p := range s.pauses {
+		if p.resumed != 0 {
+			p.resumed = min(p.resumed, s.Now+by)
+		}
 		p.windows = s.windowsOf(p)
 	}
 	s.redateBookings(s.Now + by)

@@ -37,7 +37,7 @@ func (s *Scheduler) CheckRun(name string, values map[string]string, items []stri
 		return s.CheckJob(name)
 	case j.Elsewhere:
 		return errElsewhere
-	case j.Disabled && j.Compat == scenario.CompatDkron:
+	case j.Disabled && j.Compat == scenario.CompatDkron && j.Schedule.Needs == nil:
 		return errors.New("by Dkron's rules, a disabled job does not run")
 	}
 	return cmp.Or(j.checkValues(values), j.checkItems(items))

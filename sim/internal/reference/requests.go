@@ -81,6 +81,9 @@ func (s *Scheduler) Backfill(request scenario.Backfill, values map[string]string
 func (s *Scheduler) RerunEarly(j *Job, passed []time.Duration) *Backfill {
 	s.collectDue(j)
 	j.early = 0
+	for _, r := range where(s.Runs, func(r *Run) bool { return r.Job == j && r.Due > s.Now }) {
+		r.dueAgain = true
+	}
 	j.claimed = where(j.claimed, func(due time.Duration) bool { return due <= s.Now })
 	j.decided = min(j.decided, s.Now)
 	j.next = min(j.next, s.dueAfter(j, s.Now))

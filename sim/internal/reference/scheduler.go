@@ -183,6 +183,7 @@ type Run struct {
 	counts     bool          // its end may start other jobs
 	shift      time.Duration // how far the time was stepped since its creation
 	forced     bool          // a user has released it under an earlier version, from everything
+	dueAgain   bool          // it was early, and a user has asked that its due time fire again
 	wasHeld    bool
 	starved    bool    // it has been overtaken for too long
 	older      bool    // it had started when pause_after last paused its job
