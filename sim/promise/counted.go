@@ -29,6 +29,7 @@ func counted(t *checker) {
 		}
 	}
 	ends := map[*execution]int{}
+	unknown := map[orrery.UID]bool{} // the jobs that count attempts from before the history
 	for i := range t.Commits {
 		for _, e := range t.Commits[i].Events {
 			switch e.GetKind() {
@@ -42,6 +43,8 @@ func counted(t *checker) {
 				x := t.ledger().byID[orrery.ExecutionID(e.GetExecution())]
 				if x == nil { // it was created before the history began
 					x = &execution{outcome: orrery.Outcome(e.GetOutcome())}
+					j := t.ledger().byUID[orrery.UID(e.GetUid())]
+					unknown[j.uid] = slices.ContainsFunc(j.versions, (*version).followsDkron)
 				}
 				ends[x]++
 				if ends[x] <= len(x.formerEnds) {
@@ -56,6 +59,10 @@ func counted(t *checker) {
 	}
 	for i := range t.Counters {
 		c := &t.Counters[i]
+		if unknown[c.UID] {
+			t.noteOnce("without the jobs under compat: dkron that had an open run at the start")
+			continue
+		}
 		t.checks++
 		if want := of(uint64(c.UID)); c.Successes != want.Successes || c.Errors != want.Errors {
 			t.violation(t.End, "%s counts %d successes and %d errors at the end, but had %d and %d",

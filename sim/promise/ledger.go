@@ -561,9 +561,9 @@ func withCompat(def orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
 }
 
 // followsDkron reports whether the execution was fired under Dkron's rules.
-func (x *execution) followsDkron() bool {
-	return x.version != nil && followsDkron(x.version.def, x.version.config)
-}
+func (x *execution) followsDkron() bool { return x.version != nil && x.version.followsDkron() }
+
+func (v *version) followsDkron() bool { return followsDkron(v.def, v.config) }
 
 // tally returns what a closed execution adds to the counters of its job. Dkron counts attempts, not executions.
 func (x *execution) tally() (successes, errors uint64) {
