@@ -2,6 +2,7 @@ package promise
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -14,13 +15,14 @@ import (
 // warning is a report that a job's finish_by cannot hold.
 type warning struct {
 	point
+	name      string // of its job then
 	date      orrery.Date
 	by        int64
 	receivers int
 }
 
 func (r *reader) warned(j *job, e *orrerypb.Event) {
-	report := warning{point: r.point, date: orrery.Date(e.GetDate()), by: e.GetDueNs()}
+	report := warning{point: r.point, name: e.GetJob(), date: orrery.Date(e.GetDate()), by: e.GetDueNs()}
 	own, members := j.current().def.Notify.Receivers(r.config.Notify, orrery.Occasion{News: orrery.NewsLate})
 	for _, wants := range []bool{own, members != orrery.AudienceNone} {
 		if wants {
@@ -46,21 +48,23 @@ func latenessReported(t *checker) {
 		return // earlier run times are not known
 	}
 	w := newTimekeeping(t)
+	byName := map[string][]warning{}
 	for _, j := range t.ledger().jobs {
 		if !t.covers(j.name) {
 			continue
 		}
 		for i, report := range j.warnings {
 			w.checkWarning(j, report, j.warnings[:i])
+			byName[report.name] = append(byName[report.name], report)
 		}
 		for _, v := range j.versions {
 			if v.def.FinishBy != "" && !v.def.Disabled {
 				w.checkWarned(v)
 			}
 		}
-		if len(j.warnings) > 0 {
-			t.checkWarningsSent(j)
-		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		t.checkWarningsSent(name, byName[name])
 	}
 }
 
@@ -345,23 +349,23 @@ func (o *outlook) median(j *job) int64 {
 	return max(0, middle-int64(time.Millisecond)) * (100 - off) / 100
 }
 
-// checkWarningsSent checks that each report became one notification for each receiver.
-func (t *checker) checkWarningsSent(j *job) {
+// checkWarningsSent checks that each report under a name became one notification for each receiver.
+func (t *checker) checkWarningsSent(name string, reports []warning) {
 	rows := map[uint64]bool{}
 	wanted := 0
 	required := 0
 	for _, e := range t.Effects {
-		if e.Kind == store.NotificationLate && j.hadName(e.Job) && j.versions[0].at <= e.At {
+		if e.Kind == store.NotificationLate && e.Job == name {
 			rows[e.ID] = true
 		}
 	}
-	for _, report := range j.warnings {
+	for _, report := range reports {
 		wanted += report.receivers
 		if max(report.at, t.Healed)+leaderWithin < t.requiredUntil() {
 			required = wanted
 		}
 	}
 	if len(t.Effects) > 0 && (len(rows) > wanted || len(rows) < required) {
-		t.violation(t.End, "%d notifications were sent that %s is late, instead of %d", len(rows), j.name, wanted)
+		t.violation(t.End, "%d notifications were sent that %s is late, instead of %d", len(rows), name, wanted)
 	}
 }

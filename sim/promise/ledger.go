@@ -99,7 +99,7 @@ type job struct {
 	uid     orrery.UID
 	name    string
 	created int64 // stamp of the first write
-	updated int64 // stamp of the last write
+	updated int64 // the latest stamp of a write
 
 	// Back to when @every reaches, if the job was created by a clock that was ahead; 0: it was not.
 	reach int64

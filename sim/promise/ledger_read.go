@@ -499,7 +499,7 @@ func (r *reader) written(e *orrerypb.Event) {
 		return
 	}
 	j.over = point{}
-	j.updated = r.stamp
+	j.updated = max(j.updated, r.stamp)
 	if r.stamp < j.created {
 		j.reach = min(r.stamp, cmp.Or(j.reach, r.stamp))
 	}

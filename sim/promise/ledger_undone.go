@@ -134,7 +134,7 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 		b.leave(left)
 	}
 	b.count(r.commit.Index)
-	if ran && x.standsForDate() {
+	if ran && x.standsForDate() && x.reason != orrery.ReasonOver {
 		b.noteEnd(orrery.Date(end.GetDate()), x.outcome)
 	}
 }
