@@ -250,7 +250,8 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 	matches := v.def.Placement(v.config).Matches(m.Tags) && t.ledger().catalogAt(v.point).names(v, m)
 	late := join(t.pausedBetween(m.coveredBy, from, to)).calm(from, 2*CalmBound(t.Config, Params{}))
 	owed := matches && v.at < from && late < min(to, t.requiredUntil()) &&
-		limitOf(v) == 0 && !v.def.Disabled && t.InCore(m.Name)
+		limitOf(v) == 0 && !v.def.Disabled && t.InCore(m.Name) &&
+		t.suits(m, v, t.pointAt(from)) && t.suits(m, v, t.pointAt(late))
 	switch {
 	case ran > 1, fired > 0 && !matches:
 		t.violation(to, "%s ran %d times on %s after one start of the machine, at %s",

@@ -458,7 +458,11 @@ func (r *reader) begin(h *History) {
 		return cmp.Compare(a.GetRevision(), b.GetRevision())
 	}) {
 		r.revise(func(c *catalog) {
-			c.put(namedWrite{WriteNamed: &orrerypb.WriteNamed{Named: n.GetNamed()}, latest: n.GetUpdatedNs()})
+			c.put(namedWrite{
+				WriteNamed:    &orrerypb.WriteNamed{Named: n.GetNamed()},
+				latest:        n.GetUpdatedNs(),
+				reservesUsers: !r.upgraded,
+			})
 		})
 	}
 	for _, view := range o.Jobs {
