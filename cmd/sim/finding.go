@@ -96,6 +96,9 @@ func failuresOf(o *outcome) []*finding {
 	}
 	var all []*finding
 	for _, v := range o.brokenPromises() {
+		if slices.ContainsFunc(all, func(f *finding) bool { return f.evidence[0] == v.Evidence[0].Text }) {
+			continue // several promises report one difference from the reference scheduler
+		}
 		all = append(all, &finding{
 			signature: signatureOf(o.scenario, v),
 			runs:      1,
