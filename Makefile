@@ -127,9 +127,9 @@ sim-soak: ## simulate the large and long scenarios and 20,000 swarms (overnight)
 .PHONY: campaign
 FOR ?= 1h
 CAMPAIGN ?= out/campaign
-campaign: ## try new seeds: one for the random tests, then the simulator's on all cores, or JOBS, for FOR=1h, resuming out/campaign.json; the report is out/campaign.html
+campaign: ## try new seeds: one for the random tests, then the simulator's on all cores, or JOBS, from the seed FROM=1, for FOR=1h, resuming out/campaign.json; the report is out/campaign.html
 	go build -trimpath -ldflags '-X main.version=$(VERSION)' -o out/sim ./cmd/sim
-	$(MAKE) test-seeds; tests=$$?; out/sim campaign $(CAMPAIGN).json --for $(FOR) $(if $(JOBS),--jobs $(JOBS)) && exit $$tests
+	$(MAKE) test-seeds; tests=$$?; out/sim campaign $(CAMPAIGN).json --for $(FOR) $(if $(JOBS),--jobs $(JOBS)) $(if $(FROM),--from $(FROM)) && exit $$tests
 
 .PHONY: campaign-page
 campaign-page: ## run a campaign of this commit alone for FOR=1h, and write docs/campaign.html, even if a promise breaks

@@ -7,7 +7,7 @@
 //
 //	func TestReportsNeverOverlap(t *testing.T) {
 //		simtest.Run(t, func(w *simtest.World) {
-//			w.Cluster("members 3 servers, 2 agents", "job report every 10s takes 20s overlap forbid")
+//			w.Cluster("members 3 servers, 2 workers", "job report every 10s takes 20s overlap forbid")
 //			w.Check("at most one report runs", func() error {
 //				if n := len(w.Running("report")); n > 1 {
 //					return fmt.Errorf("%d run", n)
