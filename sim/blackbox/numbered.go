@@ -37,7 +37,7 @@ const versionHolds = 7
 func newNumberedScheduler(
 	s *scenario.Scenario, h *promise.History, zone func(string) *time.Location,
 ) *numberedScheduler {
-	c := reference.Cluster{Start: h.Start.Add(-epoch), End: h.End, Zone: s.Zone, LoadZone: zone, Settings: s.Cluster}
+	c := reference.Cluster{Start: h.Start.Add(-epoch), End: endOf(h), Zone: s.Zone, LoadZone: zone, Settings: s.Cluster}
 	for _, m := range h.Members {
 		c.Members = append(c.Members, memberOf(m))
 	}
@@ -50,6 +50,17 @@ func newNumberedScheduler(
 		edited:    map[*reference.Job]time.Duration{},
 		requests:  map[string]bool{},
 	}
+}
+
+// endOf returns the latest time that the cluster has reached. Its clocks may have been ahead.
+func endOf(h *promise.History) time.Duration {
+	var ahead time.Duration
+	for _, c := range h.Commits {
+		for _, command := range c.Entry.GetCommands() {
+			ahead = max(ahead, time.Unix(0, command.GetAtNs()).Sub(h.Start)-c.At)
+		}
+	}
+	return h.End + ahead
 }
 
 func memberOf(m promise.Member) *reference.Member {

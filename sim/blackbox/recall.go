@@ -13,13 +13,14 @@ import (
 // version is the version of the state whose rules the reference has.
 const version = 8
 
-// recall is the state of a judge that only tells the reference what happened: until the state has the latest version,
-// and from a step of the cluster's time until the cluster is steady.
+// recall is the state of a judge that only tells the reference what happened: until the state has the latest version
+// and its settings, and from a step of the cluster's time until the cluster is steady.
 type recall struct {
-	on      bool
-	current bool // the state has the latest version
-	stepped bool
-	outbox  int // runs that are due after their parents
+	on           bool
+	current      bool // the state has the latest version
+	unconfigured bool // the settings of the scenario are still to be written
+	stepped      bool
+	outbox       int // runs that are due after their parents
 }
 
 func (j *judge) startRecall() {
@@ -28,7 +29,7 @@ func (j *judge) startRecall() {
 }
 
 func (j *judge) tryTakeOver() {
-	if r := &j.recall; r.on && r.current && r.outbox == 0 && (j.steady || !r.stepped) {
+	if r := &j.recall; r.on && r.current && !r.unconfigured && r.outbox == 0 && (j.steady || !r.stepped) {
 		r.on = false
 		r.stepped = false
 		j.ref.TakeOver()
@@ -74,6 +75,8 @@ func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
 	case "version_raised":
 		j.recall.current = e.GetVersion() >= version
 		j.ref.Former = !j.recall.current
+	case "config_set":
+		j.recall.unconfigured = false
 	case "clock_set":
 		j.ref.RecallStep(time.Duration(e.GetForNs()))
 		j.clock.recent = []stamp{{j.now, j.now - j.ref.Now - time.Duration(e.GetForNs())}}
@@ -216,7 +219,11 @@ func (j *judge) recallUnplaced(item *orrerypb.AssignItem) {
 
 // resultOf returns how the attempt of an event has ended.
 func resultOf(c *promise.Commit, e *orrerypb.Event) reference.Result {
-	for _, command := range c.Entry.GetCommands() {
+	for i, command := range c.Entry.GetCommands() {
+		if ping := command.GetPing(); ping != nil && c.Answers[i].GetExecution() == e.GetExecution() &&
+			ping.GetRequest().GetExitCode() != 0 {
+			return reference.Result{Reason: e.GetReason(), Exit: int(int32(ping.GetRequest().GetExitCode()))}
+		}
 		for _, item := range command.GetFinish().GetItems() {
 			own := item.GetMember() == "" ||
 				(item.GetMember() == e.GetMember() && item.GetAdmission() == e.GetAdmission())

@@ -1,6 +1,7 @@
 package blackbox
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -55,7 +56,11 @@ func (j *judge) compareAnswer(c *orrerypb.Command, got *orrerypb.Answer) {
 		return
 	}
 	want := j.answerTo(r.Request)
-	want.mayAccept = want.mayAccept || j.editedSinceChecked(c, r.Sent)
+	if j.editedSinceChecked(c, r.Sent) {
+		want.mayAccept = true
+		id, computed := c.GetRequestId(), dateOf(c.GetTrigger().GetManual().GetDate())
+		j.askedDate[id] = cmp.Or(j.askedDate[id], computed)
+	}
 	if !j.allows(want, got.GetCode()) {
 		j.wrongAnswer(want, got)
 	}

@@ -106,6 +106,9 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 		}
 	}
 	for _, r := range h.Requests {
+		if r.Request.GetConfig() != nil && !h.API {
+			j.recall.unconfigured = true
+		}
 		if run := cmp.Or(r.Request.GetRunForDate(), r.Request.GetRunItems()); run != nil {
 			j.askedDate[r.Request.GetRequestId()] = dateOf(run.GetDate())
 		}

@@ -15,7 +15,7 @@ func (r *Run) parentMembers() []string {
 		for _, item := range items {
 			rows = append(rows, r.followed().rowOf(item))
 		}
-	} else if parents := r.parentsNamed(r.Def.MemberOf); parents != nil {
+	} else if parents := r.parentsNamed(r.Def.MemberOf); parents != nil && !parents[0].Def.Elsewhere {
 		rows = parents[0].rows()
 	}
 	return ranOn(rows...)

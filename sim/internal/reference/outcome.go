@@ -35,7 +35,7 @@ func (s *Scheduler) moveOn(r *Run) {
 
 // weight returns what a part means for the outcome of its run. One that was cancelled alone only leaves it incomplete.
 func (p *Part) weight() Outcome {
-	if p.cancelled != 0 && p.Run.stopping == "" {
+	if p.cancelled != 0 && (p.Run.stopping == "" || (p.Run.stopping == "deadline" && p.outcome == Cancelled)) {
 		return Succeeded
 	}
 	return p.outcome
@@ -107,6 +107,12 @@ func (r *Run) failed() bool { return r.Outcome == Failed || r.Outcome == Lost }
 func (r *Run) fullSuccess() bool {
 	return r.Outcome == Succeeded &&
 		(r.Def.Compat != scenario.CompatDkron || !slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.retried }))
+}
+
+// failedPartially reports whether, by Dkron's rules, a run has both succeeded and failed. Nothing that needs a success
+// follows it, not even for single items.
+func (r *Run) failedPartially() bool {
+	return r.Def.Compat == scenario.CompatDkron && !r.fullSuccess() && slices.ContainsFunc(r.Parts, (*Part).succeeded)
 }
 
 // endedAs reports whether a run has ended as another job requires.

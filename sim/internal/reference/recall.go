@@ -237,11 +237,8 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 			}
 		}
 	}
-	s.End += max(by, 0)
-	for _, p := range s.pauses {
-		if p.resumed != 0 {
-			p.resumed = min(p.resumed, s.Now+by)
-		}
+	for _, p := range where(s.pauses, func(p *pause) bool { return p.resumed > s.Now+by }) {
+		p.resumed = s.Now + by
 		p.windows = s.windowsOf(p)
 	}
 	s.redateBookings(s.Now + by)

@@ -47,3 +47,9 @@ func (s *Scheduler) knownToBeThere(p *Part) bool {
 	return !m.Faulty && s.matches(p.Run, m) && !s.memberPaused(m, s.Now) &&
 		s.absenceNoticed(max(s.lastPauseEnd(m), s.redefined)) < s.Now
 }
+
+// mayWaitOnFaulty reports whether the only member of a part is faulty, but may be there while it waits for resources.
+func (s *Scheduler) mayWaitOnFaulty(p *Part) bool {
+	return p.Run.pinsParts() && s.usesResources(p.Run) &&
+		slices.ContainsFunc(s.Members, func(m *Member) bool { return m.Name == p.Member && m.Faulty })
+}

@@ -22,6 +22,7 @@ func (s *Scheduler) unplacedStep(c claim) Step {
 	case p == nil && r.Cause == CatchUp && r.followsMisfire() && (len(cluster) == 0 || !mayRun):
 		at := r.Due + r.Job.window()
 		return Step{Subject{Kind: Miss, Job: r.Job, Run: r}, at, s.windowEndNoticed(r, at)}
+	case p != nil && s.mayWaitOnFaulty(p):
 	case p != nil && r.pinsParts() && r.FansOut():
 		if len(c.members) == 0 {
 			return s.absenceStep(p)

@@ -142,7 +142,9 @@ func (s *Scheduler) handDown(r *Run) {
 		for _, p := range r.Def.Params {
 			t.values[p.Name] = p.Default
 		}
-		maps.Copy(t.values, r.sharedValues())
+		if r.Def.Params != nil { // an edit may have removed them since it was booked
+			maps.Copy(t.values, r.sharedValues())
+		}
 	} else if r.sharedValues() != nil {
 		t.corrections = append(t.corrections, r)
 	}
