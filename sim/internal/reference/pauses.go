@@ -70,7 +70,8 @@ func (s *Scheduler) pause(name string) *pause {
 	return nil
 }
 
-// Resume ends the current window of a pause. missed says what becomes of its due times; "" leaves that to the pause.
+// Resume ends the current window of a pause. missed says what becomes of the due times that it has held and
+// that are still undecided; "" leaves that to the pause.
 func (s *Scheduler) Resume(name string, missed scenario.Misfire) {
 	if p := s.pause(name); p != nil {
 		p.resumed = s.Now
@@ -95,8 +96,9 @@ func (s *Scheduler) windowsOf(p *pause) (all []window) {
 		all = append(all, window{max(from, bounds.from), min(from+p.For, bounds.until), p.Missed})
 	}
 	for i, w := range all {
-		if p.resumed != 0 && (w.has(p.resumed) || (p.Cron == "" && p.resumed < w.from)) {
-			all[i].until, all[i].missed = p.resumed, cmp.Or(p.resumedMissed, w.missed)
+		if p.resumed != 0 && (w.from <= p.resumed || p.Cron == "") {
+			all[i].until = min(w.until, p.resumed)
+			all[i].missed = cmp.Or(p.resumedMissed, w.missed)
 		}
 	}
 	return all

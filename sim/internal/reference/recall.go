@@ -237,7 +237,7 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 			}
 		}
 	}
-	for _, p := range where(s.pauses, func(p *pause) bool { return p.resumed > s.Now+by }) {
+	for _, p := range where(s.pauses, func(p *pause) bool { return p.resumed != 0 && p.resumed > s.Now+by }) {
 		p.resumed = s.Now + by
 		p.windows = s.windowsOf(p)
 	}

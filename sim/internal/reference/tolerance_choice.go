@@ -38,6 +38,8 @@ func (s *Scheduler) checkChoice(r *Run, p *Part, names []string) error {
 	switch {
 	case p != nil && r.pinsParts() && names[0] != p.Member:
 		return fmt.Errorf("it must stay on %s", p.Member)
+	case p != nil && len(r.Parts) > 1 && !r.pinsParts() && !r.hasItems() && s.choose(c, s.inUse()) == nil:
+		return nil // it shares the member of another part
 	case len(steady) == len(c.members) &&
 		slices.ContainsFunc(chosen, func(m *Member) bool { return !slices.Contains(c.members, m) }):
 		return fmt.Errorf("the choice was among %v", memberNames(c.members))
