@@ -507,6 +507,7 @@ func (r *reader) addExisting(view *orrerypb.JobView) {
 		j.over = r.point
 	}
 	j.versions = []*version{v}
+	j.updated = max(v.stamp, state.GetLastDecidedNs())
 	r.byUID[j.uid] = j
 	r.jobs = append(r.jobs, j)
 	r.alive = r.alive + 1
