@@ -84,6 +84,16 @@ func (j *judge) expectProcess(part *reference.Part, fence uint64, prompt bool) {
 	}
 }
 
+// orphaned reports whether another machine has taken the name of the one that has a part's process.
+func (j *judge) orphaned(part *reference.Part) bool {
+	for fence, other := range j.attempts.parts {
+		if p := j.attempts.byFence[fence]; other == part && p != nil {
+			return p.Abandoned != 0 && p.Abandoned <= j.now
+		}
+	}
+	return false
+}
+
 // observe tells the reference of a process, unless its attempt has ended.
 func (j *judge) observe(s sighting) {
 	part, p := j.attempts.parts[s.fence], j.attempts.byFence[s.fence]

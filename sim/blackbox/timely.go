@@ -253,7 +253,7 @@ func (j *judge) overdueAt(st reference.Step) time.Duration {
 		st.Kind != reference.Strand && j.members[st.Part.Member].Faulty
 	faulty = faulty && !(st.Kind == reference.Launch && j.attempts.prompt[st.Part])
 	switch {
-	case st.Kind == reference.Wake:
+	case st.Kind == reference.Wake, st.Part != nil && st.Run.Def.OnLost == scenario.LostWaits && j.orphaned(st.Part):
 		return reference.Never
 	case faulty && (st.Kind == reference.Kill || st.Run.Def.OnLost == scenario.LostWaits):
 		return reference.Never

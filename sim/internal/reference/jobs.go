@@ -234,8 +234,8 @@ func (s *Scheduler) withDefaults(j scenario.Job) scenario.Job {
 		j.RetryOn = cmp.Or(j.RetryOn, scenario.RetryOnSame)
 		j.Backoff = cmp.Or(j.Backoff, scenario.Backoff{Initial: time.Second / 2, Max: 10 * time.Second, Jitter: -1})
 	}
-	j.Everywhere = j.Everywhere ||
-		(asDkron && !j.Each.Given() && !slices.ContainsFunc(j.On, func(p scenario.Place) bool { return p.Count > 0 }))
+	counted := slices.ContainsFunc(j.On, func(p scenario.Place) bool { return p.Count > 0 })
+	j.Everywhere = j.Everywhere || (asDkron && !j.Each.Given() && j.MemberOf == "" && !counted)
 
 	j.Overlap = cmp.Or(j.Overlap, scenario.OverlapAllow)
 	if j.Ephemeral && j.Overlap == scenario.OverlapAllow {
