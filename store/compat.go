@@ -15,11 +15,16 @@ func (d *Definition) asDkron() bool {
 	return d != nil && cmp.Or(d.Job.Compat, d.Compat) == orrery.CompatDkron
 }
 
-// partiallyFailed reports whether an execution partially failed: it succeeded, but some attempt or
-// member failed. It triggers no dependents that need a success.
+// partiallyFailed reports whether an execution partially failed: some attempt or member succeeded, and
+// another failed.
 func (c *transaction) partiallyFailed(x *execution) bool {
 	succeeded, failed := c.counterIncrements(x)
 	return succeeded > 0 && failed > 0
+}
+
+// spoilsSuccess reports whether an execution has succeeded, but a partial failure keeps it from meeting a need.
+func (c *transaction) spoilsSuccess(x *execution, need orrery.Need) bool {
+	return need.On == orrery.NeedSuccess && x.Outcome == uint32(orrery.OutcomeSucceeded) && c.partiallyFailed(x)
 }
 
 // counterIncrements returns what a closed execution adds to its job's counters. Dkron counts each attempt.
