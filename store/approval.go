@@ -122,8 +122,12 @@ func (c *transaction) pose(j *job, x *execution, question *orrerypb.Approval) {
 
 // setTerms updates who may answer the open question of an execution, and until when.
 func (c *transaction) setTerms(j *job, x *execution) {
+	x.Approval.Barred = c.barredFrom(j, x)
+	setAnswerDeadline(x)
+}
+
+func setAnswerDeadline(x *execution) {
 	a := x.Approval
-	a.Barred = c.barredFrom(j, x)
 	a.UntilNs = after(a.AskedNs, a.Rule.WithinNs)
 	if limit := int64(x.def.Job.StartDeadline); limit > 0 && x.Backfill == 0 {
 		a.UntilNs = min(a.UntilNs, after(x.CreatedNs, startWithin(x.ExecutionRecord, limit)))

@@ -3,6 +3,7 @@ package store
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -41,6 +42,10 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 		}
 		if c.Has(feature.Holds) && !hasSlots(x.ExecutionRecord) && x.DueNs > x.CreatedNs {
 			x.Revision++ // see startWithin
+		}
+		if gate.AwaitsApproval(x.ExecutionRecord) {
+			move(&x.Approval.AskedNs)
+			setAnswerDeadline(x)
 		}
 		if x.Progress != nil {
 			move(&x.Progress.HeldSinceNs)
