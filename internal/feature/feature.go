@@ -151,5 +151,5 @@ const (
 	Problems      // problems of the cluster can be acknowledged; refused calls are counted
 	ItemRows      // items continue in the next job, and can be handled alone; canaries; member_of
 	Approvals     // runs wait for a person
-	Claims        // an edit can add due times before one that a ping has claimed
+	Claims        // a ping waits for all past due times; an edit can add some before the one that it has claimed
 )
