@@ -98,9 +98,9 @@ func (ps Pauses) Decide(
 	if held, paused := ps.At(now); paused && (now.Sub(head) >= s.Misfire(p).After || ps.stretchAt(head).pause != "") {
 		return schedule.Decision{Next: head}, held
 	}
-	st := ps.stretchFrom(s, head, now)
+	st, superseded := ps.stretchFrom(s, p, head, now)
 	policy := st.policy(p)
-	if policy.Policy == schedule.MisfireOnce && ps.catchesUpLater(s, p, st, now) {
+	if superseded || (policy.Policy == schedule.MisfireOnce && ps.catchesUpLater(s, p, st, now)) {
 		policy.Policy = schedule.MisfireSkip
 	}
 	if st.missed == MissedSkip { // even if the schedule has a Grace
@@ -149,20 +149,32 @@ func (ps Pauses) stretchAt(t time.Time) (st stretch) {
 	return st
 }
 
-// stretchFrom returns the stretch of a due time, joined with those of the following due times that are alike.
-func (ps Pauses) stretchFrom(s *schedule.Schedule, due, now time.Time) stretch {
-	st := ps.stretchAt(due)
-	for range schedule.MaxFires {
-		if due = st.next(s); due.IsZero() || due.After(now) {
-			break
+// stretchFrom returns the stretch of a due time, joined with those of the following due times that are alike. Of a
+// long row it returns a first part, which is superseded: as many follow it as the policy catches up.
+func (ps Pauses) stretchFrom(
+	s *schedule.Schedule, p schedule.MisfirePolicy, due, now time.Time,
+) (st stretch, superseded bool) {
+	first, _ := ps.extend(s, ps.stretchAt(due), now, schedule.MaxFires)
+	if whole, ended := ps.extend(s, first, now, schedule.MaxFires+first.policy(p).Waiting()); ended {
+		return whole, false
+	}
+	return first, true
+}
+
+// extend joins a stretch with up to n that follow it and are alike, and reports whether there were fewer.
+func (ps Pauses) extend(s *schedule.Schedule, st stretch, now time.Time, n int) (joined stretch, ended bool) {
+	for range n {
+		due := st.next(s)
+		if due.IsZero() || due.After(now) {
+			return st, true
 		}
 		then := ps.stretchAt(due)
 		if (then.pause == "") != (st.pause == "") || then.missed != st.missed {
-			break
+			return st, true
 		}
 		st.until = then.until
 	}
-	return st
+	return st, false
 }
 
 // next returns the first due time after the stretch, or the zero time.
