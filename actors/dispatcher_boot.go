@@ -20,7 +20,7 @@ func (d *Dispatcher) checkBoots() {
 	}
 	starts, left := make(map[string]string), false
 	for _, m := range d.members {
-		if d.eligible(m) && m.roster.Tags != nil && m.bootID != "" && m.bootID != m.recordedBootID {
+		if d.eligible(m) && !m.tagsLost() && m.bootID != "" && m.bootID != m.recordedBootID {
 			starts[m.name] = m.bootID
 		}
 		m.bootIDRemoved = m.bootIDRemoved && m.roster.Status == MemberLeft

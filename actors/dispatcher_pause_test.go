@@ -156,3 +156,23 @@ func TestAJobForAllWaitsBrieflyForUnknownTags(t *testing.T) {
 		}
 	}
 }
+
+func TestBootJobsWaitForTheTagsOfAServer(t *testing.T) {
+	web := map[string]string{"role": "web"}
+	k := harnessWithSessions(t, orrery.Job{Schedule: "@reboot", Tags: web}, "m1")
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
+	k.machine = map[string]string{"m1": "booted"}
+	for _, update := range []Member{
+		{Name: "m1", Incarnation: 1, Tags: map[string]string{"server": "true"}},
+		{Name: "m1", Incarnation: 1, Tags: web, Server: true},
+	} {
+		k.give(MemberChanged{update})
+		h := k.heartbeat("m1")
+		h.Server = true
+		k.give(h)
+		k.passing(time.Second)
+	}
+	k.theRun("m1")
+}
