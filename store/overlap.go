@@ -199,7 +199,9 @@ func (c *transaction) replace(j *job, x *execution, members []*orrerypb.Place) b
 	}
 	if j.blocked {
 		j.blocked = false
-		c.release(j)
+		if next := c.nextWaiting(j); next == nil || next.Backfill == 0 || !c.Has(feature.ReplacerFirst) {
+			c.release(j) // not for a backfill, which would pass its turn to a booking
+		}
 	}
 	c.makeWay(j, laneCurrent) // a backfill may have taken the place
 	if c.mayStartAnother(j, laneCurrent) {

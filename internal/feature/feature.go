@@ -152,4 +152,5 @@ const (
 	ItemRows      // items continue in the next job, and can be handled alone; canaries; member_of
 	Approvals     // runs wait for a person
 	Claims        // a ping waits for all past due times; an edit can add some before the one that it has claimed
+	ReplacerFirst // no booking takes the room that a run has made by replacing another
 )
