@@ -279,7 +279,7 @@ func (t *checker) checkFiles(j *job) {
 		for _, f := range t.Files {
 			if f.Path == source && slices.Contains(f.Members, member) && 0 <= f.Complete && f.Complete <= b.at {
 				left++
-				if b.version.def.Targets != orrery.TargetsAll && len(f.Members) > len(sharing) {
+				if b.version.def.Placement(b.version.config).Targets != orrery.TargetsAll && len(f.Members) > len(sharing) {
 					sharing = f.Members
 				}
 			}

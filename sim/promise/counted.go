@@ -184,6 +184,9 @@ func (t *checker) readJobHistories() *jobHistories {
 	p := &jobHistories{
 		byUID: map[uint64][]jobHistory{}, older: map[uint64]bool{}, ended: map[uint64]bool{}, ends: map[uint64]int{},
 	}
+	for _, j := range t.ledger().jobs {
+		p.older[uint64(j.uid)] = j.initial != nil
+	}
 	for i := range t.Commits {
 		c := &t.Commits[i]
 		for _, e := range c.Events {
