@@ -155,6 +155,10 @@ func newLoads(h *History) *loads {
 			l.closed = append(l.closed, x.closed.at)
 		}
 	}
+	for _, gap := range led.gaps { // misses are kept by age
+		closed[gap.job]++
+		notable[gap.job]++
+	}
 	slices.Sort(l.closed)
 	for _, j := range led.jobs {
 		kept := 0

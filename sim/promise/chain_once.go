@@ -125,6 +125,9 @@ func (w *chainWalk) closed(x *execution) {
 	if x.outcome == orrery.OutcomeCancelled && x.backfill != nil && x.backfill.cancelled.before(x.closed) {
 		dependents = nil
 	}
+	if x.job.deleted.before(x.closed) && x.closed.at >= w.raised(version6) {
+		dependents = nil // they need another job of that name
+	}
 	tr := w.trees[x.root]
 	if tr == nil {
 		if len(dependents) == 0 {

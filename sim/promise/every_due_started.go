@@ -241,7 +241,7 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 				fired++
 			}
 			if slices.ContainsFunc(t.ledger().processes[x.id], func(p *Process) bool {
-				return p.Member == m.Name && from <= p.Started && p.Started < to
+				return p.Member == m.Name && from < p.Started && p.Started <= to
 			}) {
 				ran++
 			}

@@ -69,7 +69,13 @@ func readErrands(t *checker) *errands {
 		everywhere: map[string]bool{}, written: map[string]time.Duration{}, deleted: map[string][]time.Duration{},
 		renamed: map[string]bool{},
 	}
+	breaks := t.Breaks
 	for i := range t.Commits {
+		for ; len(breaks) > 0 && len(breaks[0].before.Commits) == i; breaks = breaks[1:] {
+			for _, view := range breaks[0].opening.Jobs {
+				e.put(&orrerypb.PutJob{Job: view.GetRecord().GetJob()})
+			}
+		}
 		if c := &t.Commits[i]; admitted(c) {
 			e.readCommit(c)
 		}
