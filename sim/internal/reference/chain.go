@@ -69,7 +69,7 @@ func (s *Scheduler) decide(last *Run, among func(needs int) bool) {
 			continue
 		}
 		parents := t.parents(needs)
-		if len(needs) == 1 && needs[0].On == scenario.OnSuccess && last.failedPartially() {
+		if len(needs) == 1 && needs[0].On == scenario.OnSuccess && !last.fullSuccess() && !last.handsItemsTo(j.Version) {
 			continue
 		}
 		if j.satisfiedBy(parents) {

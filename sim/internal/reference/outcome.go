@@ -109,12 +109,6 @@ func (r *Run) fullSuccess() bool {
 		(r.Def.Compat != scenario.CompatDkron || !slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.retried }))
 }
 
-// failedPartially reports whether, by Dkron's rules, a run has both succeeded and failed. Nothing that needs a success
-// follows it, not even for single items.
-func (r *Run) failedPartially() bool {
-	return r.Def.Compat == scenario.CompatDkron && !r.fullSuccess() && slices.ContainsFunc(r.Parts, (*Part).succeeded)
-}
-
 // endedAs reports whether a run has ended as another job requires.
 func (r *Run) endedAs(on scenario.Condition) bool {
 	switch on {
