@@ -61,7 +61,7 @@ func (t *checker) mayHaveForgotten(a *attempt) bool {
 // tooLate reports whether a limit for the start of an execution had passed at a point in the log. Backfills have none.
 func (t *checker) tooLate(x *execution, p point, limit time.Duration) bool {
 	waited := time.Duration(p.stamp - startsFrom(x))
-	if p.set != x.created.set && p.stamp < x.due+int64(limit) { // the time has stepped back
+	if p.set != x.created.set && p.stamp < startsFrom(x)+int64(limit) { // the time has stepped back
 		waited = p.at - x.created.wrote
 	}
 	return limit > 0 && x.backfill == nil && waited >= limit-t.Config.WithDefaults().MaxClockSkew
