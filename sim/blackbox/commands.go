@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/internal/reference"
 	"github.com/orrery-scheduler/orrery/sim/promise"
+	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // commit takes the reference through an entry of the log, and compares the effects.
@@ -217,6 +218,10 @@ func (j *judge) fire(item *orrerypb.FireItem, e *effects) {
 	}) == nil {
 		return
 	}
+	if j.followsFormerSettings(d) {
+		defer func(current scenario.Cluster) { j.ref.Settings = current }(j.ref.Settings)
+		j.ref.Settings = j.formerSettings
+	}
 	if d.GetSkippedToNs() != 0 {
 		j.ref.Fire(job, j.time(d.GetSkippedToNs()))
 	}
@@ -231,6 +236,18 @@ func (j *judge) fire(item *orrerypb.FireItem, e *effects) {
 			}
 		}
 	}
+}
+
+// followsFormerSettings reports whether a decision was computed just before misfire_after changed: it treats a due
+// time, on which the two values disagree, as the former one does.
+func (j *judge) followsFormerSettings(d *orrerypb.Decision) bool {
+	asBefore := func(due int64, missed bool) bool {
+		age := j.ref.Now - j.time(due)
+		return missed == (age >= j.formerSettings.MisfireAfter) && missed != (age >= j.ref.Settings.MisfireAfter)
+	}
+	fired := func(f *orrerypb.FireTime) bool { return asBefore(f.GetDueNs(), f.GetCatchUp()) }
+	skipped := d.GetSkippedReason() == "misfire" && asBefore(d.GetSkippedToNs(), true)
+	return j.ref.Now+j.clock.behind() < j.configured+j.limit && (skipped || slices.ContainsFunc(d.GetFires(), fired))
 }
 
 // checkSource checks that a file or message of the history is one that its job takes. With wrong clocks,

@@ -23,6 +23,9 @@ type numberedScheduler struct {
 	edited    map[*reference.Job]time.Duration // when each was last written, in real time
 	requests  map[string]bool                  // that were accepted
 	version   int                              // of the state, whose rules a definition gets
+
+	configured     time.Duration    // when the settings were last written, in real time
+	formerSettings scenario.Cluster // until then
 }
 
 // epoch is how much earlier the times of the reference begin than those of a history, so that no due time is 0.
@@ -100,6 +103,8 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 		ns.ref.Detach(ns.jobs[a.GetUid()], body.Detach.GetScope())
 	case *orrerypb.Command_SetClusterConfig:
 		config := body.SetClusterConfig.GetConfig()
+		ns.formerSettings = ns.ref.Settings
+		ns.configured = entry.At
 		ns.ref.Configure(time.Duration(config.GetMisfireAfterNs()), news[config.GetNotifyWhen()])
 	case *orrerypb.Command_PutSecret:
 		ns.ref.PutSecret(body.PutSecret.GetName(), body.PutSecret.GetScope())

@@ -18,7 +18,7 @@ func sameWork(a, b *Run) bool { return a.Date == b.Date && a.subject == b.subjec
 
 // workOf returns what a new run is for. Later edits do not change that.
 func (s *Scheduler) workOf(r *Run) work {
-	if s.Former {
+	if s.Former || r.Through != 0 { // of skipped due times, only the dates can be owed
 		return work{}
 	}
 	w := r.work // a repair comes with that of its original
