@@ -415,7 +415,8 @@ func (n *Node) replicate(p *peer) {
 			return
 		}
 		most := min(n.cfg.MaxAppendEntries, int(n.disk.handed-p.next+1))
-		if n.host.Chance("raft/small-batch") {
+		// The real log never splits a batch that does not get through, so no trickle hides that a leader is stuck.
+		if n.host.Chance("raft/small-batch") && n.host.Now()-p.progressAt < stuckAfter/10 {
 			most = 1
 		}
 		entries := n.log.from(p.next, most, n.cfg.MaxAppendBytes)

@@ -324,3 +324,19 @@ func TestALeaderWithABadDiskHandsOver(t *testing.T) {
 		})
 	}
 }
+
+func TestSmallBatchesDoNotHideThatALeaderIsStuck(t *testing.T) {
+	c := calmCluster(t)
+	l := c.leader()
+	term, _ := l.node.Leading()
+	c.Narrow("tunnel", netsim.Link{From: l.name, To: netsim.Any})
+	for seq := range uint64(50) {
+		l.node.Propose(seq+1, term, []byte(strings.Repeat("x", 900)))
+	}
+	c.Pass(stuckAfter / 2)
+	c.buggify = func(what string) bool { return what == "raft/small-batch" }
+	c.Pass(stuckAfter)
+	if now := c.leader(); now == l {
+		t.Errorf("%s still leads", l.name)
+	}
+}
