@@ -97,13 +97,16 @@ func (d *Dispatcher) backlogRead(page []store.JobExecution) {
 	if backlog.Restart() {
 		return
 	}
-	round := d.newRound(d.candidates())
+	candidates := d.candidates()
+	backlog.KeepFull(candidates)
+	round := d.newRound(candidates)
 	var turn queue.Turn
 	for _, je := range page {
 		turn = turnOf(je.Execution)
 		round.Serve(turn)
 		backlog.Visit(turn, func() queue.Outcome { return d.placeReady(je, round) })
 	}
+	backlog.NoteFull(round.Candidates)
 	ended, left := backlog.EndPage(len(page), hasCapacity(round.Members(turn.Rank)))
 	if ended {
 		round.Finish()

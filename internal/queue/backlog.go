@@ -1,6 +1,9 @@
 package queue
 
-import "github.com/orrery-scheduler/orrery/internal/execution"
+import (
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+)
 
 // The first page of a sweep is small, as there is usually room for just one run. Each page is twice the previous one,
 // up to some milliseconds of the Store's time.
@@ -29,6 +32,7 @@ type sweep struct {
 	limit    int  // of the current page
 	unplaced Turn // the first that still waits
 	blocked  bool
+	full     map[string]bool // the members that runs of its earlier pages may wait for
 }
 
 // Outcome is what a sweep could do for a run.
@@ -100,6 +104,29 @@ func (b *Backlog) Visit(turn Turn, place func() Outcome) {
 	}
 	b.sweep.unplaced = earlier(b.sweep.unplaced, turn)
 	b.sweep.blocked = b.sweep.blocked || outcome == MembersFull
+}
+
+// NoteFull records which members are full after the visits to a page, if a run of the sweep waits for room.
+func (b *Backlog) NoteFull(members []placement.Candidate) {
+	if !b.sweep.blocked {
+		return
+	}
+	b.sweep.full = map[string]bool{}
+	for _, m := range members {
+		if m.Slots > 0 && m.Running >= m.Slots {
+			b.sweep.full[m.Member] = true
+		}
+	}
+}
+
+// KeepFull makes those members count as full for the next page too. Room that has appeared between two pages is left to
+// the next sweep, which offers it in order.
+func (b *Backlog) KeepFull(members []placement.Candidate) {
+	for i, m := range members {
+		if b.sweep.full[m.Member] && m.Running < m.Slots {
+			members[i].Running = m.Slots
+		}
+	}
 }
 
 // EndPage follows the visits to a page of some length. room says whether a further run could start. It reports whether

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // pagedState has the runs of a backlog, and some free slots.
@@ -100,4 +101,21 @@ func TestTheBacklogForgetsNoRun(t *testing.T) {
 			t.Fatalf("%v wait, and the backlog is %+v", s.waiting, s.Backlog)
 		}
 	})
+}
+
+func TestRoomThatAppearsBetweenPagesIsLeftToTheNextSweep(t *testing.T) {
+	b := New[spec]().Backlog
+	b.Sweep(Turn{1, 1})
+	b.Visit(Turn{1, 1}, func() Outcome { return MembersFull })
+	b.NoteFull([]placement.Candidate{{Member: "full", Slots: 2, Running: 2}, {Member: "other", Slots: 2}})
+	b.EndPage(firstPage, true)
+	b.SweepAll()
+	for _, want := range []int{2, 1} { // for the last page, and for the next sweep
+		members := []placement.Candidate{{Member: "full", Slots: 2, Running: 1}, {Member: "other", Slots: 2}}
+		b.KeepFull(members)
+		if !b.Sweeping() || members[0].Running != want || members[1].Running != 0 {
+			t.Fatalf("sweeping: %v, over %+v; want a load of %d", b.Sweeping(), members, want)
+		}
+		b.EndPage(0, true)
+	}
 }
