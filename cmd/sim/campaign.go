@@ -67,7 +67,7 @@ func campaignCommand() *cobra.Command {
 		Long: "Run many kinds of scenarios with new seeds until the time is up or Ctrl-C, and add the results to FILE:\n" +
 			"for each build its commit, the seeds, virtual hours, checked promises and injected faults, and each\n" +
 			"failure with the smallest scenario that reproduces it. The next call resumes from there. An HTML report\n" +
-			"is written next to the file.",
+			"is written next to the file. Ctrl-C is a normal end: only the batch of seeds under way is dropped.",
 		Example: "  sim campaign out/campaign.json --for 8h",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 {
@@ -89,6 +89,8 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 		return fmt.Errorf("--for %v: want a time such as 8h", f.duration)
 	case f.jobs < 1:
 		return fmt.Errorf("--jobs %d: want at least 1", f.jobs)
+	case reportPath(file) == file:
+		return fmt.Errorf("%s is the name of the page: name a file for the results, such as campaign.json", file)
 	case f.from < 1:
 		return errors.New("--from 0: want at least 1")
 	}
@@ -103,6 +105,9 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 	}
 	c.jobs = f.jobs
 	c.from = f.from
+	if len(c.current.Sources) > 0 && cmd.Flags().Changed("from") {
+		fmt.Fprintf(cmd.ErrOrStderr(), "--from is ignored: %s continues the seeds that it has for this build\n", file)
+	}
 	c.execute = func(ctx context.Context, args ...string) (out, errs []byte, err error) {
 		var stdout, stderr bytes.Buffer
 		one := exec.CommandContext(ctx, program, args...)
@@ -128,7 +133,19 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 			fmt.Fprintln(cmd.OutOrStdout(), text)
 		}
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s, %s\n", file, reportPath(file))
+	return c.end(cmd)
+}
+
+// end names the files, and returns the command's error.
+func (c *campaign) end(cmd *cobra.Command) error {
+	runs := 0
+	for _, s := range c.current.Sources {
+		runs += s.Runs
+	}
+	if runs == 0 {
+		return stopped{}
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "%s, %s\n", c.file, reportPath(c.file))
 	if len(c.current.Failures) > 0 {
 		return errBroken
 	}
@@ -149,11 +166,12 @@ type campaign struct {
 func openCampaign(file, release string, commit report.Commit) (*campaign, error) {
 	c := &campaign{file: file, from: 1, failed: map[string]bool{}}
 	text, err := os.ReadFile(file)
-	if err == nil {
-		err = json.Unmarshal(text, &c.all)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s: not a campaign: %w", file, err)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return nil, err
+	case json.Unmarshal(text, &c.all) != nil:
+		return nil, fmt.Errorf("%s: not a campaign: name a new file, or one that sim campaign has written", file)
 	}
 	c.all = slices.DeleteFunc(c.all, func(one *report.Campaign) bool { return one == nil })
 	for _, one := range c.all {

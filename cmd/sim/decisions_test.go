@@ -33,6 +33,7 @@ func TestDecisionsListsWhatNoRunTook(t *testing.T) {
 	})
 	checkErrors(t, "random", map[string]expected{
 		"another file is not replaced": {args: []string{"--decisions", "main.go"}, err: "want a file that"},
+		"two first scenarios":          {args: []string{"--from", "5", "--seeds", "7..9"}, err: "both name the first"},
 		"the sandbox":                  {args: []string{"--decisions", file, "--engine", "sandbox"}, err: "needs --engine model"},
 	})
 }

@@ -46,8 +46,6 @@ func randomCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&f.first, "first", false, "stop at the first failure")
 	cmd.Flags().BoolVar(&f.print, "print", false, "print the scenario that --from names, and run nothing")
 	f.addGuidance(cmd)
-	cmd.MarkFlagsMutuallyExclusive("from", "seeds")
-	cmd.MarkFlagsMutuallyExclusive("print", "seeds")
 	cmd.Flags().StringVar(&f.out, "out", "", "folder for files that reproduce failures")
 	f.addFormat(cmd, "text, or json (one line per kind of failure, and a summary)", "text", "json")
 	f.engine.add(cmd)
@@ -55,8 +53,13 @@ func randomCommand() *cobra.Command {
 }
 
 func (f *randomFlags) run(cmd *cobra.Command) error {
-	if f.duration <= 0 || f.shrinkFor < 0 {
+	switch {
+	case f.duration <= 0 || f.shrinkFor < 0:
 		return errors.New("--for and --shrink: want durations such as 10m")
+	case f.seeds.span.set && cmd.Flags().Changed("from"):
+		return errors.New("--from and a range of --seeds both name the first scenario: give one, or a count as in --seeds 20")
+	case f.print && f.seeds.set():
+		return errors.New("--print shows one scenario: name it as in --from 41, without --seeds")
 	}
 	if f.guided && f.out == "" { // no number names a varied scenario
 		f.out = failuresFolder
@@ -94,6 +97,10 @@ func (f *randomFlags) run(cmd *cobra.Command) error {
 		if f.format == "text" && cmd.Context().Err() == nil {
 			fmt.Fprintf(cmd.OutOrStdout(), "\n%s\n", f.shrink(cmd.Context(), found))
 		}
+	}
+	if f.format == "text" && !f.seeds.set() {
+		x.progress.Hide()
+		fmt.Fprintf(cmd.OutOrStdout(), "to continue with new scenarios, add --from %d\n", first+uint64(x.runs))
 	}
 	return x.end(cmd.Context())
 }

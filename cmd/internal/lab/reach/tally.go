@@ -2,7 +2,6 @@ package reach
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -41,11 +40,8 @@ func ReadTally(file string) (*Tally, error) {
 	}
 	t := &Tally{}
 	err = json.Unmarshal(text, t)
-	if err == nil && len(t.Decisions) == 0 {
-		err = errors.New("it has no decisions")
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: want a file that --decisions has written: %w", file, err)
+	if err != nil || len(t.Decisions) == 0 {
+		return nil, fmt.Errorf("%s: want a file that --decisions has written", file)
 	}
 	t.index()
 	return t, nil
