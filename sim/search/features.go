@@ -187,7 +187,7 @@ var features = []*topic{
 	{
 		name: "backfills", percent: 70, weight: 2,
 		roles: []role{
-			{"daily", []string{"takes {2s|8s}", "{|fails 20%|fails 50%}"}},
+			{"daily", []string{"takes {2s|8s}", "{|fails 20%|fails 50%|fails first 1}", "{|retries 2 backoff {5s|15s}}"}},
 			{"child", nil},
 		},
 		steps: []template{
@@ -415,7 +415,8 @@ var features = []*topic{
 	},
 	{
 		name: "remote workers", percent: 10, weight: 3, worker: true,
-		lines: []string{"remote <last> tags role=web"},
+		lines:   []string{"remote <last> tags role=web {||scope branch}", "scope branch run-as any"},
+		options: []template{{40, unless{having("on role=web"), having("scope")}, "scope branch"}},
 		roles: []role{
 			{"often", []string{"on role=web", "takes {2s|13s|25s}", retries}},
 			{"often", []string{"{everywhere|on server=false|everywhere on role=web}"}},

@@ -13,10 +13,14 @@ const (
 	reboot    = "{crash|crash|power-loss}"
 )
 
+// leased are the reasons why the end of a lease must end a process. A job has one at a time, since each would hide a
+// mistake in the others.
+const leased = "{retries {1|1|2} backoff 1s|retries 1 backoff 1s|overlap {skip|queue|replace}|overlap allow max-parallel {1|2}|each 3 parallel 1}"
+
 // exposed is a job whose attempts outlast a lease.
 var exposed = role{"long", []string{
-	"takes {20s..30s|40s..55s|40s..55s}", "{|ignores term}", "start-deadline 10s", "{|retries 1 backoff 1s|retries 2 backoff 1s}",
-	"{||on-lost {retry|retry|fail|wait}}", "{|||delivery at-least-once}", "{|overlap skip}",
+	"takes {20s..30s|45s..70s|45s..70s|45s..70s}", "{|ignores term}", "start-deadline 10s", "{|" + leased + "|" + leased + "|" + leased + "}",
+	"{|||on-lost {retry|fail|wait}}", "{||||delivery at-least-once}", "{|on server=false}",
 }}
 
 // troubles are the topics of what goes wrong. Any scenario with faults may also have some from [mutator.drawFault].
@@ -43,6 +47,12 @@ var troubles = []*topic{
 				"at 5s put cluster lost-after 1m // at <now> partition runner of <job> ¦ rest for 70s // " +
 					"at <soon> put cluster lost-after 25s{| // at <later> " + newLeader + "}",
 			},
+			{
+				15, anyJob, // an edit gives a running attempt a reason to be leased
+				"job edited every 25s takes 80s on server=false start-deadline 10s // " +
+					"at starting edited put edited every 10s takes 80s start-deadline 10s " + leased +
+					" // at {50ms|3s} after starting edited " + silence + " for 50s..70s",
+			},
 			{10, anyJob, "at 1s drift any {fast|slow} 0.1%"},
 			{25, longJob, "at {1st|2nd} losing <job> {repair <job>|repair <job> done|cancel <job>}"},
 			{10, longJob, "at <now> partition <last> ¦ rest for 90s // at <later> namesake <last> for 40s // about every 40s cancel <job>"},
@@ -57,6 +67,7 @@ var troubles = []*topic{
 			{20, anyJob, "at <now> " + reboot + " all for 16s..30s // at <soon> jump {all|server} " + shift},
 			{20, timedJob, "at 30s jump all ahead 1m..3m for 20s..40s // at 110s rerun early <job>"},
 			{15, anyJob, "at 2nd leading jump that-member " + shift + " for 30s // at <now> " + newLeader},
+			{25, anyJob, "at <now>..<end> jump {all|majority} {ahead|behind} {20s|5m} for 2s..8s every 25s"},
 		},
 	},
 	{
@@ -78,6 +89,11 @@ var troubles = []*topic{
 			{60, localJob, "at " + moment + " " + newLeader},
 			{20, anyJob, "at {2nd|3rd} {leading|electing|snapshotting} {crash|pause} that-member for 1s..10s"},
 			{10, anyJob, "at <now> {slow leader 12ms..20ms|disk-slow leader 150ms..400ms} for 20s..50s"},
+			{
+				25, anyJob, // an order is committed, but only the next leader can deliver it
+				"job endless at 10s takes 10m deadline 9m // at <now> partition leader > runner of endless for 20s // " +
+					"at <now> {cancel|delete} endless // at <soon> crash leader for 5s",
+			},
 		},
 	},
 	{

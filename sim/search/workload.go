@@ -187,7 +187,7 @@ func (w *workload) addJob(j *job) {
 	}
 	density := 100
 	if j.topic != nil { // each further option may keep it from running at all
-		density = one(w.mutator, []int{15, 40, 80})
+		density = one(w.mutator, []int{0, 15, 40, 80})
 	}
 	j.options = make([]string, len(w.options))
 	for i, option := range w.options {
