@@ -193,6 +193,7 @@ var features = []*topic{
 		steps: []template{
 			{100, dailyJob, "at <now> " + backfill + "{|| // at <later> cancel backfill <job> {|running}}"},
 			{50, dailyJob, "at <now> " + backfill},
+			{30, dailyJob, "at 8s " + backfill + " // at 1s after {1st|2nd|3rd} finishing <job> cancel backfill <job> {||running}"},
 			{20, dailyJob, "about every 30s {cancel backfill <job> {|running}|repair <job>}"},
 		},
 	},

@@ -38,8 +38,9 @@ var troubles = []*topic{
 			{20, longJob, "at <now> put <edited> // at <soon> partition runner of <job> ¦ rest " + aroundLostAfter},
 			{
 				20, longJob, // grants arrive late, and then no more
-				"at <now> clog rest > <last> for 5s..15s // at <soon> partition <last> > rest for 35s..90s",
+				"at starting <job> clog rest > that-member for 8s..18s // at 3s after starting <job> partition that-member > rest for 35s..90s",
 			},
+			{30, longJob, "at {1st|2nd} starting <job> partition that-member ¦ rest for 50s..90s"},
 			{15, longJob, "at {1st|2nd} losing <job> {heal|" + newLeader + "}"},
 			{10, longJob, "at <now> {leave|namesake} runner of <job> for 5s..50s"},
 			{
