@@ -187,6 +187,10 @@ func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Ev
 		}
 	case "approval_asked", "approved":
 		j.ref.RecallQuestion(r, e.GetKind() == "approved")
+	case "missed":
+		if e.GetReason() == "unplaced" {
+			j.ref.RecallMiss(r)
+		}
 	case "slow":
 		j.ref.Take(reference.Subject{Kind: reference.Slow, Run: r})
 	case "execution_closed", "skipped":

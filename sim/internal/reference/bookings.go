@@ -46,7 +46,7 @@ func (s *Scheduler) Book(j *Job, b Booking) {
 // repeats reports whether the key of a booking has run, or is about to.
 func (bs *bookings) repeats(b Booking, now time.Duration) bool {
 	i := bs.index(b.Key)
-	return bs.done[b.Key] || (i >= 0 && bs.waiting[i].At <= now && b.At <= now)
+	return bs.done[b.Key] || (i >= 0 && bs.waiting[i].At <= now && cmp.Or(b.At, now) <= now)
 }
 
 // index returns the position of a key among those that wait, or -1.

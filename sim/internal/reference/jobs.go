@@ -165,7 +165,7 @@ func (s *Scheduler) Define(d scenario.Definition) error {
 		return s.putPause(d)
 	case scenario.KindResource:
 		s.resources[d.Name] = d.Capacity
-		s.freed[site{"", d.Name}] = s.Now
+		s.resized = s.Now
 	case scenario.KindScope:
 		s.followQuota(d)
 		s.scopes[d.Name] = d

@@ -118,6 +118,13 @@ func (s *Scheduler) RecallUnplaced(r *Run, p *Part) {
 	}
 }
 
+// RecallMiss notes that a run was reported for lack of a member. A due time then becomes a catch-up.
+func (s *Scheduler) RecallMiss(r *Run) {
+	if r.followsMisfire() {
+		r.Cause = CatchUp
+	}
+}
+
 // RecallParts notes that a run has got its parts: for its items, or for the members that it is pinned to, or for these.
 func (s *Scheduler) RecallParts(r *Run, members []string) {
 	if r.hasItems() {
@@ -249,6 +256,7 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 	}
 	s.reconfigured += by
 	s.redefined += by
+	s.resized += by
 	s.Led += by
 	clear(s.freed)
 }

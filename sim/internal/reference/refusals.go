@@ -99,7 +99,8 @@ func (s *Scheduler) CheckBook(name string, b Booking) error {
 // startsAtOnce reports whether a new booking would not have to wait.
 func (s *Scheduler) startsAtOnce(j *Job, b Booking) bool {
 	first := len(j.bookings.waiting) == 0 || j.bookings.waiting[0].At > s.Now
-	return b.At <= s.Now && first && !s.paused && !j.Disabled && !s.held(j, s.Now) && s.takesBooking(j)
+	return cmp.Or(b.At, s.Now) <= s.Now && first &&
+		!s.paused && !j.Disabled && !s.held(j, s.Now) && s.takesBooking(j)
 }
 
 // CheckCancelBooking answers [Scheduler.CancelBooking].

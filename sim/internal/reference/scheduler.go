@@ -63,6 +63,7 @@ type Scheduler struct {
 
 	reconfigured time.Duration // when the waits end that began under a former misfire_after
 
+	resized   time.Duration          // when a resource was last written
 	redefined time.Duration          // when a scope was last written
 	freed     map[site]time.Duration // when some of a resource was last given back
 }

@@ -72,7 +72,7 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 		}
 		c, needed := s.claimOf(other, nil), amounts{}
 		s.take(needed, other, memberNames(c.members), false)
-		changed := c.By > s.Now-moment
+		changed := max(c.By, s.resized, s.redefined) > s.Now-moment
 		for at := range needed {
 			changed = changed || (taken[at] == 0 && s.freed[at] > s.Now-moment)
 		}
