@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -80,6 +81,9 @@ func archived(t *checker) {
 	for i := range t.Commits {
 		c := &t.Commits[i]
 		for _, e := range c.Events {
+			if e.GetLate() && c.Index > set.Index {
+				t.checkLateRow(e, found)
+			}
 			isEnd := e.Kind == store.EventExecutionClosed || e.Kind == store.EventSkipped
 			if !isEnd || (c.Index <= set.Index && (flushed == nil || !kept[e.Execution])) {
 				continue
@@ -104,6 +108,19 @@ func archived(t *checker) {
 	}
 	if inGaps > found.gapped {
 		t.violation(t.End, "the archive lacks %d executions, and its gaps name only %d", inGaps, found.gapped)
+	}
+}
+
+// checkLateRow checks that a result which has come after the end of its execution is in a row.
+func (t *checker) checkLateRow(e *orrerypb.Event, found rowIndex) {
+	a := t.ledger().attempt(wire.ToAttempt(e.GetAttempt()))
+	if a == nil || !a.ended.happened() || !a.x.closed.before(a.ended) {
+		return
+	}
+	t.checks++
+	if !found.late[uint64(a.fence)] && !found.inGap(&orrerypb.Event{AtNs: a.x.closed.stamp}) {
+		t.violation(a.ended.at, "attempt %v of %s got a late result at %s, which is in no row of the archive",
+			a.id, e.Job, moment(a.ended.at))
 	}
 }
 
@@ -182,25 +199,39 @@ func (t *checker) checkRepeats(rows []*orrerypb.ArchiveRow) {
 // rowIndex finds the ends in some rows.
 type rowIndex struct {
 	outcomes map[uint64]uint32                      // by execution
+	late     map[uint64]bool                        // the fences of the attempts with a late result
 	skips    map[uint64][]*orrerypb.ExecutionRecord // by job
 	gaps     []*orrerypb.ArchiveGap
 	gapped   uint64 // executions in those
 }
 
 func indexRows(rows []*orrerypb.ArchiveRow) rowIndex {
-	in := rowIndex{outcomes: map[uint64]uint32{}, skips: map[uint64][]*orrerypb.ExecutionRecord{}}
+	in := rowIndex{
+		outcomes: map[uint64]uint32{}, late: map[uint64]bool{}, skips: map[uint64][]*orrerypb.ExecutionRecord{},
+	}
 	for _, row := range rows {
 		if gap := row.GetGap(); gap != nil {
 			in.gaps = append(in.gaps, gap)
 			in.gapped = in.gapped + gap.Executions
 		} else if x := row.GetExecution(); x != nil {
 			in.outcomes[x.Id] = x.Outcome
+			in.addLate(x)
 			if x.Skips > 1 {
 				in.skips[x.Uid] = append(in.skips[x.Uid], x)
 			}
 		}
 	}
 	return in
+}
+
+func (in rowIndex) addLate(x *orrerypb.ExecutionRecord) {
+	for _, slot := range x.GetSlots() {
+		for _, a := range slot.GetAttempts() {
+			if a.GetLate() {
+				in.late[a.GetFence()] = true
+			}
+		}
+	}
 }
 
 // endsTakenBack returns the ends after which their executions were opened again.

@@ -28,6 +28,7 @@ const (
 // clocks are excluded, because the true time is then unknowable.
 func clocksDoNoHarm(t *checker) {
 	w := newTimekeeping(t)
+	w.checkSteps()
 	for _, j := range t.ledger().jobs {
 		if t.covers(j.name) {
 			w.checkJob(j)
@@ -113,7 +114,7 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 	leaves := slices.DeleteFunc(slices.Clone(h.Faults), func(f Fault) bool { return f.Verb != "leave" })
 	var outages, cuts []Fault
 	for _, f := range h.Faults {
-		f.From += h.Config.WithDefaults().LostAfter
+		f.From += h.shortestWaits(h.pointAt(f.From), h.pointAt(f.until(h))).LostAfter
 		switch {
 		case f.From >= f.until(h):
 		case stopsMembers(&f):

@@ -115,6 +115,7 @@ type job struct {
 	open       int   // executions, so far
 	over       point // it is ephemeral, has succeeded, and was not written since
 
+	rerun   point          // when a person last made its early due times due again
 	cleared point          // its history, for the last time
 	ended   orrery.Outcome // outcome of the last execution
 	trouble orrery.News    // problems since the last recovery
@@ -141,7 +142,7 @@ type version struct {
 	next   int64                // the head it set or kept; 0: none
 
 	namesRules bool // otherwise def has those of the state that it was written in
-	overtakes  bool // its head is before a due time that a ping has claimed, so the time in between is undecided
+	overtakes  bool // its head is before a due time that was decided early, so the time in between is undecided
 
 	calendars *calendars // current at the write
 

@@ -121,6 +121,7 @@ func (r *reader) commands(c *Commit) {
 			}
 		case *orrerypb.Command_RerunEarly:
 			if j := r.byUID[orrery.UID(body.RerunEarly.GetBase().GetUid())]; j != nil && effective(c, i) {
+				j.rerun = r.point
 				r.rerunEarly(j, command.GetAtNs())
 			}
 		case *orrerypb.Command_Finish:
@@ -524,7 +525,8 @@ func (r *reader) written(e *orrerypb.Event) {
 	}
 	if n := len(j.decisions); n > 0 {
 		d := j.decisions[n-1]
-		v.overtakes = d.version != nil && d.version.def.Elsewhere() && v.stamp < v.next && v.next < d.last()
+		claimed := d.version != nil && d.version.def.Elsewhere() && v.next < d.last()
+		v.overtakes = v.stamp < v.next && (claimed || (d.seq < j.rerun.seq && v.next <= d.last()))
 	}
 	j.versions = append(j.versions, v)
 	r.facts = append(r.facts, fact{point: r.point, written: v})

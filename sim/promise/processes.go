@@ -195,7 +195,7 @@ func (t *checker) excused(y *execution, other, p *Process) bool {
 	return !other.Exclusive || (limitOf(y.version) == 0 && !t.couldLearnOfLimit(t.ledger().assignmentOf(other)))
 }
 
-// couldLearnOfLimit reports whether a leader could reach the member of a lost attempt for some heartbeats, between the
+// couldLearnOfLimit reports whether a leader could reach the member of a lost attempt for a heartbeat, between the
 // edit that has limited the overlap of its job and the loss.
 func (t *checker) couldLearnOfLimit(a *attempt) bool {
 	edited := forever
@@ -212,8 +212,8 @@ func (t *checker) couldLearnOfLimit(a *attempt) bool {
 		return false
 	}
 	cfg := t.Config.WithDefaults()
-	learned := t.outOfReach(a.member).calm(max(edited, a.assigned.at), 3*cfg.HeartbeatEvery)
-	return learned < a.firstLost.at-cfg.LostAfter
+	learned := t.outOfReach(a.member).calm(max(edited, a.assigned.at), cfg.HeartbeatEvery)
+	return learned < a.firstLost.at-cfg.LostAfter+cfg.HeartbeatEvery // by then it was silent
 }
 
 // limitOf returns how many executions may run concurrently under a version; 0: no limit.
