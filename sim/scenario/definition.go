@@ -98,6 +98,9 @@ func readDefinition(l *line, kind DefinitionKind) Definition {
 	}
 	if kind == KindScope {
 		readKnownOptions(l, scopeOptions, &d)
+		if hasArgument(l) {
+			l.fail(unknownOption(l.ahead(0), "scope "+d.Name, scopeOptions))
+		}
 		return d
 	}
 	if d.Name == scheduler || isReservedTarget(Target(d.Name)) {
@@ -140,7 +143,7 @@ func (l *line) entries(what string) []string {
 func showEntries(entries []string) string {
 	texts := slices.Clone(entries)
 	for i, text := range texts {
-		if strings.ContainsAny(text, ` ,|>"#`) {
+		if strings.ContainsFunc(text, endsWord) {
 			texts[i] = quoteString(text)
 		}
 	}

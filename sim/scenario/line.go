@@ -56,7 +56,12 @@ func split(no int, text string) *line {
 	return l
 }
 
-func skipBlanks(text string) string { return strings.TrimLeft(text, " \t") }
+// isBlank accepts tabs and all spaces, since text that is copied from a web page often has no-break spaces.
+func isBlank(r rune) bool { return r == '\t' || unicode.Is(unicode.Zs, r) }
+
+func endsWord(r rune) bool { return isBlank(r) || strings.ContainsRune(`,|>"#`, r) }
+
+func skipBlanks(text string) string { return strings.TrimLeftFunc(text, isBlank) }
 
 // take moves the first token of text into l and returns the rest.
 func (l *line) take(text string) string {
@@ -67,7 +72,7 @@ func (l *line) take(text string) string {
 		l.toks = append(l.toks, token{text: text[:1]})
 		return text[1:]
 	}
-	end := strings.IndexAny(text, " \t,|>\"#")
+	end := strings.IndexFunc(text, endsWord)
 	if end < 0 {
 		end = len(text)
 	}

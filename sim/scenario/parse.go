@@ -34,7 +34,7 @@ func Parse(name string, text []byte) (*Scenario, error) {
 func about(lines []string) string {
 	var about []string
 	for _, text := range lines {
-		text, isComment := strings.CutPrefix(strings.TrimLeft(text, " \t"), "#")
+		text, isComment := strings.CutPrefix(skipBlanks(text), "#")
 		if !isComment {
 			break
 		}

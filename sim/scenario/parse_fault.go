@@ -246,6 +246,7 @@ func (p *parser) faults(l *line, w When, verb Verb) {
 		c.also = verbsThat(func(k faultKind) bool { return k.noise })
 	}
 	c.read(l)
+	suggestRunnerOf(l)
 	for _, f := range all {
 		f.When = w
 		f.For = lasts
@@ -383,6 +384,16 @@ func readTarget(l *line) Target {
 			quote(word), didYouMean(word, targets.words), targets.list())
 	}
 	return Target(word)
+}
+
+// suggestRunnerOf adds a hint to the error of a line that has failed at a name after the word runner.
+func suggestRunnerOf(l *line) {
+	if l.ok() || l.toks[l.pos-2].text != string(Runner) {
+		return
+	}
+	if word := l.toks[l.pos-1].text; isName(word) && word != "of" && !slices.Contains(clauseWords, word) {
+		l.err += fmt.Sprintf("; did you mean runner of %s?", word)
+	}
 }
 
 // readCut reads any-link, or two sides separated by | or >.

@@ -110,8 +110,7 @@ func readOptions[T any](l *line, of string, table []option[T], t *T) {
 		switch {
 		case !l.ok():
 		case !known:
-			words := optionWords(table)
-			l.failf("unknown option %s of %s%s (options are %s)", quote(word), of, didYouMean(word, words), join(words))
+			l.fail(unknownOption(word, of, table))
 		case given[word]:
 			l.failf("%s is given twice", word)
 		default:
@@ -119,6 +118,12 @@ func readOptions[T any](l *line, of string, table []option[T], t *T) {
 			o.read(l, t)
 		}
 	}
+}
+
+func unknownOption[T any](word, of string, table []option[T]) string {
+	words := optionWords(table)
+	hint := didYouMean(word, words)
+	return fmt.Sprintf("unknown option %s of %s%s (options are %s)", quote(word), of, hint, join(words))
 }
 
 // readKnownOptions reads options of t up to the first word that is not in the table.

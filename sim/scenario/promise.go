@@ -197,7 +197,7 @@ var claimForms = map[ClaimVerb][]struct{ word, example string }{
 // means the promise, since any word can follow it. A misspelled promise is taken for that promise unless
 // a verb follows.
 func isClaim(l *line) bool {
-	if isChain(l) {
+	if isChain(l) || lacksOf(l) {
 		return true
 	}
 	next := l.ahead(1)
@@ -211,12 +211,21 @@ func isClaim(l *line) bool {
 
 func isChain(l *line) bool { return l.ahead(0) == "chain" && l.ahead(1) == "of" }
 
+// lacksOf reports whether a job follows the word chain directly. That word can also be the name of a job.
+func lacksOf(l *line) bool {
+	job, next := l.ahead(1), l.ahead(2)
+	return l.ahead(0) == "chain" && isName(job) && !claimVerbs.has(job) && (next == "," || claimVerbs.has(next))
+}
+
 func readClaim(l *line) Promise {
 	p := Promise{Name: OwnPromises, Line: l.no}
 	if isChain(l) {
 		p.Claim.Chain = true
 		l.expect("chain")
 		l.expect("of")
+	}
+	if !p.Claim.Chain && lacksOf(l) {
+		l.failf(`"of" is missing; did you mean chain of %s?`, l.ahead(1))
 	}
 	p.Jobs = l.jobNames()
 	p.Claim.Verb = claimVerbs.read(l)
