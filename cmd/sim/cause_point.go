@@ -208,7 +208,8 @@ type turningPoint struct {
 
 func (t *turningPoint) text(w io.Writer) {
 	if t.after.Step == 0 {
-		fmt.Fprintf(w, "\nThe failure was inevitable from the start: %s.\n", t.after)
+		fmt.Fprintf(w, "\nWith this seed, the failure was inevitable from the start: %s.\n", t.after)
+		fmt.Fprintln(w, "Futures share what the seed draws in advance, such as clocks, so other seeds may pass.")
 		return
 	}
 	fmt.Fprintf(w, "\nFailing futures out of %d, by the time at which they branch off:\n\n  %s\n\n",

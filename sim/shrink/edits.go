@@ -46,46 +46,46 @@ func isRandom(f scenario.Fault) bool {
 
 // removeLines drops whole lines and members.
 func (k *shrinker) removeLines() {
-	k.removeOf("without faults", len(k.best.Faults), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer faults", len(k.best.Faults), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Faults = remaining(s.Faults, gone)
 	})
-	k.removeOf("without jobs", len(k.best.Jobs), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer jobs", len(k.best.Jobs), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Jobs = remaining(s.Jobs, gone)
 	})
-	k.removeOf("without clients", len(k.best.Clients), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer clients", len(k.best.Clients), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Clients = remaining(s.Clients, gone)
 	})
-	k.removeOf("without steps", len(k.best.Steps), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer steps", len(k.best.Steps), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Steps = remaining(s.Steps, gone)
 	})
-	k.removeOf("without definitions", len(k.best.Definitions), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer definitions", len(k.best.Definitions), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Definitions = remaining(s.Definitions, gone)
 	})
 	k.fewerMembers()
 	k.removeOf("with fewer remote workers", len(k.best.Remotes), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Remotes = remaining(s.Remotes, gone)
 	})
-	k.removeOf("without tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer tags", len(k.best.Tags), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Tags = remaining(s.Tags, gone)
 	})
-	k.removeOf("without slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer slots", len(k.best.Slots), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Slots = remaining(s.Slots, gone)
 	})
-	k.removeOf("without users", len(k.best.Users), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer users", len(k.best.Users), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Users = remaining(s.Users, gone)
 	})
-	k.removeOf("without expects", len(k.best.Expects), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer expects", len(k.best.Expects), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Expects = remaining(s.Expects, gone)
 	})
-	k.removeOf("without promises", len(k.best.Promises), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer promises", len(k.best.Promises), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Promises = remaining(s.Promises, gone)
 	})
-	k.removeOf("without knobs", len(k.best.Knobs), func(s *scenario.Scenario, gone func(int) bool) {
+	k.removeOf("with fewer knobs", len(k.best.Knobs), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Knobs = remaining(s.Knobs, gone)
 	})
 	if len(k.best.MustBreaks) > 0 {
 		// Without must-break, the waived promises would be checked, and stay broken after the bug is fixed.
-		k.removeOf("without waivers", len(k.best.Waivers), func(s *scenario.Scenario, gone func(int) bool) {
+		k.removeOf("with fewer waivers", len(k.best.Waivers), func(s *scenario.Scenario, gone func(int) bool) {
 			s.Waivers = remaining(s.Waivers, gone)
 		})
 	}

@@ -29,7 +29,7 @@ type Finding struct {
 
 // Step is an accepted change.
 type Step struct {
-	What     string // "without faults", "shorter"
+	What     string // "with fewer faults", "shorter"
 	Scenario *scenario.Scenario
 }
 
