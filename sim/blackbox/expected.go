@@ -17,9 +17,11 @@ type work struct {
 }
 
 // expectedWork lists by job what has to start, whatever the faults: the due times outside of pauses, and the runs that
-// a client, a booking or a parent has started.
-func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) map[string][]work {
-	all := map[string][]work{}
+// a client, a booking or a parent has started. It also gives the jobs their links.
+func expectedWork(
+	s *scenario.Scenario, h *promise.History, jobs *roster, zone func(string) *time.Location,
+) map[*ownJob][]work {
+	all := map[*ownJob][]work{}
 	ns := newNumberedScheduler(s, h, zone)
 	listed := map[string]time.Duration{}
 	ns.ref.Recall()
@@ -28,7 +30,8 @@ func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *t
 		for _, name := range names {
 			if job := ns.ref.Job(name); job != nil && !job.Elsewhere {
 				for _, due := range ns.ref.DueTimes(job, listed[name], through) {
-					all[name] = append(all[name], work{
+					j := jobs.find(name, due-epoch)
+					all[j] = append(all[j], work{
 						"due at " + promise.Moment(due),
 						due - epoch,
 						func(p *promise.Process) bool { return p.Due == due-epoch },
@@ -36,6 +39,12 @@ func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *t
 				}
 			}
 			listed[name] = max(listed[name], through)
+		}
+	}
+	watch := func(name string, from time.Duration) {
+		if name != "" && listed[name] == 0 {
+			names = append(names, name)
+			listed[name] = max(from, ns.ref.Now)
 		}
 	}
 	for i := range h.Commits {
@@ -50,22 +59,26 @@ func expectedWork(s *scenario.Scenario, h *promise.History, zone func(string) *t
 			if ns.define(c, command, c.Answers[k]) != nil {
 				return all
 			}
-			if name := command.GetPutJob().GetJob().GetName(); name != "" && listed[name] == 0 {
-				names = append(names, name)
-				listed[name] = max(c.At, ns.ref.Now)
-			}
+			watch(command.GetPutJob().GetJob().GetName(), c.At)
 		}
 		for _, e := range c.Events {
 			id, cause := e.GetExecution(), causes[e.GetCause()]
 			switch e.GetKind() {
+			case "job_put", "job_enabled": // also by a batch or a rename
+				watch(e.GetJob(), c.At)
+				jobs.relink(e.GetJob(), c.At, ns.ref.Job(e.GetJob()))
+			case "job_disabled":
+				jobs.relink(e.GetJob(), c.At, nil)
 			case "job_over", "job_deleted":
+				jobs.relink(e.GetJob(), c.At, nil)
 				list(c.At)
 				ns.ref.Delete(ns.jobs[e.GetUid()])
 			case "execution_ready":
 				if e.GetBackfill() == 0 &&
 					(cause == reference.Manual || cause == reference.Chained || cause == reference.Booked) {
 					what := fmt.Sprintf("execution %d, ready at %s,", id, promise.Moment(c.At))
-					all[e.GetJob()] = append(all[e.GetJob()], work{
+					j := jobs.find(e.GetJob(), c.At)
+					all[j] = append(all[j], work{
 						what, c.At, func(p *promise.Process) bool { return uint64(p.Attempt.Execution) == id },
 					})
 				}

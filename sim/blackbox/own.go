@@ -15,7 +15,7 @@ import (
 
 // Own judges the promises that a scenario makes about its jobs. No fault excuses a broken one: "etl starts within 3m"
 // holds whatever the scenario does to the cluster. Nothing is expected to start only while the scheduler is paused or
-// an earlier run is still in progress.
+// an earlier run is still in progress. A name stands for each job that has had it, also before and after a rename.
 //
 // A run that was stopped, perhaps during a fault, is judged only by what must never happen.
 func Own(s *scenario.Scenario, h *promise.History, zone func(string) *time.Location) promise.Verdict {
@@ -24,27 +24,87 @@ func Own(s *scenario.Scenario, h *promise.History, zone func(string) *time.Locat
 		if p.Name != scenario.OwnPromises {
 			continue
 		}
-		o.said = scenario.PromiseText(p)
-		jobs := o.named(s, p.Jobs)
-		switch c := p.Claim; c.Kind {
-		case scenario.ClaimOn:
-			o.on(jobs, c.On)
-		case scenario.ClaimAtOnce:
-			o.together(jobs, jobs, c.Times)
-		case scenario.ClaimBeside:
-			o.together(jobs, o.named(s, c.Others), 1)
-		case scenario.ClaimAtLeast, scenario.ClaimAtMost:
-			each(jobs, func(job string) { o.count(job, c) })
-		case scenario.ClaimEvery:
-			each(jobs, func(job string) { o.gaps(job, c) })
-		case scenario.ClaimWithin:
-			if o.expected == nil {
-				o.expected = expectedWork(s, h, zone)
-			}
-			each(jobs, func(job string) { o.within(s, job, c) })
+		if p.Claim.Kind == scenario.ClaimWithin && o.expected == nil {
+			o.expected = expectedWork(s, h, o.jobs, zone)
 		}
+		o.judge(s, p)
 	}
-	return promise.Conclude(string(scenario.OwnPromises), o.judged, o.found)
+	v := promise.Conclude(string(scenario.OwnPromises), o.judged, o.found)
+	v.Notes = o.notes
+	return v
+}
+
+// judge judges one promise. If it holds only because there was nothing to check, a note says so.
+func (o *owner) judge(s *scenario.Scenario, p scenario.Promise) {
+	o.said = scenario.PromiseText(p)
+	judged, found := o.judged, len(o.found)
+	idle := o.check(s, p)
+	absent := o.absent(s, p)
+	switch {
+	case len(o.found) > found:
+	case len(absent) > 0:
+		o.judged = judged
+		o.notes = append(o.notes, fmt.Sprintf("%s: %s never existed", o.said, firstOf(absent)))
+	case len(idle) > 0:
+		o.notes = append(o.notes, fmt.Sprintf("%s: %s had no run to check", o.said, firstOf(idle)))
+	}
+}
+
+// check looks for breaches of a promise, and returns the jobs for which it had nothing to check.
+func (o *owner) check(s *scenario.Scenario, p scenario.Promise) (idle []string) {
+	jobs, c := o.named(s, p.Jobs), p.Claim
+	checkEach := func(check func(string, scenario.Claim)) {
+		each(jobs, func(job string) {
+			before := o.judged
+			check(job, c)
+			if o.judged == before {
+				idle = append(idle, job)
+			}
+		})
+	}
+	switch c.Kind {
+	case scenario.ClaimOn:
+		checkEach(o.on)
+	case scenario.ClaimAtOnce:
+		o.together(jobs, jobs, c.Times)
+		return o.neverRan(jobs)
+	case scenario.ClaimBeside:
+		o.together(jobs, o.named(s, c.Others), 1)
+		return o.neverRan(o.named(s, slices.Concat(p.Jobs, c.Others)))
+	case scenario.ClaimAtLeast, scenario.ClaimAtMost:
+		checkEach(o.count)
+	case scenario.ClaimEvery:
+		checkEach(o.gaps)
+	case scenario.ClaimWithin:
+		checkEach(o.within)
+	}
+	return idle
+}
+
+// neverRan returns those of some jobs that had no process.
+func (o *owner) neverRan(jobs jobNames) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(jobs)), o.ran)
+}
+
+func (o *owner) ran(job string) bool {
+	return slices.ContainsFunc(o.runs, func(r *run) bool { return r.job.called(job) })
+}
+
+// absent returns the jobs that a promise is about, and that the cluster never had.
+func (o *owner) absent(s *scenario.Scenario, p scenario.Promise) []string {
+	jobs := o.named(s, slices.Concat(p.Jobs, p.Claim.Others))
+	if p.Claim.Chain {
+		jobs.addFollowers(s)
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(jobs)), o.jobs.has)
+}
+
+// firstOf names the first of some jobs, and counts the others.
+func firstOf(jobs []string) string {
+	if len(jobs) == 1 {
+		return jobs[0]
+	}
+	return fmt.Sprintf("%s and %d more", jobs[0], len(jobs)-1)
 }
 
 // owner judges own promises.
@@ -52,21 +112,23 @@ type owner struct {
 	history   *promise.History
 	processes []*promise.Process // by start
 	runs      []*run
-	expected  map[string][]work // by job: what has to start; nil until needed
-	said      string            // the promise that is judged
+	jobs      *roster
+	expected  map[*ownJob][]work // what has to start; nil until needed
+	said      string             // the promise that is judged
 
 	judged int
 	found  []promise.Evidence
+	notes  []string
 }
 
 func newOwner(h *promise.History) *owner {
-	o := &owner{history: h}
+	o := &owner{history: h, jobs: rosterOf(h)}
 	for i := range h.Processes {
 		o.processes = append(o.processes, &h.Processes[i])
 	}
 	// Real clusters report them only roughly in order.
 	slices.SortStableFunc(o.processes, func(a, b *promise.Process) int { return cmp.Compare(a.Started, b.Started) })
-	o.runs = runsOf(h, o.processes)
+	o.runs = runsOf(h, o.jobs, o.processes)
 	return o
 }
 
@@ -108,19 +170,19 @@ func (o *owner) named(s *scenario.Scenario, names []string) jobNames {
 // run is an execution as it is seen from outside: its processes.
 type run struct {
 	id        uint64
-	job       string
+	job       *ownJob
 	since     time.Duration // when it was due; < 0: unknown
 	processes []*promise.Process
 	children  []*run
 }
 
-func runsOf(h *promise.History, processes []*promise.Process) (runs []*run) {
+func runsOf(h *promise.History, jobs *roster, processes []*promise.Process) (runs []*run) {
 	byID := map[uint64]*run{}
 	for _, p := range processes {
 		id := uint64(p.Attempt.Execution)
 		r := byID[id]
 		if r == nil {
-			r = &run{id: id, job: p.Job, since: -1}
+			r = &run{id: id, job: jobs.of(p), since: -1}
 			byID[r.id] = r
 			runs = append(runs, r)
 			if p.Due > 0 && slices.Contains([]string{"scheduled", "catch_up", "booking"}, p.Cause.String()) {
@@ -217,7 +279,7 @@ func (r *run) does(verb scenario.ClaimVerb) time.Duration {
 // moments returns when runs of a job did what a verb says.
 func (o *owner) moments(job string, verb scenario.ClaimVerb) (all []time.Duration) {
 	for _, r := range o.runs {
-		if at := r.does(verb); r.job == job && at < forever {
+		if at := r.does(verb); r.job.called(job) && at < forever {
 			all = append(all, at)
 		}
 	}
@@ -238,6 +300,7 @@ func (o *owner) count(job string, c scenario.Claim) {
 	all := o.moments(job, c.Verb)
 	n := len(all)
 	switch {
+	case c.Kind == scenario.ClaimAtMost && c.Verb == scenario.Fails && !o.ran(job): // nothing could have failed
 	case c.Kind == scenario.ClaimAtMost:
 		o.judged++
 		if n > c.Times {
@@ -264,13 +327,13 @@ func (o *owner) gaps(job string, c scenario.Claim) {
 	}
 }
 
-func (o *owner) on(jobs jobNames, tags []scenario.Place) {
+func (o *owner) on(job string, c scenario.Claim) {
 	fits := map[string]bool{}
 	for _, m := range o.history.Members {
-		fits[m.Name] = memberOf(m).HasTags(tags)
+		fits[m.Name] = memberOf(m).HasTags(c.On)
 	}
 	for _, p := range o.processes {
-		if jobs[p.Job] {
+		if o.jobs.of(p).called(job) {
 			o.judged++
 			if !fits[p.Member] {
 				o.breach(p.Started, "%s: attempt %v began on %s", p.Job, p.Attempt, p.Member)
@@ -284,15 +347,17 @@ func (o *owner) on(jobs jobNames, tags []scenario.Place) {
 func (o *owner) together(some, others jobNames, most int) {
 	var running []*promise.Process
 	for _, p := range o.processes {
-		if !some[p.Job] && !others[p.Job] {
+		job := o.jobs.of(p)
+		if !job.among(some) && !job.among(others) {
 			continue
 		}
 		o.judged++
 		running = slices.DeleteFunc(running, func(q *promise.Process) bool { return end(q) <= p.Started })
 		beside := map[uint64]*promise.Process{}
 		for _, q := range running {
+			other := o.jobs.of(q)
 			if q.Attempt.Execution != p.Attempt.Execution &&
-				((some[p.Job] && others[q.Job]) || (others[p.Job] && some[q.Job])) {
+				((job.among(some) && other.among(others)) || (job.among(others) && other.among(some))) {
 				beside[uint64(q.Attempt.Execution)] = q
 			}
 		}
@@ -309,7 +374,15 @@ func (o *owner) together(some, others jobNames, most int) {
 	}
 }
 
-func (o *owner) within(s *scenario.Scenario, job string, c scenario.Claim) {
+func (o *owner) within(name string, c scenario.Claim) {
+	for _, job := range o.jobs.all {
+		if job.called(name) {
+			o.jobWithin(job, name, c)
+		}
+	}
+}
+
+func (o *owner) jobWithin(job *ownJob, name string, c scenario.Claim) {
 	var mine []*promise.Process
 	for _, r := range o.runs {
 		if r.job != job {
@@ -319,11 +392,11 @@ func (o *owner) within(s *scenario.Scenario, job string, c scenario.Claim) {
 		if r.since < 0 {
 			continue
 		}
-		at, what := r.does(c.Verb), fmt.Sprintf("%s: execution %d, due at %s,", job, r.id, promise.Moment(r.since))
+		at, what := r.does(c.Verb), fmt.Sprintf("%s: execution %d, due at %s,", name, r.id, promise.Moment(r.since))
 		if c.Chain && at <= r.since+c.Limit {
-			var last string
-			last, at = chainOf(r).last(s.Jobs, c.Verb)
-			what += " leads to " + last + ", which"
+			var last *ownJob
+			last, at = chainOf(r).last(o.jobs, c)
+			what += " leads to " + last.name() + ", which"
 		}
 		o.intime(c, r.since, at, what)
 	}
@@ -334,7 +407,7 @@ func (o *owner) within(s *scenario.Scenario, job string, c scenario.Claim) {
 		}) {
 			continue
 		}
-		o.intime(c, w.at, forever, job+": "+w.what)
+		o.intime(c, w.at, forever, name+": "+w.what)
 	}
 }
 
