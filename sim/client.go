@@ -28,6 +28,7 @@ type client struct {
 	ids      uint64
 	requests int
 	open     map[uint64]*pendingRequest // by the id of the latest try
+	retried  map[int]*orrerypb.Response // the last answer that led to a retry, by the index in the history
 }
 
 // pendingRequest is a request without a final answer.
@@ -46,6 +47,7 @@ func (w *World) newClient(name string, timeout time.Duration) *client {
 		chance:  w.stream("client/" + name),
 		timeout: timeout,
 		open:    map[uint64]*pendingRequest{},
+		retried: map[int]*orrerypb.Response{},
 	}
 	w.clients = append(w.clients, c)
 	w.cluster.Client(name)
@@ -101,6 +103,9 @@ func (c *client) retry(a *pendingRequest, last *orrerypb.Response) {
 		c.finish(a, last)
 		return
 	}
+	if last != nil {
+		c.retried[a.record] = last
+	}
 	// Back off briefly before the next try.
 	c.world.after(netsim.Between(c.chance, 50*time.Millisecond, 500*time.Millisecond), func() { c.try(a) })
 }
@@ -127,6 +132,7 @@ func (c *client) answered(id uint64, r *orrerypb.Response) {
 func (c *client) finish(a *pendingRequest, r *orrerypb.Response) {
 	w := c.world
 	h := &w.history.Requests[a.record]
+	delete(c.retried, a.record)
 	h.Response = r
 	if r != nil {
 		h.Answered = w.now
@@ -181,7 +187,7 @@ func (w *World) setUp() {
 		w.after(100*time.Millisecond, w.setUp)
 		return
 	}
-	c := w.newClient("setup", 2*time.Second)
+	c := w.newClient(script.SetupClient, 2*time.Second)
 	c.askInOrder(w.jobs.Setup(w.scenario, func(name string, j scenario.Job) orrery.Job {
 		return script.Definition(name, j, w.scenario.Starts)
 	}))

@@ -32,13 +32,13 @@ func (d *divergence) over() bool { return d == nil || (d.armed == nil && len(d.h
 func (x executor) diverge(m *member, f scenario.Fault) {
 	switch {
 	case x.overAPI:
-		x.Log("skipped: only the states of the model can diverge")
+		x.nemesis.Skip("only the states of the model can diverge")
 	case !x.replica.Compares():
-		x.Log("skipped: the servers do not compare their states yet")
+		x.nemesis.Skip("the servers do not compare their states yet")
 	case !x.divergence.over():
-		x.Log("skipped: a state diverges already")
+		x.nemesis.Skip("a state diverges already")
 	case m.agent.(*modelAgent).chosen:
-		x.Log("skipped: the operator has chosen the state of " + m.name + ", so it would replace the right ones")
+		x.nemesis.Skip("the operator has chosen the state of " + m.name + ", so it would replace the right ones")
 	default:
 		x.divergence = &divergence{armed: m, holders: map[*member]bool{}, end: x.Record(f, []string{m.name})}
 	}

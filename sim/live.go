@@ -222,12 +222,7 @@ func (l *Live) Take(st scenario.Step, done func(*orrerypb.Response)) error {
 	l.steps = append(l.steps, st)
 	w.current = 0
 	st = st.Numbered(1)
-	w.takeStep(w.nemesis.user, st, func(r *orrerypb.Response) {
-		w.noteRefusal(st)(r)
-		if done != nil {
-			done(r)
-		}
-	})
+	w.nemesis.perform(st, done)
 	return nil
 }
 

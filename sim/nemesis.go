@@ -19,6 +19,7 @@ type nemesis struct {
 	*script.Injector
 	world *World
 	user  *client // performs the steps
+	open  []*openStep
 }
 
 func newNemesis(w *World) *nemesis {
@@ -53,7 +54,7 @@ func stepStream(s scenario.Step) string {
 	return fmt.Sprintf("step/{%s %v %v %s %s %d}%s%s", w.Kind, w.Span, w.Every, w.Event, w.Job, w.Nth, s.Verb, s.Job)
 }
 
-func (n *nemesis) take(s scenario.Step) { n.world.takeStep(n.user, s, n.world.noteRefusal(s)) }
+func (n *nemesis) take(s scenario.Step) { n.perform(s, nil) }
 
 // trigger runs the faults and steps that wait for an event, before the next step of the world. job is ""
 // for events of a member.
@@ -186,7 +187,7 @@ func (x executor) HealCore(core []string) {
 
 func (x executor) Inject(f scenario.Fault) {
 	if f.Verb == scenario.Lie && x.overAPI { // a swarm has drawn it
-		x.Log("skipped: only the agents of the model can lie")
+		x.nemesis.Skip("only the agents of the model can lie")
 		return
 	}
 	if f.Verb == scenario.Restore || f.Verb == scenario.Rebuild {

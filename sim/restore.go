@@ -93,10 +93,10 @@ func (x executor) restoreSnapshot(f scenario.Fault) {
 	former := x.operator.job
 	switch {
 	case x.operator.snapshot == nil:
-		x.Log("skipped: no snapshot has been saved yet")
+		x.nemesis.Skip("no snapshot has been saved yet")
 		return
 	case former != nil && f.Verb == scenario.Restore:
-		x.Log("skipped: another restore is in progress")
+		x.nemesis.Skip("another restore is in progress")
 		return
 	}
 	job := &restoreJob{fault: f, ends: []func(){x.Record(f, x.Members())}}

@@ -40,6 +40,8 @@ type Result struct {
 	// a message, and the types of messages and events that followed.
 	Reactions map[string]uint64
 	History   *promise.History
+	// Omissions lists what the scenario asks for and did not happen. They do not affect Kept.
+	Omissions []script.Omission
 }
 
 // calmMargin is how long a run continues beyond the limit of the promise calm, so that there is a calm period to check.
@@ -141,6 +143,7 @@ func (w *World) result(stopped bool) *Result {
 	if w.overAPI {
 		h.FillIn()
 	}
+	w.nemesis.abandonSteps()
 	r := &Result{
 		Scenario:  w.scenario.Name,
 		Seed:      w.seed,
@@ -156,6 +159,7 @@ func (w *World) result(stopped bool) *Result {
 		Records:   w.trace.records(),
 		History:   h,
 		Reactions: w.cover.reactions(),
+		Omissions: w.nemesis.Omissions(w.scenario, h),
 	}
 	r.Verdicts, r.Kept = script.Judge(w.scenario, w.jobs, h, nil)
 	return r

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -17,29 +18,50 @@ type refusedStep struct {
 	Reason string
 }
 
-// noteRefusal returns a receiver for the last response to a step, which adds a refusal to the trace.
-func (w *World) noteRefusal(s scenario.Step) func(*orrerypb.Response) {
-	return func(r *orrerypb.Response) {
-		if reason := refusalOf(s, r); reason != "" {
+// openStep is a step without a final answer.
+type openStep struct {
+	scenario.Step
+	request int // the index of its first one in the history
+}
+
+// perform takes a step, and records a refusal. done is as for takeStep.
+func (n *nemesis) perform(s scenario.Step, done func(*orrerypb.Response)) {
+	w := n.world
+	open := &openStep{s, len(w.history.Requests)}
+	n.open = append(n.open, open)
+	w.takeStep(n.user, s, func(r *orrerypb.Response) {
+		n.open = slices.DeleteFunc(n.open, func(other *openStep) bool { return other == open })
+		if kind, reason := refusalOf(s, r); reason != "" {
+			n.OmitStep(s, kind, reason)
 			step := strings.Join(strings.Fields(s.String()), " ")
 			w.note(Noted, "user", "step", refusedStep{s.Line, step, r.GetAnswer().GetCode(), reason}, "refused")
 		}
-	}
+		if done != nil {
+			done(r)
+		}
+	})
 }
 
-// refusalOf says why a step was not carried out, or returns "" if it was. r is nil if the client gave up.
-func refusalOf(s scenario.Step, r *orrerypb.Response) string {
-	a := r.GetAnswer()
-	looksUp := script.Lookup(s) != nil || s.Verb == scenario.StepCancel
-	switch {
-	case r == nil:
-		return "no answer"
-	case a.GetCode() != "":
-		return fmt.Sprintf("%s (%s)", a.GetText(), a.GetCode())
-	case looksUp && a.GetExecution() == 0 && !a.GetChanged():
-		return "there is nothing that it applies to"
+// abandonSteps records the steps that are still open at the end of the run.
+func (n *nemesis) abandonSteps() {
+	for _, s := range n.open {
+		reason := "still being retried when the run ended"
+		if last := n.user.retried[s.request]; last != nil {
+			reason += ": " + last.GetAnswer().GetText()
+		}
+		n.OmitStep(s.Step, script.Unanswered, reason)
 	}
-	return ""
+	n.open = nil
+}
+
+// refusalOf says why a step was not carried out; reason is "" if it was. r is nil if the client gave up.
+func refusalOf(s scenario.Step, r *orrerypb.Response) (kind script.OmissionKind, reason string) {
+	kind, reason = script.Refusal(r)
+	looksUp := script.Lookup(s) != nil || s.Verb == scenario.StepCancel
+	if a := r.GetAnswer(); reason == "" && looksUp && a.GetExecution() == 0 && !a.GetChanged() {
+		return script.Refused, "there is nothing that it applies to"
+	}
+	return kind, reason
 }
 
 // refused prints a step the first time that its line is refused with a code. Repeats are only counted.

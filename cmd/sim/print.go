@@ -26,7 +26,7 @@ func newPrinter(format string, allPromises bool, out, errs io.Writer) runPrinter
 	case "junit":
 		return &junitPrinter{w: out}
 	}
-	return &textPrinter{w: out, allPromises: allPromises}
+	return &textPrinter{w: out, allPromises: allPromises, caveats: map[*tally][]caveat{}}
 }
 
 // textPrinter prints for people. A single run is shown as it happens, with its
@@ -36,6 +36,7 @@ type textPrinter struct {
 	allPromises bool
 	single      bool
 	width       int // of the longest title
+	caveats     map[*tally][]caveat
 }
 
 func (p *textPrinter) begin(jobs []job) {
@@ -65,24 +66,29 @@ func (p *textPrinter) outcome(o *outcome) {
 		p.printVerdicts(o)
 		return
 	}
-	fmt.Fprintf(p.w, "%s %-*s  seed %-4d  %s  %s: %s\n",
-		o.mark(), p.width, title(o.scenario), o.seed, o.trace(), speed(o), o.summary())
+	fmt.Fprintf(p.w, "%s %-*s  seed %-4d  %s  %s: %s%s\n",
+		o.mark(), p.width, title(o.scenario), o.seed, o.trace(), speed(o), o.summary(), countCaveats(o.result))
+	p.caveats[o.tally] = addCaveats(p.caveats[o.tally], o.result)
 }
 
 // printVerdicts prints the verdicts of a run.
 func (p *textPrinter) printVerdicts(o *outcome) {
 	fmt.Fprintln(p.w)
+	for _, omitted := range o.result.Omissions {
+		fmt.Fprintf(p.w, "  ! %s\n", omissionText(omitted))
+	}
 	writeVerdicts(p.w, o.result.Verdicts, o.scenario.Waivers, p.allPromises)
 	for _, probe := range o.tally.unreached() {
 		fmt.Fprintf(p.w, "  ! probe %s was not reached; at least one seed must reach it, not necessarily this one\n",
 			probe)
 	}
 	r := o.result
+	faults := printer.Plural(r.Faults, "fault")
 	if o.runner.live() {
-		fmt.Fprintf(p.w, "\n%s: %s, %d log entries, %d faults\n", o.summary(), speed(o), r.Messages, r.Faults)
+		fmt.Fprintf(p.w, "\n%s: %s, %d log entries, %s\n", o.summary(), speed(o), r.Messages, faults)
 	} else {
-		fmt.Fprintf(p.w, "\n%s: %s, %d messages, %d faults, trace %s\n",
-			o.summary(), speed(o), r.Messages, r.Faults, r.Hash)
+		fmt.Fprintf(p.w, "\n%s: %s, %d messages, %s, trace %s\n",
+			o.summary(), speed(o), r.Messages, faults, r.Hash)
 	}
 	switch {
 	case o.divergence != "":
@@ -168,6 +174,10 @@ const evidenceShown = 3
 
 func (p *textPrinter) summarize(t *tally) {
 	name := title(t.scenario)
+	for _, c := range p.caveats[t] {
+		fmt.Fprintf(p.w, "! %s, %d of %s, first with seed %d: %s\n",
+			name, c.seeds, printer.Plural(t.seeds, "seed"), c.first, c.text)
+	}
 	for _, f := range t.failures {
 		fmt.Fprintf(p.w, "✗ %s: %s with %d of %s\n", name, f.what, f.seeds, printer.Plural(t.seeds, "seed"))
 		for _, line := range f.lines[:min(len(f.lines), evidenceShown)] {
@@ -207,6 +217,7 @@ type jsonRun struct {
 	Steps          uint64            `json:"steps"`
 	Faults         int               `json:"faults"`
 	Probes         map[string]uint64 `json:"probes"`
+	Omissions      []jsonOmission    `json:"omissions,omitempty"`
 }
 
 type jsonVerdict struct {
@@ -246,6 +257,9 @@ func (p *jsonPrinter) outcome(o *outcome) {
 		run.Promises = append(run.Promises, jsonVerdict{
 			v.Promise, promise.Title(v.Promise), v.Kept(), v.Judged, evidenceOf(v), v.Notes,
 		})
+	}
+	for _, omitted := range r.Omissions {
+		run.Omissions = append(run.Omissions, jsonOmission(omitted))
 	}
 	p.out.Encode(run)
 }

@@ -26,7 +26,7 @@ func (in *Injector) Occurred(o Occurrence, take func(scenario.Step)) (actions []
 		actions = append(actions, in.delayed(line.Fault.When, func() { in.strike(line, o.Member) }))
 	}
 	for _, s := range steps {
-		actions = append(actions, in.delayed(s.When, func() { take(s) }))
+		actions = append(actions, in.delayed(s.When, func() { in.take(s, take) }))
 	}
 	return actions
 }

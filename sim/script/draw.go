@@ -18,6 +18,8 @@ func (s *Script) Draw(l *Line, now time.Duration) (scenario.Fault, bool) {
 
 // drawAbout is Draw after an event about a member.
 func (s *Script) drawAbout(l *Line, now time.Duration, member string) (scenario.Fault, bool) {
+	l.reached = true
+	l.missed = nil
 	f := l.Fault
 	f.Targets = resolveThatMember(f.Targets, member)
 	f.Others = resolveThatMember(f.Others, member)
@@ -148,7 +150,11 @@ func (s *Script) drawCore(l *Line) []string {
 func (s *Script) members(l *Line, list []scenario.Target, eligible func(string) bool) []string {
 	var hit []string
 	for _, t := range list {
-		hit = append(hit, s.resolve(l, t, eligible)...)
+		found := s.resolve(l, t, eligible)
+		if len(found) == 0 && t != scenario.Rest {
+			l.missed = append(l.missed, string(t))
+		}
+		hit = append(hit, found...)
 	}
 	return intersect(s.cluster.Members(), hit)
 }

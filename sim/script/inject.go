@@ -68,11 +68,15 @@ type Injector struct {
 	serial  int // numbers faults; the names of network faults in a trace contain it
 	heals   int // each heal cancels all pending ends of faults
 	stopped bool
+
+	striking *Line // whose fault is being injected
+	taken    map[stepKey]bool
+	omitted  omissions
 }
 
 // NewInjector returns an injector for s without any lines; see AddFault and AddStep.
 func NewInjector(s *scenario.Scenario, exec Executor) *Injector {
-	return &Injector{Script: New(s, exec), PollEvery: time.Second, exec: exec, lasts: s.Lasts}
+	return &Injector{Script: New(s, exec), PollEvery: time.Second, exec: exec, lasts: s.Lasts, taken: map[stepKey]bool{}}
 }
 
 // AddFault schedules a fault, which draws its random values from chance.
@@ -86,8 +90,13 @@ func (in *Injector) AddStep(s scenario.Step, chance *rand.Rand, take func(scenar
 	taken := 0
 	in.schedule(s.When, chance, func() {
 		taken++
-		take(s.Numbered(taken))
+		in.take(s.Numbered(taken), take)
 	})
+}
+
+func (in *Injector) take(s scenario.Step, take func(scenario.Step)) {
+	in.taken[stepKey{s.Line, s.When}] = true
+	take(s)
 }
 
 func (in *Injector) schedule(when scenario.When, chance *rand.Rand, act func()) {
@@ -118,9 +127,17 @@ func (in *Injector) Strike(line *Line) { in.strike(line, "") }
 // seem to have survived it.
 func (in *Injector) strike(line *Line, member string) {
 	f, ok := in.drawAbout(line, in.exec.Now(), member)
+	if in.stopped {
+		return
+	}
+	if ok && line.missed != nil {
+		in.omitFault(line, "it hits the other targets, but finds no member for "+strings.Join(line.missed, ", "))
+	} else if !ok {
+		in.omitFault(line, "it finds no member")
+	}
 	switch {
-	case in.stopped:
 	case ok:
+		in.striking = line
 		in.Injected = append(in.Injected, f)
 		in.inject(f)
 	case slices.ContainsFunc(slices.Concat(line.Fault.Targets, line.Fault.Others), scenario.Target.Aimed):

@@ -45,8 +45,10 @@ type Line struct {
 	Chance *rand.Rand
 	Struck []scenario.Fault // the concrete faults that it caused
 
-	swarm swarm
-	hit   []string // the members it hit last
+	swarm   swarm
+	hit     []string // the members it hit last
+	missed  []string // the targets that found no member then
+	reached bool     // its time or event has come
 }
 
 // New returns the script of s for a cluster, still without faults.

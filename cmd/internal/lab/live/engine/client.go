@@ -87,7 +87,7 @@ func (c *client) try(m *live.Member, q question.Question) (*orrerypb.Response, e
 // setUp writes the settings, definitions and jobs of the scenario. All agents are of this release, so nothing waits for
 // an upgrade.
 func (w *world) setUp() {
-	c := w.newClient("setup", 2*time.Second)
+	c := w.newClient(script.SetupClient, 2*time.Second)
 	for _, r := range slices.Concat(w.jobs.Setup(w.scenario, w.definition)) {
 		c.ask(r, script.Patience)
 	}

@@ -276,6 +276,7 @@ func (w *world) result() *sim.Result {
 		Messages: uint64(len(h.Commits)),
 		Probes:   map[string]uint64{},
 	}
+	r.Omissions = w.nemesis.injector.Omissions(w.scenario, h)
 	r.Verdicts, r.Kept = script.Judge(w.scenario, w.jobs, h, unseen)
 	return r
 }
