@@ -39,7 +39,8 @@ func rosterOf(h *promise.History) *roster {
 	r := &roster{holders: map[string][]nameHolder{}}
 	for _, c := range h.Commits {
 		for _, e := range c.Events {
-			switch name := e.GetJob(); e.GetKind() {
+			name := e.GetJob()
+			switch e.GetKind() {
 			case "job_put":
 				if r.find(name, c.At).name() != name { // a rename has freed the name
 					r.add(name, c.At)
