@@ -3,6 +3,7 @@ package blackbox
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -105,7 +106,7 @@ func (j *judge) answerToWrite(r *orrerypb.Request) answer {
 	switch body := r.GetBody().(type) {
 	case *orrerypb.Request_PutJob:
 		def := j.jobOf(body.PutJob.Job)
-		return answer{asked: "write " + def.Name, refusal: j.ref.CheckWrite([]scenario.Job{def}, nil)}
+		return j.answerToJobs("write "+def.Name, []scenario.Job{def}, nil)
 	case *orrerypb.Request_DeleteJob:
 		name := body.DeleteJob.Name
 		return answer{asked: "delete " + name, refusal: cmp.Or(j.ref.CheckJob(name), j.ref.CheckWrite(nil, []string{name}))}
@@ -153,7 +154,15 @@ func (j *judge) answerToList(w *orrerypb.WriteJobsRequest) answer {
 	for _, d := range w.Deletes {
 		deletes = append(deletes, d.Name)
 	}
-	return answer{asked: "apply a list of jobs", refusal: j.ref.CheckWrite(puts, deletes)}
+	return j.answerToJobs("apply a list of jobs", puts, deletes)
+}
+
+func (j *judge) answerToJobs(asked string, puts []scenario.Job, deletes []string) answer {
+	return answer{
+		asked:     asked,
+		refusal:   j.ref.CheckWrite(puts, deletes),
+		mayRefuse: slices.ContainsFunc(puts, j.ref.MayNeverBeDue),
+	}
 }
 
 func (j *judge) answerToNamed(w *orrerypb.WriteNamed) answer {

@@ -3,6 +3,8 @@ package reference
 import (
 	"cmp"
 	"slices"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // The answers that the rules of refusals.go cannot give, because they depend on what the reference does not keep.
@@ -33,4 +35,14 @@ func (s *Scheduler) MayRefuseAnswer(r *Run, who string) bool {
 // another job, or a booking of it has failed.
 func (s *Scheduler) MayHaveMoreUndone(j *Job) bool {
 	return slices.Contains(s.dependents, j) || len(j.bookings.done) > 0
+}
+
+// MayNeverBeDue reports whether a job may be refused because its days allow none of its dates. The reference only knows
+// that they allow none during the run.
+func (s *Scheduler) MayNeverBeDue(def scenario.Job) bool {
+	v := &Version{Job: s.withDefaults(def)}
+	if len(def.Days.Only)+len(def.Days.Except) == 0 || s.checkDays(def.Days) != nil || s.readSchedule(v) != nil {
+		return false
+	}
+	return s.bySchedule(&Job{Version: v}, s.Now) == Never
 }
