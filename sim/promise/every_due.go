@@ -112,7 +112,7 @@ func (w *dueWalk) written(v *version) {
 		return
 	}
 	if same {
-		if v.reach != former.reach || v.config.Compat != former.config.Compat {
+		if v.reach != former.reach || v.config.Compat != former.config.Compat || v.config.Zone != former.config.Zone {
 			w.schedule = w.parse(v)
 		}
 		return
@@ -341,10 +341,20 @@ func (h *History) decidedUntil(at time.Duration) time.Duration {
 // The checks below compare decisions with the policies of their jobs. Decisions are stamped shortly after
 // they are made; where that matters, the more favorable time counts.
 
-// checkPolicy checks a decision against the current version.
+// checkPolicy checks a decision against the current version. It may have been computed just before the settings changed.
 func (w *dueWalk) checkPolicy(d *decision) {
+	before := len(w.found)
+	w.checkPolicyUnder(d, d.config)
+	if len(w.found) > before {
+		earlier := w.pointAt(d.wrote - time.Second)
+		w.found = w.found[:before]
+		w.checkPolicyUnder(d, w.shortestWaits(earlier, earlier))
+	}
+}
+
+func (w *dueWalk) checkPolicyUnder(d *decision, cfg orrery.ClusterConfig) {
 	p := policy{
-		MisfirePolicy: w.version.def.MisfirePolicy(d.config),
+		MisfirePolicy: w.version.def.MisfirePolicy(cfg),
 		dueWalk:       w,
 		decision:      d,
 	}

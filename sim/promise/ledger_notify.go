@@ -157,7 +157,8 @@ func (r *reader) missed(e *orrerypb.Event) {
 	if reported {
 		return
 	}
-	if r.requireNews(x, store.NotificationMissed, orrery.Occasion{News: orrery.NewsMissed}) {
+	required := r.requireNews(x, store.NotificationMissed, orrery.Occasion{News: orrery.NewsMissed})
+	if required || x.id <= r.former { // the notification of one from before the history is not followed
 		x.job.missed = r.stamp
 	}
 }
