@@ -58,6 +58,16 @@ func (d *Dispatcher) startsRead(m StartsRead) {
 	}
 }
 
+// awaitsBoot reports whether a slot runs for a boot of a member that may have booted again. If so, recording the new
+// boot ends it, and the job runs only for that one.
+func (d *Dispatcher) awaitsBoot(w *waiter) bool {
+	if orrery.CauseKind(w.Work.read.Execution.GetCause()) != orrery.CauseBoot {
+		return false
+	}
+	m := d.members[w.Work.previous]
+	return m != nil && m.bootID != "" && m.bootID != m.recordedBootID
+}
+
 // dueOnBoot returns the boot jobs that are currently in force.
 func (d *Dispatcher) dueOnBoot(jobs []*store.Definition) []*store.Definition {
 	return slices.DeleteFunc(jobs, func(def *store.Definition) bool {

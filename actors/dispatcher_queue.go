@@ -177,7 +177,7 @@ func (c queueCluster) Choose(w *waiter, candidates []orrery.Candidate) []string 
 		}
 		return p.Choose(candidates, uint64(w.Execution))
 	}
-	if d.awaitsWithdrawal(w) || (!hasCapacity(candidates) && !d.staysOnMember(w)) {
+	if d.awaitsWithdrawal(w) || d.awaitsBoot(w) || (!hasCapacity(candidates) && !d.staysOnMember(w)) {
 		return nil
 	}
 	members := d.chooseForSlot(w, candidates)
