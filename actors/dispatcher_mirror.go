@@ -172,6 +172,7 @@ func (d *Dispatcher) happened(events []*orrerypb.Event) {
 			if a.job == nil && e.GetCall() { // or a burst would seem to fill its members
 				d.setCost(a, callCost)
 			}
+			d.takePlace(a)
 			d.endDoubt(doubt{stamp: e.GetAtNs()})
 			d.endDoubt(doubt{e.GetAtNs(), id.Execution, id.Slot})
 			d.awaitOffer(a)

@@ -96,6 +96,35 @@ func shapeOf(k *work, config orrery.ClusterConfig) string {
 	return shape
 }
 
+// takePlace frees what an Assign has reserved for an attempt that now counts itself. If both counted, the member might
+// seem full, and a round would no longer keep a resource for a run that needs room there too.
+func (d *Dispatcher) takePlace(a *attempt) {
+	for _, g := range d.holders.grants[a.id.Execution] {
+		d.setCost(a, costOfJob(&g.def.Job))
+		d.releasePlaceOf(a, g.slot, g.places)
+	}
+	if d.queue.Lines() == 0 { // nothing is kept, so a burst is spared the search
+		return
+	}
+	for _, handler := range d.proposals {
+		pending, _ := handler.(assignsProposed)
+		for _, b := range pending.batch {
+			if b.places != nil && b.item.GetExecution() == uint64(a.id.Execution) {
+				d.releasePlaceOf(a, int(b.item.Slots[0].Slot), b.places)
+			}
+		}
+	}
+}
+
+// releasePlaceOf frees the reservation of an attempt, if it is among those for the slots from first on.
+func (d *Dispatcher) releasePlaceOf(a *attempt, first int, places []reservation) {
+	i := a.id.Slot - first
+	if i >= 0 && i < len(places) && places[i].place.GetMember() == a.member {
+		d.release(places[i : i+1])
+		places[i].cost = 0
+	}
+}
+
 // releaseSettled releases a grant if its proposal is settled and its slot was read, and reports whether it did.
 func (d *Dispatcher) releaseSettled(g *grant, je store.JobExecution) bool {
 	if !g.settled || (je.Some != nil && je.Slot(g.slot) == nil) {
