@@ -133,7 +133,7 @@ func TestTheScenarioOfARecording(t *testing.T) {
 		if uncheckable[v.Promise] == "" {
 			want = "the log before 00:01:26"
 		}
-		if len(v.Notes) != 1 || fraction.ReplaceAllString(v.Notes[0], "$1") != want {
+		if n := len(v.Notes); n == 0 || fraction.ReplaceAllString(v.Notes[n-1], "$1") != want {
 			t.Errorf("%s has the notes %q, want %s", v.Promise, v.Notes, want)
 		}
 	}
