@@ -190,6 +190,9 @@ type doubt struct {
 // count. If it may still be applied, they stay until it is, or until a later tick, so that no capacity is
 // given out twice.
 func (d *Dispatcher) settleReservations(fate Fate, about doubt, places []reservation) {
+	if fate == FateRefused {
+		d.awaitsRelease = false // a round now would propose the same, in a tight loop; the next tick begins one
+	}
 	if fate != FateUnknown {
 		d.release(places)
 		return

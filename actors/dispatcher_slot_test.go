@@ -20,3 +20,15 @@ func TestARetryKeepsItsTurnIfOnlyOtherItemsOfItsAssignApply(t *testing.T) {
 	k.passing(time.Second, "m1")
 	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
 }
+
+func TestARefusedAssignWaitsForTheTickEvenIfARetryAwaitsItsRelease(t *testing.T) {
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k.held = true
+	k.trigger()
+	k.d.awaitsRelease = true
+	k.commit(k.waiting[0], FateRefused)
+	k.settle()
+	if len(k.waiting) != 1 {
+		t.Errorf("%d proposals before the next tick, want 1", len(k.waiting))
+	}
+}
