@@ -156,7 +156,8 @@ func (t *checker) checkUnplaced() {
 		if report.set == since.set {
 			waited = max(waited, time.Duration(report.stamp-since.stamp))
 		}
-		if patience := t.shortestWaits(since, report).MisfireAfter; waited < patience-patience/10 { // a clock may be this much too fast
+		patience := t.shortestWaits(since, report).MisfireAfter
+		if waited < patience-patience/10 { // a clock may be this much too fast
 			t.violation(at, "execution %d of %s was reported to have no member after %v; it may wait %v for one",
 				x.id, x.job.name, waited, patience)
 		}
