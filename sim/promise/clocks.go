@@ -367,7 +367,7 @@ func (w *timekeeping) decided(j *job, due int64, by time.Duration, decisions []*
 		if !slices.ContainsFunc(d.elements, func(e element) bool { return e.due <= due && due <= max(e.due, e.to) }) {
 			continue
 		}
-		if d.at > by {
+		if d.at > by && !j.hadFired(due, d.point) {
 			w.violation(d.at, "%s was due at %s and decided at %s, %v later, although %s",
 				j.name, moment(at), moment(d.at), d.at-at, although)
 		}

@@ -298,6 +298,9 @@ func (w *dueWalk) report() {
 func (h *History) decisionsRequiredUntil(held spans) time.Duration {
 	until := h.requiredUntil()
 	for _, s := range slices.Backward(held) {
+		if s.to > until && s.from <= h.start() {
+			return -1 // the pause is older than the history
+		}
 		if s.to > until {
 			until = min(until, h.decidedUntil(s.from)-h.lagIn(s)-inProgressMargin(h.Config))
 		}

@@ -345,14 +345,14 @@ func (r *reader) event(e *orrerypb.Event) {
 }
 
 // configured applies new settings to the jobs that a client wrote ahead of them. One that has been due, or gets
-// another zone, continues with a copy of its version, and so do its open executions.
+// another zone or misfire_after, continues with a copy of its version, and so do its open executions.
 func (r *reader) configured() {
 	for _, j := range r.jobs {
 		v := j.current()
 		if v == nil {
 			continue
 		}
-		if len(j.decisions) > 0 || v.config.Zone != r.config.Zone {
+		if len(j.decisions) > 0 || v.config.Zone != r.config.Zone || v.config.MisfireAfter != r.config.MisfireAfter {
 			v = r.continued(v)
 		}
 		v.def = withCompat(v.def, r.config)
