@@ -33,8 +33,7 @@ func (r *Run) proposal() string {
 		parents = append(parents, parent.number)
 	}
 	slices.Sort(parents)
-	// By position, since a rename keeps an approval.
-	memberOf := slices.IndexFunc(v.Schedule.Needs, func(n scenario.Need) bool { return n.Job == v.MemberOf })
+	memberOf := mapped(r.parentsNamed(v.MemberOf), func(parent *Run) int { return parent.number })
 	return fmt.Sprintln(v.Su, v.Scope, v.On, v.Everywhere, memberOf, v.Canary, v.Parallel, v.StopAfter,
 		v.StopAfterPercent, values, items, parents, r.Job.Approval.SecondPerson)
 }

@@ -121,13 +121,14 @@ func (s *Scheduler) startsBooking(j *Job) bool {
 }
 
 func (s *Scheduler) runBooking(j *Job) {
+	hasRoom := s.takesBooking(j)
 	b := j.bookings.take(j.bookings.waiting[0].Key)
 	r := s.create(j, Run{Cause: Booked, Due: b.At, Date: b.date, given: b.Values, file: b.Key, starter: b.author})
 	if b.Member != "" && j.Everywhere {
 		r.pinned = []string{b.Member} // each member has its own files
 	}
 	switch {
-	case s.Now >= s.expiry(r):
+	case s.Now > s.expiry(r), s.Now == s.expiry(r) && !hasRoom:
 		s.expire(r)
 	case s.Now >= j.Expires:
 		s.close(r, Skipped, "over")

@@ -69,7 +69,7 @@ func (s *Scheduler) promiseAfter(j *Job, after time.Duration) promise {
 	if triggered {
 		due = after
 	}
-	if due >= j.Expires || err != nil {
+	if due >= j.Expires || err != nil || (root.Schedule.Kind == scenario.Manually && !triggered) {
 		return promise{by: Never}
 	}
 	spec := oracle.Spec{Text: at.Format("5 4 15 * * *"), Zone: j.zone.String()}

@@ -177,7 +177,7 @@ func (r *Run) width(total int) (n int, canary bool) {
 
 // freeTurns returns how many more parts of a started run may be due or running. It is negative if too many are.
 func (r *Run) freeTurns() int {
-	width, _ := r.width(r.Parts[0].Total)
+	width, _ := r.width(max(r.Parts[0].Total, len(r.Parts))) // the total of a recalled run may be unknown
 	return width - len(where(r.Parts, func(p *Part) bool { return p.State <= Idle }))
 }
 

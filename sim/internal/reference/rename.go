@@ -106,7 +106,7 @@ func (v *Version) rename(from, to string) {
 }
 
 // mapped returns what a function makes of each element, in a new slice.
-func mapped[T any](all []T, change func(T) T) (changed []T) {
+func mapped[T, U any](all []T, change func(T) U) (changed []U) {
 	for _, one := range all {
 		changed = append(changed, change(one))
 	}
