@@ -51,7 +51,11 @@ func (c *transaction) flushDay() {
 	if c.day == nil {
 		return
 	}
-	c.Tx.Put(records.Days.Key(c.day.DayNs), records.Encode(c.day))
+	if key := records.Days.Key(c.day.DayNs); c.day.Succeeded+c.day.Failed > 0 {
+		c.Tx.Put(key, records.Encode(c.day))
+	} else {
+		c.Tx.Del(key) // its only failure was taken back
+	}
 	c.day = nil
 	if c.Tx.Count(records.Days.Prefix) > daysKept {
 		c.Tx.Del(records.FirstKey(c.Tx, records.Days.Prefix))
