@@ -64,13 +64,14 @@ func (c *transaction) takeFire(j *job, previous, due int64) bool {
 	return true
 }
 
-// addFired records a due time. It extends the span that ends with the previous due time, unless the job was
-// written in between: the job may have been disabled, or have had another schedule.
+// addFired records a due time. It extends the span that ends with the previous due time, unless that changes its
+// step and the job was written since it began: the job may have been disabled, or have had another schedule.
 func (c *transaction) addFired(j *job, previous, due int64) {
 	point, written := fired.NewSpan(due, due, 0), j.def.Record.UpdatedNs
 	for i, s := range slices.Backward(j.Fired) {
+		since := ifElse(c.Has(feature.ExactSpans), s.FromNs, previous)
 		if s.ToNs == previous && s.StepNs != everyTime &&
-			(due-previous == s.StepNs || written < previous || written > due) {
+			(due-previous == s.StepNs || written < since || written > due) {
 			j.Fired[i] = fired.Join(s, point)
 			return
 		}

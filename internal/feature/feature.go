@@ -153,4 +153,5 @@ const (
 	Approvals     // runs wait for a person
 	Claims        // a ping waits for all past due times; an edit can add some before the one that it has claimed
 	ReplacerFirst // no booking takes the room that a run has made by replacing another
+	ExactSpans    // the due times of a new schedule do not count as fired between those of the former
 )
