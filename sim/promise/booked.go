@@ -177,7 +177,7 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 		x.reason != orrery.ReasonStartDeadline && x.reason != orrery.ReasonOver:
 		return "became an execution at " + Moment(end.at) + ", when its job had no room"
 	case x.chosen != nil && member != "" && x.chosen[0] != member &&
-		(x.pinned || w.tookWork(member, x.firstAssigned())):
+		(x.pinned || w.couldTake(member, x)):
 		return "ran on " + x.chosen[0] + ", but its file is on " + member
 	case slices.ContainsFunc(j.bookings, func(o *booking) bool {
 		return o.before(end) && o.set == end.set && b.set == end.set && o.due < b.due &&
@@ -188,9 +188,11 @@ func (w *timekeeping) bookingFault(b *booking, blocked spans) string {
 	return ""
 }
 
-// tookWork reports whether neither a fault nor a pause kept work from a member at a point.
-func (w *timekeeping) tookWork(member string, p point) bool {
-	return !w.excused.touch(p.wrote, p.at) && w.pausedBetween(w.member(member).coveredBy, p.wrote-w.late, p.at) == nil
+// couldTake reports whether a member suited an execution when that was placed, and had neither a fault nor a pause.
+func (w *timekeeping) couldTake(member string, x *execution) bool {
+	m, p := w.member(member), x.firstAssigned()
+	return w.suits(m, x.version, p) && !w.excused.touch(p.wrote, p.at) &&
+		w.pausedBetween(m.coveredBy, p.wrote-w.late, p.at) == nil
 }
 
 // checkSources checks that files and messages are booked, and messages before they are acknowledged. That is due for

@@ -226,12 +226,17 @@ func (h *History) pausedBetween(covers coverage, from, to time.Duration) (all []
 	return all
 }
 
-// held returns when a named pause or the pause of the scheduler kept a job from being due.
-func (h *History) held(j *job) spans {
-	var all []span
+// schedulerPauses returns when the whole schedule was paused.
+func (h *History) schedulerPauses() (all []span) {
 	for _, p := range h.ledger().pauses {
 		all = append(all, span{p.from.at, h.orEnd(p.to).at})
 	}
+	return all
+}
+
+// held returns when a named pause or the pause of the scheduler kept a job from being due.
+func (h *History) held(j *job) spans {
+	all := h.schedulerPauses()
 	until := h.End
 	for _, v := range slices.Backward(j.versions) {
 		all, until = append(all, h.pausedBetween(v.coveredBy, v.at, until)...), v.at

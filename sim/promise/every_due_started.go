@@ -250,7 +250,8 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 	}
 	t.checks++
 	matches := v.def.Placement(v.config).Matches(m.Tags) && t.ledger().catalogAt(v.point).names(v, m)
-	late := join(t.pausedBetween(m.coveredBy, from, to)).calm(from, 2*CalmBound(t.Config, Params{}))
+	paused := append(t.schedulerPauses(), t.pausedBetween(m.coveredBy, from, to)...)
+	late := join(paused).calm(from, 2*CalmBound(t.Config, Params{}))
 	inForce := unixNanos(v.def.StartsAt) < t.stamp(from) && t.stamp(late) < cmp.Or(unixNanos(v.def.ExpiresAt), never)
 	owed := matches && inForce && v.at < from && late < min(to, t.requiredUntil()) &&
 		limitOf(v) == 0 && !v.def.Disabled && t.InCore(m.Name) &&
