@@ -116,7 +116,7 @@ func TestRandomDrawsEveryFaultAndTopic(t *testing.T) {
 			}
 			has("a member that was just granted a lease",
 				f.When.Event == scenario.Leasing && slices.Contains(f.Targets, scenario.ThatMember))
-			has("the member that runs a job", slices.Contains(f.Targets, scenario.RunnerOf("long1")))
+			has("the member that runs a job", strings.Contains(f.String(), "runner of "))
 		}
 	}).wantAtLeast(t, 1)
 }
@@ -130,7 +130,7 @@ func TestEachTemplateGivesValidScenarios(t *testing.T) {
 				t.Errorf("%s names the unknown topic %s", subject.name, name)
 			}
 		}
-		for _, action := range slices.Concat(subject.steps, subject.faults) {
+		for _, action := range slices.Concat(subject.steps, subject.faults, subject.plots) {
 			if err := tryAction(subject, action); err != nil {
 				t.Errorf("%s: %s: %v", subject.name, action.text, err)
 			}

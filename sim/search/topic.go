@@ -34,6 +34,9 @@ type topic struct {
 	options  []template
 	steps    []template
 	faults   []template // left out of scenarios without faults
+
+	// Faults that would disturb each other. A scenario has one of them, and their percents are weights.
+	plots []template
 }
 
 // role is a job that a topic brings. Its <first> is the role before it, and its <second> the one before that.
@@ -97,8 +100,9 @@ func (m *mutator) selectTopics(faulty bool) selection {
 			used = append(used, t)
 		}
 	}
-	use(m.weighted(second))
-	use(m.weighted(features))
+	weight := func(t *topic) int { return t.weight }
+	use(weighted(m, second, weight))
+	use(weighted(m, features, weight))
 	s := selection{subjects: slices.Clone(used)}
 	density := one(m, []int{20, 50, 100})
 	for _, t := range known {
@@ -118,11 +122,11 @@ func (t *topic) conflicts(other *topic) bool {
 	return t == other || slices.Contains(t.excludes, other.name) || slices.Contains(other.excludes, t.name)
 }
 
-// weighted draws a topic by its weight.
-func (m *mutator) weighted(among []*topic) *topic {
-	var lots []*topic
-	for _, t := range among {
-		lots = append(lots, slices.Repeat([]*topic{t}, t.weight)...)
+// weighted draws an element of a list by its weight, a small number.
+func weighted[T any](m *mutator, among []T, weight func(T) int) T {
+	var lots []T
+	for _, element := range among {
+		lots = append(lots, slices.Repeat([]T{element}, weight(element))...)
 	}
 	return one(m, lots)
 }

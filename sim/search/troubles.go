@@ -28,35 +28,37 @@ var troubles = []*topic{
 	{
 		name: "leases", weight: 7, worker: true,
 		roles: []role{exposed, exposed},
-		faults: []template{
-			{100, longJob, "at {1st starting|2nd starting|2nd assigning|3rd leasing|12th leasing|40th leasing} <job> " + silence + " " + aroundLostAfter},
+		plots: []template{
+			{4, longJob, "at {1st starting|2nd starting|2nd assigning|3rd leasing|12th leasing|40th leasing} <job> " + silence + " " + aroundLostAfter},
+			{3, longJob, "at {1st|2nd} starting <job> partition that-member ¦ rest for 50s..90s"},
 			{
-				50, longJob, // something else happens while the lease runs out
-				"at <now> partition runner of <job> {¦|>} rest " + aroundLostAfter + " // at {<soon>|<later>} {" + newLeader +
-					"|" + newLeader + "|crash runner of <job> for 1s..5s|jump {runner of <job>|leader|all} " + shift + "|put <edited>|cancel <job>}",
+				3, longJob, // something else happens while the lease runs out
+				"at starting <job> partition that-member {¦|>} rest " + aroundLostAfter + " // at {3s|12s|25s} after starting <job> {" +
+					newLeader + "|" + newLeader + "|crash that-member for 1s..5s|jump {that-member|leader|all} " + shift + "|put <edited>|cancel <job>}",
 			},
-			{20, longJob, "at <now> put <edited> // at <soon> partition runner of <job> ¦ rest " + aroundLostAfter},
+			{1, longJob, "at <now> put <edited> // at <soon> partition runner of <job> ¦ rest " + aroundLostAfter},
 			{
-				20, longJob, // grants arrive late, and then no more
-				"at starting <job> clog rest > that-member for 8s..18s // at 3s after starting <job> partition that-member > rest for 35s..90s",
-			},
-			{30, longJob, "at {1st|2nd} starting <job> partition that-member ¦ rest for 50s..90s"},
-			{15, longJob, "at {1st|2nd} losing <job> {heal|" + newLeader + "}"},
-			{10, longJob, "at <now> {leave|namesake} runner of <job> for 5s..50s"},
-			{
-				15, longJob, // a lease outlasts the setting under which it was granted
-				"at 5s put cluster lost-after 1m // at <now> partition runner of <job> ¦ rest for 70s // " +
-					"at <soon> put cluster lost-after 25s{| // at <later> " + newLeader + "}",
+				2, longJob, // grants arrive late, and then no more
+				"at starting <job> clog rest > that-member for 5s..15s // at {1s|3s} after starting <job> partition that-member > rest for 35s..90s",
 			},
 			{
-				15, anyJob, // an edit gives a running attempt a reason to be leased
+				2, longJob, // a lease outlasts the setting under which it was granted
+				"at 5s put cluster lost-after 1m // at starting <job> partition that-member ¦ rest for 70s // " +
+					"at 3s after starting <job> put cluster lost-after 25s{| // at 6s after starting <job> " + newLeader + "}",
+			},
+			{
+				2, anyJob, // an edit gives a running attempt a reason to be leased
 				"job edited every 25s takes 80s on server=false start-deadline 10s // " +
-					"at starting edited put edited every 10s takes 80s start-deadline 10s " + leased +
-					" // at {50ms|3s} after starting edited " + silence + " for 50s..70s",
+					"at 1s after starting edited put edited every 10s takes 80s start-deadline 10s " + leased +
+					" // at {1050ms|5s|5s} after starting edited " + silence + " for 50s..70s",
 			},
+			{1, longJob, "at <now> {leave|namesake} runner of <job> for 5s..50s"},
+			{1, longJob, "at <now> partition <last> ¦ rest for 90s // at <later> namesake <last> for 40s // about every 40s cancel <job>"},
+		},
+		faults: []template{
+			{10, longJob, "at {1st|2nd} losing <job> {heal|" + newLeader + "}"},
+			{15, longJob, "at {1st|2nd} losing <job> {repair <job>|repair <job> done|cancel <job>}"},
 			{10, anyJob, "at 1s drift any {fast|slow} 0.1%"},
-			{25, longJob, "at {1st|2nd} losing <job> {repair <job>|repair <job> done|cancel <job>}"},
-			{10, longJob, "at <now> partition <last> ¦ rest for 90s // at <later> namesake <last> for 40s // about every 40s cancel <job>"},
 		},
 	},
 	{

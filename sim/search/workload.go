@@ -214,6 +214,9 @@ func (w *workload) setOption(j *job, i int, given bool) {
 
 // addActions adds some of a topic's steps and faults. If the scenario is about it, each has a second chance.
 func (w *workload) addActions(t *topic) {
+	if len(t.plots) > 0 {
+		w.addAction(t, weighted(w.mutator, t.plots, func(plot template) int { return plot.percent }))
+	}
 	subject := slices.Contains(w.topics.subjects, t)
 	for _, action := range w.actions(t) {
 		if w.percent(action.percent) || (subject && w.percent(action.percent)) {
