@@ -17,17 +17,17 @@ const (
 // mistake in the others.
 const leased = "{retries {1|1|2} backoff 1s|retries 1 backoff 1s|overlap {skip|queue|replace}|overlap allow max-parallel {1|2}|each 3 parallel 1}"
 
-// exposed is a job whose attempts outlast a lease.
-var exposed = role{"long", []string{
-	"takes {20s..30s|45s..70s|45s..70s|45s..70s}", "{|ignores term}", "start-deadline 10s", "{|" + leased + "|" + leased + "|" + leased + "}",
-	"{|||on-lost {retry|fail|wait}}", "{||||delivery at-least-once}", "{|on server=false}",
-}}
-
 // troubles are the topics of what goes wrong. Any scenario with faults may also have some from [mutator.drawFault].
 var troubles = []*topic{
 	{
 		name: "leases", weight: 7, worker: true,
-		roles: []role{exposed, exposed},
+		roles: []role{ // their attempts outlast a lease
+			{"long", []string{"takes 55s..75s", "{|ignores term|ignores term}", "start-deadline 10s", leased}},
+			{"long", []string{
+				"takes {20s..30s|45s..70s}", "{|ignores term}", "start-deadline 10s", "{|" + leased + "|" + leased + "}",
+				"{|on-lost {retry|fail|wait}}", "{||delivery at-least-once}",
+			}},
+		},
 		plots: []template{
 			{4, longJob, "at {1st starting|2nd starting|2nd assigning|3rd leasing|12th leasing|40th leasing} <job> " + silence + " " + aroundLostAfter},
 			{3, longJob, "at {1st|2nd} starting <job> partition that-member ¦ rest for 50s..90s"},
@@ -43,7 +43,7 @@ var troubles = []*topic{
 			},
 			{
 				2, longJob, // a lease outlasts the setting under which it was granted
-				"at 5s put cluster lost-after 1m // at starting <job> partition that-member ¦ rest for 70s // " +
+				"at 5s put cluster lost-after 90s // at starting <job> partition that-member ¦ rest for 70s // " +
 					"at 3s after starting <job> put cluster lost-after 25s{| // at 6s after starting <job> " + newLeader + "}",
 			},
 			{
