@@ -206,7 +206,8 @@ func (s *Scheduler) editCalendar(name string, dates []string) {
 	s.calendars[name] = dates
 	for _, j := range users {
 		after := s.Now
-		if j.Elsewhere && j.decided <= s.Now+earlyWithin { // none is added before one that a ping has claimed
+		// None is added before one that a ping has claimed, but those stay that an edit of the job has added.
+		if j.Elsewhere && j.decided <= s.Now+earlyWithin && j.decided < j.next {
 			after = max(after, j.decided)
 		}
 		j.next = s.dueAfter(j, after)
