@@ -180,6 +180,9 @@ func (j *judge) finish(fence uint64, w *orrerypb.Result) {
 			part.Member,
 			cmp.Or(result.Reason, "success"),
 		)
+		if result.Reason == "start_deadline" {
+			j.notBefore(j.ref.StartsBy(part.Run), part.Run, reference.Expire)
+		}
 	}
 }
 

@@ -81,6 +81,27 @@ func TestWhenStartsAreDemanded(t *testing.T) {
 	}
 }
 
+// In each case a member claims that it was too late for an attempt, and starts no process.
+func TestAMemberMaySkipOnlyALateFirstAttempt(t *testing.T) {
+	s := parse(t, "members 1 server\nlasts 30s\n"+
+		"job a at 5s takes 100ms fails first 1 retries 1 backoff 8s start-deadline 5s")
+	for attempt, want := range []string{"had to skip it as too late at 00:00:10", "had no start deadline"} {
+		h := run(t, s, 1)
+		fence := uint64(h.Processes[attempt].Fence)
+		h.Processes = h.Processes[:attempt]
+		for _, c := range h.Commits {
+			for _, command := range c.Entry.GetCommands() {
+				for _, item := range command.GetFinish().GetItems() {
+					if item.GetAttempt().GetFence() == fence {
+						item.Result.Reason = "start_deadline"
+					}
+				}
+			}
+		}
+		wantBreach(t, s, h, want)
+	}
+}
+
 func TestAScheduleThatTheReferenceCannotReadIsNamed(t *testing.T) {
 	s := parse(t, "members 1 server\nlasts 1m\njob a cron \"@after 2026-01-05T00:00:30Z <PT2H\"")
 	v := blackbox.Timely(s, run(t, s, 1), 0, zone)

@@ -268,8 +268,8 @@ func (p *Part) explains(reason string) error {
 			return errors.New("each parameter has a value")
 		}
 	case "start_deadline":
-		if r.Def.StartDeadline == 0 || p.State != Assigned || r.FansOut() {
-			return errors.New("it was not too late")
+		if r.Def.StartDeadline == 0 || p.State != Assigned || p.N > 1 || r.backfill != nil || r.FansOut() {
+			return errors.New("that attempt had no start deadline")
 		}
 	case "cut_off":
 		if r.Def.Delivery == scenario.AtLeastOnce {
