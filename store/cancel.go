@@ -51,7 +51,11 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 		return apply.Unchanged() // it has other timers now
 	}
 	switch reason {
-	case orrery.ReasonUser, orrery.ReasonDeadline:
+	case orrery.ReasonUser:
+	case orrery.ReasonDeadline:
+		if c.deadlineRestarted(x) {
+			return apply.Unchanged()
+		}
 	case orrery.ReasonStartDeadline:
 		if hasSlots(x.ExecutionRecord) {
 			return apply.Unchanged() // it started in time
@@ -73,6 +77,12 @@ func (c *transaction) cancel(command *orrerypb.Cancel) *orrerypb.Answer {
 		answer.Changed = true
 	}
 	return answer
+}
+
+// deadlineRestarted reports whether an execution was released under this leader less than its deadline ago. A timer
+// that has expired was then read before that.
+func (c *transaction) deadlineRestarted(x *execution) bool {
+	return c.Has(feature.Rechecks) && x.ReleasedTerm == c.s.term && c.At < after(x.ReleasedNs, int64(x.def.Job.Deadline))
 }
 
 // stopAttempts prevents further attempts of an execution. It ends immediately, or after its running
