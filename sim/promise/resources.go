@@ -151,7 +151,8 @@ func (x *execution) ahead(y *execution) bool {
 func (t *checker) competes(x, y *execution, p point) bool {
 	names := slices.Collect(maps.Keys(x.version.def.Uses))
 	members := slices.DeleteFunc(slices.Clone(t.Members), func(m Member) bool { return !t.suits(m, x.version, p) })
-	if len(names) > 1 || y.uses(names[0]) == 0 || x.onSeveral() || len(members) == 0 ||
+	_, hasQuota := t.ledger().catalogAt(p).scopes[x.version.def.Scope()].Quotas[orrery.QuotaRuns]
+	if len(names) > 1 || hasQuota || y.uses(names[0]) == 0 || x.onSeveral() || len(members) == 0 ||
 		t.pausedBetween(members[0].coveredBy, p.at-time.Minute, p.at) != nil {
 		return false
 	}
