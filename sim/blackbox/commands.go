@@ -403,7 +403,9 @@ func (j *judge) retry(p *reference.Part, slot *orrerypb.SlotAssignment, e *effec
 	if event == nil {
 		return
 	}
-	j.notBefore(p.RetryAt(), r, reference.Retry)
+	if p.N > 0 { // a first attempt has no back-off
+		j.notBefore(p.RetryAt(), r, reference.Retry)
+	}
 	step := reference.Subject{Kind: reference.Retry, Job: r.Job, Run: r, Part: p}
 	j.spent[r] = j.lateness(step)
 	prompt := j.mustBePrompt(step, event.GetMember())

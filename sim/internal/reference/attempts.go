@@ -309,7 +309,11 @@ func (s *Scheduler) Withdraw(p *Part) {
 	s.free(p)
 	p.State = Idle
 	p.N = p.N - 1
-	r.older = r.older && slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.N > 0 }) // or it has not begun
+	started := r.started
+	if !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.N > 0 }) { // it has not begun after all
+		r.older = false
+		r.started = 0
+	}
 	p.retryAt = s.Now
 	p.retryBy = s.Now
 	p.Member = cmp.Or(p.former, p.Member)
@@ -321,8 +325,8 @@ func (s *Scheduler) Withdraw(p *Part) {
 	case r.FansOut():
 		s.moveOn(r)
 	case r.pinned == nil && !slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.N > 0 || o.State != Idle }):
-		since := r.started // what it has waited for until then was not a member
-		if r.Cause == Scheduled && r.started == r.Created {
+		since := started // what it has waited for until then was not a member
+		if r.Cause == Scheduled && started == r.Created {
 			since = r.Due
 		}
 		r.Parts = nil

@@ -68,6 +68,9 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 	j.promises = promises{since: s.Now}
 	j.reaches = min(j.reaches, s.Now)
 	j.next = s.dueAfter(j, s.Now)
+	if j.next < j.decided {
+		j.overtaken = j.decided
+	}
 	for _, other := range s.promising { // its chain may begin with this job
 		other.promises.next = promise{}
 	}
@@ -206,8 +209,8 @@ func (s *Scheduler) editCalendar(name string, dates []string) {
 	s.calendars[name] = dates
 	for _, j := range users {
 		after := s.Now
-		// None is added before one that a ping has claimed, but those stay that an edit of the job has added.
-		if j.Elsewhere && j.decided <= s.Now+earlyWithin && j.decided < j.next {
+		// None is added before one that a ping has claimed, unless an edit of the job has already added one.
+		if j.Elsewhere && j.decided <= s.Now+earlyWithin && j.decided != j.overtaken {
 			after = max(after, j.decided)
 		}
 		j.next = s.dueAfter(j, after)

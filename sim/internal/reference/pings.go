@@ -25,7 +25,7 @@ const (
 // Ping records a report of a job elsewhere. One that an outage has delayed claims no due time that is still to come.
 func (s *Scheduler) Ping(j *Job, p Ping, delayed bool) {
 	defer s.settle(j)
-	if !p.Log { // which is for no due time
+	if !p.Log && j.Elsewhere { // other pings are for no due time
 		s.Fire(j, s.Now)
 	}
 	var r *Run

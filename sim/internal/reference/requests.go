@@ -27,6 +27,7 @@ func (s *Scheduler) Boot(j *Job, member string) {
 		if earlier != r && earlier.Cause == Booted && slices.Equal(earlier.pinned, r.pinned) {
 			earlier.superseded = true
 			s.giveUpParts(earlier)
+			s.promote(j) // what is queued comes first
 			if earlier.asks() {
 				s.close(earlier, Skipped, "replaced")
 			}

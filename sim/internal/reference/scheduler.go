@@ -105,6 +105,8 @@ type Job struct {
 	decided time.Duration   // the latest that was fired or skipped
 	overdue []time.Duration // those that have come, and are not decided
 
+	overtaken time.Duration // the claimed due time before which an edit has last added others; 0: none
+
 	sources []source
 
 	open      []*Run

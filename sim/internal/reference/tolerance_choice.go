@@ -76,7 +76,7 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 		for at := range needed {
 			changed = changed || (taken[at] == 0 && s.freed[at] > s.Now-moment)
 		}
-		if changed || s.choose(c, before) == nil || s.lacks(other, nil) != nil {
+		if changed || s.choose(c, before) == nil || s.lacks(other, nil) != nil || s.mayWaitAtHome(c, before) {
 			continue
 		}
 		lacked := s.lacks(other, before)
@@ -121,7 +121,8 @@ func (s *Scheduler) checkItemTurn(c claim, m *Member) error {
 		alike := r.Def.Uses == nil && other.count == 1 && !other.queues && slices.Contains(other.members, m) &&
 			(s.quotaOf(r) == "" || r.Def.Scope == c.Run.Def.Scope) && (c.leavesHeadroom() || !other.leavesHeadroom())
 		isFirst := other.Part == nil || (other.isItem() && other.Part.N == 0)
-		if r == c.Run || !settled || !alike || !isFirst || s.compareClaims(other, c) >= 0 {
+		if r == c.Run || !settled || !alike || !isFirst || s.compareClaims(other, c) >= 0 ||
+			s.mayWaitAtHome(other, before) {
 			continue
 		}
 		had, has := s.withHeadroom(other, h, before), s.withHeadroom(other, h, after)

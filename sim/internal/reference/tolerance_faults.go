@@ -25,6 +25,20 @@ func (s *Scheduler) mayWaitForFaulty(c claim, used amounts) bool {
 	})
 }
 
+// mayWaitAtHome reports whether the first choice among the homes of a claim may be a faulty member that is full.
+func (s *Scheduler) mayWaitAtHome(c claim, used amounts) bool {
+	for _, name := range c.Run.homes(c.Part) {
+		m := s.member(name)
+		if slices.Contains(c.members, m) {
+			return false
+		}
+		if m.Faulty && s.matches(c.Run, m) && !s.fits(c.Run, m, used) {
+			return true
+		}
+	}
+	return false
+}
+
 // NoteStarved notes the runs that have been overtaken for too long. The agenda does so too, but it is not read while
 // the cluster has faults, and what is kept for a run then stays kept afterwards.
 func (s *Scheduler) NoteStarved() {

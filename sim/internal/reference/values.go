@@ -150,7 +150,11 @@ func (s *Scheduler) handDown(r *Run) {
 	}
 	if replaces {
 		for _, waiting := range where(s.open, func(o *Run) bool { return o.tree == t && o.Phase < Started }) {
+			homes := waiting.homes(nil)
 			s.refreshValues(waiting)
+			if !slices.Equal(homes, waiting.homes(nil)) { // it begins to wait for other members
+				waiting.ready = s.Now
+			}
 			if waiting.Job.Approval.Required && waiting.Phase != Waiting && !s.recalling {
 				s.hold(waiting)
 				s.toSettle = append(s.toSettle, waiting.Job)
