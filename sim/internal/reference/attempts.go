@@ -222,8 +222,10 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 		return err
 	case result.Reason == "start_deadline":
 		s.reportMissed(r)
-		s.endPart(p, Skipped, result.Reason)
-		return err
+		if p.stopping() == "" {
+			s.endPart(p, Skipped, result.Reason)
+			return err
+		}
 	case slices.Contains(lossReasons, result.Reason):
 		outcome = Lost
 	}

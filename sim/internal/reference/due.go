@@ -38,9 +38,17 @@ func (s *Scheduler) collectDue(j *Job) {
 	}
 }
 
-// fireStep says when the oldest undecided due time is decided. A pause holds it if it falls into the pause, or if it
-// was missed before.
+// fireStep says when the oldest undecided due time is decided.
 func (s *Scheduler) fireStep(j *Job) Step {
+	if s.paused {
+		return step(Subject{Kind: Fire, Job: j}, Never)
+	}
+	return step(Subject{Kind: Fire, Job: j}, s.freeAt(j))
+}
+
+// freeAt returns when the oldest undecided due time has come, and no named pause holds it. One does if the due time
+// falls into it, or was missed before.
+func (s *Scheduler) freeAt(j *Job) time.Duration {
 	due := j.undecided()
 	at := due
 	if w, held := s.pauseOfJob(j, due); held {
@@ -50,10 +58,7 @@ func (s *Scheduler) fireStep(j *Job) Step {
 	if w, held := s.pauseOfJob(j, s.Now); held && at <= s.Now && (at > due || missed) {
 		at = w.until
 	}
-	if s.paused {
-		at = Never
-	}
-	return step(Subject{Kind: Fire, Job: j}, at)
+	return at
 }
 
 // Fire decides the due times of a job that have come, as far as no pause holds them. Those after a given time are left
@@ -152,10 +157,10 @@ func (s *Scheduler) skipDue(j *Job, n int, held, madeUp bool) {
 }
 
 // decideAll leaves no due time undecided, before a job changes. Those that a pause holds are skipped, unless keep is
-// set and the pause has a name.
+// set and a named pause holds the oldest.
 func (s *Scheduler) decideAll(j *Job, keep bool) {
 	s.Fire(j, s.Now)
-	if held := s.held(j, s.Now); len(j.overdue) > 0 && !(keep && held) {
+	if held := s.freeAt(j) > s.Now; len(j.overdue) > 0 && !(keep && held) {
 		s.skipDue(j, len(j.overdue), held, false)
 	}
 }

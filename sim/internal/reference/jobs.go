@@ -61,7 +61,7 @@ func (s *Scheduler) Enable(j *Job, enabled bool) {
 // undecided if the schedule stays.
 func (s *Scheduler) edit(j *Job, v *Version) {
 	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job) && sameCount(j.Version, v))
-	j.over = j.over && v.Ephemeral && sameTask(j.Job, v.Job) && sameTimes(j.Job, v.Job)
+	j.over = j.over && v.Ephemeral && sameDuty(j.Job, v.Job)
 	s.editTriggers(j, v)
 	v.Number = j.Number + 1
 	j.Version = v
@@ -104,6 +104,13 @@ func sameTimes(a, b scenario.Job) bool {
 func sameCount(a, b *Version) bool {
 	mayDiffer := b.ForDate != "" && len(b.Days.Only)+len(b.Days.Except) > 0 && b.countsWorkingDays
 	return !mayDiffer || (cmp.Or(a.Rules, currentRules) == cmp.Or(b.Rules, currentRules) && a.former == b.former)
+}
+
+// sameDuty reports whether an ephemeral job is still the same task at the same times. No zone counts as UTC.
+func sameDuty(a, b scenario.Job) bool {
+	a.Zone = cmp.Or(a.Zone, "UTC")
+	b.Zone = cmp.Or(b.Zone, "UTC")
+	return sameTask(a, b) && sameTimes(a, b)
 }
 
 // sameTask reports whether an ephemeral job is still the same task.

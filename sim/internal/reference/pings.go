@@ -64,7 +64,7 @@ func (s *Scheduler) Ping(j *Job, p Ping, delayed bool) {
 // repeats reports whether a ping has been recorded before. open is the run that it names, or nil.
 func (s *Scheduler) repeats(j *Job, p Ping, open *Run) bool {
 	switch {
-	case j.pinged.at != 0 && j.pinged.Ping == p && s.Now-j.pinged.at < repeatedWithin && j.waitingForPing() == nil:
+	case j.pinged.at != 0 && j.pinged.Ping == p && s.mayRepeat(j.pinged.at) && j.waitingForPing() == nil:
 		return true
 	case p.RunID == "":
 		return false
@@ -72,9 +72,12 @@ func (s *Scheduler) repeats(j *Job, p Ping, open *Run) bool {
 		return p.Start
 	}
 	return slices.ContainsFunc(j.history, func(r *Run) bool {
-		return r.runID == p.RunID && s.Now-r.ended < repeatedWithin
+		return r.runID == p.RunID && s.mayRepeat(r.ended)
 	})
 }
+
+// mayRepeat reports whether a ping may be a retry of one at a time, which is ahead if the clocks have stepped back.
+func (s *Scheduler) mayRepeat(at time.Duration) bool { return (s.Now - at).Abs() < repeatedWithin }
 
 // ClearHistory forgets the runs of a job that have ended, and the work that they have left undone.
 func (s *Scheduler) ClearHistory(j *Job) {
