@@ -56,7 +56,7 @@ func (s *Scheduler) Rename(j *Job, to string) {
 	for _, other := range changed {
 		s.followEdits(other)
 	}
-	s.settle(changed...)
+	s.reviewHolds(changed...) // a pause may cover the new name
 }
 
 func (s *Scheduler) dependentsOf(j *Job) []*Job {
