@@ -56,7 +56,7 @@ func TestCampaignResumes(t *testing.T) {
 	var seeds []string
 	small := 0
 	for _, a := range asked {
-		if rest, ok := strings.CutPrefix(a, "explore scenarios/swarm --seeds "); ok {
+		if rest, ok := strings.CutPrefix(a, "random --seeds "); ok {
 			seeds = append(seeds, strings.Fields(rest)[0])
 		}
 		if strings.HasPrefix(a, "shrink x.scenario --promise calm ") {
