@@ -65,7 +65,7 @@ func (s *Scheduler) redateBookings(now time.Duration) {
 	var ahead []*Booking
 	for _, j := range s.jobs {
 		for i, b := range j.bookings.waiting {
-			if now < b.At && b.At <= s.Now {
+			if now < b.At && (b.asap || b.At <= s.Now) {
 				ahead = append(ahead, &j.bookings.waiting[i])
 			}
 		}

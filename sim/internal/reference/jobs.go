@@ -34,8 +34,9 @@ func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, erro
 		return j, nil
 	}
 	only := s.dueAfter(j, s.Now-day)
+	recalled := func(r *Run) bool { return r.Recalled && r.Job == j && r.hasDueTime() && r.Due == only }
 	if only <= s.Now && only > max(j.decided, s.Now-min(s.misfireAfter(), j.window())) &&
-		s.dueAfter(j, only) == Never && len(j.overdue) == 0 {
+		s.dueAfter(j, only) == Never && len(j.overdue) == 0 && !slices.ContainsFunc(s.Runs, recalled) {
 		j.next = only // it has just passed, and fires late
 	}
 	return j, nil
@@ -72,6 +73,9 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 		j.overtaken = j.decided
 	}
 	for _, other := range s.promising { // its chain may begin with this job
+		if other.promises.next.by == Never { // it has promised nothing, and no edit changes the past
+			other.promises.since = max(other.promises.since, s.Now)
+		}
 		other.promises.next = promise{}
 	}
 	if v.Upstream() != nil && !slices.Contains(s.dependents, j) {
