@@ -68,10 +68,11 @@ func (c *transaction) takeFire(j *job, previous, due int64) bool {
 // step and the job was written since it began: the job may have been disabled, or have had another schedule.
 func (c *transaction) addFired(j *job, previous, due int64) {
 	point, written := fired.NewSpan(due, due, 0), j.def.Record.UpdatedNs
+	claimed := due > c.At && c.Has(feature.ExactSpans) // the span may be ahead of a write too
 	for i, s := range slices.Backward(j.Fired) {
 		since := ifElse(c.Has(feature.ExactSpans), s.FromNs, previous)
-		if s.ToNs == previous && s.StepNs != everyTime &&
-			(due-previous == s.StepNs || written < since || written > due) {
+		sameVersion := (written < since || written > due) && !claimed
+		if s.ToNs == previous && s.StepNs != everyTime && (due-previous == s.StepNs || sameVersion) {
 			j.Fired[i] = fired.Join(s, point)
 			return
 		}
