@@ -58,15 +58,12 @@ func (q query) promise(j *orrerypb.JobState, def *Definition, now time.Time) *or
 			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: was.Date}
 		}
 		root, due := q.firstDue(def, wire.Time(was.DueNs-1))
-		if due.UnixNano() == was.DueNs {
+		if due.UnixNano() == was.DueNs || (root != nil && hasCome(loadJob(q.t, root.Record.Uid), was.DueNs)) {
 			return &orrerypb.FinishCheck{
 				AfterNs: was.AfterNs,
 				DueNs:   was.DueNs,
 				Date:    q.promisedDate(was, def, root, now),
 			}
-		}
-		if root != nil && hasCome(loadJob(q.t, root.Record.Uid), was.DueNs) {
-			return &orrerypb.FinishCheck{AfterNs: was.AfterNs, DueNs: was.DueNs, Date: was.Date}
 		}
 	}
 	return q.promiseAfter(j, def, max(was.AfterNs, at), now)
@@ -82,6 +79,9 @@ func hasCome(j *orrerypb.JobState, due int64) bool {
 // was decided, the old date stays.
 func (q query) promisedDate(was *orrerypb.FinishCheck, def, root *Definition, now time.Time) int32 {
 	last, date := root.lastDue(def.Job.FinishAfter(wire.Time(was.DueNs), q.s.Config()))
+	if last.Before(wire.Time(was.DueNs)) { // the new schedule has no due time for this promise
+		return was.Date
+	}
 	if date == was.Date || last.After(now) {
 		return date
 	}
