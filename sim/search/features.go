@@ -35,6 +35,9 @@ const (
 
 	quotas = "{|runs {1|2|4|8}|runs {2|4}} {|jobs 3} {|bookings {1|3}} {|tokens 1}"
 
+	// payroll is a job whose due times differ between the rules of releases.
+	payroll = `payroll cron "0 <minute 0s> <nth-workday 0s> * *" for-date previous days except <date -3d>`
+
 	calendarLine = `calendar closed {<date {-1d|0d}>|<yearly {-1d|0d}>|<date -3d>..<date {-1d|0d}>|<date 0d>..<date 2d>|<date -2d>, <date 1d>|` +
 		`"SAT,SUN", <yearly {-2d|1d}>|<weekday {-1d|0d}>|"<nth-weekday {-1d|0d}>"}`
 	pauseOptions = `{from 20s until 50s|from <time -15s> until <time {5s|25s}>|from <now> until <later>|from <time {-5s|30s}>|cron "*/30 * * * * *" for 12s|` +
@@ -339,6 +342,7 @@ var features = []*topic{
 		},
 		steps: []template{
 			{40, anyJob, "at <now> put pause chains from 0s holds {due|all} // at <later> {resume|delete} pause chains"},
+			{40, anyJob, "at 5500ms put " + payroll + " rules 6 // at <later> put " + payroll},
 		},
 	},
 	{
