@@ -207,6 +207,12 @@ func (l *ledger) pausedAt(v *version, p point) bool {
 	return l.windows(l.catalogAt(p), v.coveredBy, p.stamp, p.stamp) != nil
 }
 
+// pausedUpTo is like pausedAt, but also counts a pause that the same entry has ended, as a move to another scope does.
+func (l *ledger) pausedUpTo(v *version, p point) bool {
+	i, _ := slices.BinarySearchFunc(l.commits, p.seq, func(c point, seq int) int { return cmp.Compare(c.seq, seq) })
+	return l.pausedAt(v, p) || (i > 0 && l.pausedAt(v, point{seq: l.commits[i-1].seq, stamp: p.stamp}))
+}
+
 // schedulerPausedAt reports whether the scheduler was paused just before a point.
 func (l *ledger) schedulerPausedAt(p point) bool {
 	return slices.ContainsFunc(l.pauses, func(s pause) bool { return s.from.before(p) && !s.to.before(p) })

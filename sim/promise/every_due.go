@@ -99,7 +99,7 @@ func (w *dueWalk) written(v *version) {
 	}
 	former := w.version
 	same := former != nil && !former.def.Disabled && !v.def.Disabled && (v.revised || former.def.SameSchedule(v.def))
-	if former != nil && !v.revised && !(same && w.ledger().pausedAt(former, v.point)) {
+	if former != nil && !v.revised && !(same && w.ledger().pausedUpTo(former, v.point)) {
 		w.requireUntil(v.stamp, v.at, "the job was written")
 	}
 	w.version = v
