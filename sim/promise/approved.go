@@ -3,6 +3,7 @@ package promise
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 )
@@ -91,7 +92,8 @@ func (t *checker) hasStarted(person string, x *execution) bool {
 
 // unansweredTooLong reports whether an execution had waited for an approval as long as it may when it was skipped.
 func (t *checker) unansweredTooLong(x *execution) bool {
-	waited := max(t.wall(x.closed.stamp)-t.wall(x.asked.stamp), x.closed.at-x.asked.wrote)
+	setBack := x.closed.back - x.asked.back // a step back does not prolong the wait
+	waited := max(time.Duration(x.closed.stamp-x.asked.stamp)+setBack, x.closed.at-x.asked.wrote)
 	limit := x.skippedBy.def.Approval.Limit() - t.Config.WithDefaults().MaxClockSkew
 	return x.asked.seq > x.approval.seq && (waited >= limit || t.tooLate(x, x.closed, x.version.def.StartDeadline))
 }

@@ -59,7 +59,8 @@ type point struct {
 	wrote time.Duration // when the first server wrote its entry, which may have waited for a leader; at most at
 	stamp int64         // the cluster's time, in unix nanoseconds
 	term  uint64
-	set   int // how often that time was set before
+	set   int           // how often that time was set before
+	back  time.Duration // how far it was set back before, in all
 }
 
 func (p point) happened() bool { return p.seq > 0 }

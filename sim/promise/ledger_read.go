@@ -3,6 +3,7 @@ package promise
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -212,6 +213,7 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.moved(r.job(e), e)
 	case store.EventClockSet:
 		r.set++
+		r.back += max(0, -time.Duration(e.GetForNs()))
 		if len(r.catalogs) > 1 {
 			r.revise(func(c *catalog) { c.stepped(r.stamp + e.GetForNs()) })
 		}
