@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/scenarios"
@@ -92,6 +93,9 @@ func (t tally) measure(s *scenario.Scenario, h *promise.History, seed uint64) {
 				"erased":  erased(h, all[0]),
 				"stalled": stalled(h, all[0]),
 			} {
+				if damage == "stalled" && cancelledAtOnce(h, h.Processes[all[0]]) {
+					continue
+				}
 				c := t[[2]string{damage, phase}]
 				c.of++
 				if !blackbox.Timely(s, damaged, 0, zone).Kept() {
@@ -101,6 +105,15 @@ func (t tally) measure(s *scenario.Scenario, h *promise.History, seed uint64) {
 			}
 		}
 	}
+}
+
+// cancelledAtOnce reports whether a run was cancelled within the second that it had to start in. It then owes no start.
+func cancelledAtOnce(h *promise.History, p promise.Process) bool {
+	return slices.ContainsFunc(h.Commits, func(c promise.Commit) bool {
+		return c.At < p.Started+time.Second && slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool {
+			return e.GetExecution() == uint64(p.Attempt.Execution) && e.GetOutcome() == uint32(orrery.OutcomeCancelled)
+		})
+	})
 }
 
 // phaseOf returns the phase of a process. In the second phase, only members of the core owe anything, and only
