@@ -62,6 +62,9 @@ func (s *Scheduler) Enable(j *Job, enabled bool) {
 // undecided if the schedule stays.
 func (s *Scheduler) edit(j *Job, v *Version) {
 	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job) && sameCount(j.Version, v))
+	if v.Scope != j.Scope {
+		s.deletePause(j.failurePause())
+	}
 	j.over = j.over && v.Ephemeral && sameDuty(j.Job, v.Job)
 	s.editTriggers(j, v)
 	v.Number = j.Number + 1
