@@ -387,7 +387,7 @@ func (c *cluster) openReceiver() {
 			}
 			c.site.Notified(promise.Effect{
 				Had: status == http.StatusOK || now("notify-fails-late"),
-				ID:  n.ID, Execution: n.Execution, Job: n.Job(), Kind: n.Kind, Own: n.Own,
+				ID:  n.ID, Execution: n.Execution, Job: n.Job(), Kind: n.Kind, Own: n.Own, Corrects: n.Corrects,
 			})
 			if !now("notify-hangs") {
 				answer(status)

@@ -46,6 +46,7 @@ type Notification struct {
 	Execution orrery.ExecutionID
 	Kind      string // before, after, missed, slow, late or stuck
 	Own       bool   // to the job's own webhook instead of the members'
+	Corrects  bool   // an end that takes back a loss
 
 	Path string
 	Body []byte // the payload
@@ -265,6 +266,7 @@ func notification(r *http.Request, body []byte) (n Notification, err error) {
 	parts := strings.Split("-"+key, "-") // the cluster's id comes first
 	if last := len(parts) - 1; parts[last-1] == store.NotificationAfter && slices.Contains(corrections, parts[last]) {
 		parts = parts[:last]
+		n.Corrects = true
 	}
 	execution, kind := parts[len(parts)-2], parts[len(parts)-1]
 	id, err := strconv.ParseUint(execution, 10, 64)

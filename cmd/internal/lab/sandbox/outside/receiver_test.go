@@ -79,7 +79,7 @@ func TestNotificationsOfOneConnection(t *testing.T) {
 	p.want(t, ok200+ok503+ok200, false)
 	want := []Notification{
 		{ID: 7, Execution: 42, Kind: "after", Own: true, Path: "/a", Body: []byte("first")},
-		{ID: 8, Execution: 42, Kind: "after", Path: MembersAfter, Body: []byte("second")},
+		{ID: 8, Execution: 42, Kind: "after", Corrects: true, Path: MembersAfter, Body: []byte("second")},
 		{ID: 9, Execution: 43, Kind: "before", Path: MembersBefore},
 	}
 	if got, want := fmt.Sprint(d.got), fmt.Sprint(want); got != want {
