@@ -60,13 +60,14 @@ func (s *Scheduler) follow(m NextDuesRead) {
 func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
 	schedule, head := s.timeline(job.Definition, job.Head, job.State)
 	written := s.catalog.LastEdit(job.Definition)
+	created := wire.Time(job.Definition.Record.GetCreatedNs()) // may be later, after a step back; @every counts from it
 	switch {
 	case schedule == nil:
 		return head
 	case job.Last.Sub(now) > s.maxAhead:
 		s.env.Emit(ProbeClockBarredDues)
 		return s.firstUnfired(job, now)
-	case head.IsZero(), head.After(now) && written.Sub(now) > s.maxAhead: // it was written by a clock that was ahead
+	case head.IsZero(), head.After(now) && later(written, created).Sub(now) > s.maxAhead: // by a clock that was ahead
 		return job.Schedule.Reaching(now).Next(later(now, job.Last))
 	}
 	return schedule.Follow(head, job.Last, written, job.Moved)
