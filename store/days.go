@@ -51,7 +51,8 @@ func (c *transaction) flushDay() {
 	if c.day == nil {
 		return
 	}
-	if key := records.Days.Key(c.day.DayNs); c.day.Succeeded+c.day.Failed > 0 {
+	key := records.Days.Key(c.day.DayNs)
+	if c.day.Succeeded+c.day.Failed > 0 {
 		c.Tx.Put(key, records.Encode(c.day))
 	} else {
 		c.Tx.Del(key) // its only failure was taken back
