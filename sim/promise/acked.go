@@ -91,7 +91,7 @@ func (t *checker) checkAnswer(r *Request, effects []effect, seen *Commit) {
 	case code == "" && seen.At > r.Answered:
 		fail("is done, but it was not committed before %s", moment(seen.At))
 	case code == "" && answer.GetChanged():
-		t.checkDone(answer, effects, fail)
+		t.checkDone(r, effects, fail)
 	case code == "":
 	case code == orrery.Unknown || code == orrery.Internal:
 	case !r.Doubtful && len(effects) > 0:
@@ -100,18 +100,22 @@ func (t *checker) checkAnswer(r *Request, effects []effect, seen *Commit) {
 }
 
 // checkDone checks an answer that reports an effect.
-func (t *checker) checkDone(reported *orrerypb.Answer, effects []effect, fail func(string, ...any)) {
+func (t *checker) checkDone(r *Request, effects []effect, fail func(string, ...any)) {
 	if len(effects) == 0 {
 		fail("changed something, but it had no effect")
 		return
 	}
-	real := effects[0]
+	reported, real := r.Response.GetAnswer(), effects[0]
 	switch {
 	case reported.GetIndex() != real.commit.Index:
 		fail("is done at index %d, but it took effect at index %d", reported.GetIndex(), real.commit.Index)
 	case !sameEffect(reported, real.answer) && reported.GetExecution() == real.answer.GetExecution():
 		fail("made version %d of job %d, but it made version %d of job %d",
 			reported.GetVersion(), reported.GetUid(), real.answer.GetVersion(), real.answer.GetUid())
+	case r.Request.GetCancelBackfill() != nil: // its answer names the backfill, which may be older than the history
+		if asked := r.Request.GetCancelBackfill().GetId(); reported.GetExecution() != asked {
+			fail("cancelled backfill %d, and not %d", reported.GetExecution(), asked)
+		}
 	case reported.GetExecution() != 0 && !t.exists(orrery.ExecutionID(reported.GetExecution())):
 		fail("created execution %d, which does not exist", reported.GetExecution())
 	}
