@@ -99,8 +99,8 @@ fuzz: ## run each fuzz target for a minute
 	done
 
 .PHONY: sim-smoke
-sim-smoke: ## simulate the smoke set with seeds 1 to 5, and the must-fail and bug scenarios
-	$(SIM) run scenarios/ --set smoke --seeds 1..5
+sim-smoke: ## simulate the smoke set with seeds 1 to 6, and the must-fail and bug scenarios
+	$(SIM) run scenarios/ --set smoke --seeds 1..6
 	$(SIM) run scenarios/must-fail scenarios/bugs
 
 .PHONY: sim-faults
