@@ -1,0 +1,34 @@
+package sim
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestOpenFindingsAreListedAndStillFail keeps docs/dev/findings.md true.
+func TestOpenFindingsAreListedAndStillFail(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../docs/dev/findings.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, _ := filepath.Glob("testdata/open/*.scenario")
+	if rows := strings.Count(string(page), "\n| `"); rows != len(files) {
+		t.Errorf("the page has %d rows for %d scenarios", rows, len(files))
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		name := strings.TrimSuffix(filepath.Base(file), ".scenario")
+		if !strings.Contains(string(page), "| `"+name+"` |") {
+			t.Errorf("the page lacks %s", name)
+		}
+		if s := load(t, string(text)); run(t, s, s.Seeds.First, Options{}).Kept {
+			t.Errorf("%s keeps its promises: move it to scenarios/bugs if it is fixed, or find a seed that fails", name)
+		}
+	}
+}
