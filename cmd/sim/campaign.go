@@ -111,6 +111,7 @@ func (f *campaignFlags) run(cmd *cobra.Command, file string) error {
 	c.execute = func(ctx context.Context, args ...string) (out, errs []byte, err error) {
 		var stdout, stderr bytes.Buffer
 		one := exec.CommandContext(ctx, program, args...)
+		one.Args[0] = "sim" // its advice is copied to the page, where a path of this machine is of no use
 		if args[0] == "test" {
 			one = exec.CommandContext(ctx, "go", args...)
 		}
