@@ -41,8 +41,15 @@ func TestAWorkerThatIsOffAtNightCanBeAcknowledged_long(t *testing.T) {
 	}
 	front.gets("/v1/status", `"well":true`)
 
-	leader := slices.IndexFunc(all, func(r *running) bool { return r.metric("orrery_leader") == 1 })
-	all[leader].gets("/metrics", `orrery_problem{subject="w1",topic="worker"} 0`)
+	leader := -1
+	front.until("a leader whose metrics show the acknowledgement", func() bool {
+		leader = slices.IndexFunc(all, func(r *running) bool { return r.metric("orrery_leader") == 1 })
+		if leader < 0 {
+			return false
+		}
+		_, metrics := all[leader].ask("GET", "/metrics", nil)
+		return strings.Contains(metrics, `orrery_problem{subject="w1",topic="worker"} 0`)
+	})
 	all[leader].stopCleanly()
 	server := "member:" + cfgs[leader].NodeName
 	front.gets("/v1/problems", server)
