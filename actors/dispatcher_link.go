@@ -83,7 +83,7 @@ func (d *Dispatcher) ownLinksPoor() (yes, toMajority bool) {
 	heard := 0
 	poor := 0
 	poorServers := 0
-	for _, m := range d.members {
+	for _, m := range d.membersByName() {
 		if !m.link.measured || m.remote() || d.env.Boot()-m.heardAt >= silentBeats*d.config.HeartbeatEvery {
 			continue
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -58,18 +57,22 @@ func TestDecisionsAddUpOverSearches_long(t *testing.T) {
 
 func TestASearchByDecisionsIsTheSameWithAnyJobs_long(t *testing.T) {
 	longtest.Only(t)
-	search := func(jobs string) string {
+	search := func(jobs string) []reach.Count {
 		file := filepath.Join(t.TempDir(), "decisions.json")
 		got := call(t, "", "random", "--guided", "--seeds", "40", "--decisions", file,
 			"--jobs", jobs, "--shrink", "0", "--out", t.TempDir())
-		counts, err := os.ReadFile(file)
+		tally, err := reach.ReadTally(file)
 		if err != nil || !strings.Contains(got.out, "runs kept") {
 			t.Fatalf("%v: %+v", err, got)
 		}
-		return string(counts)
+		return tally.Decisions
 	}
-	if search("1") != search("2") {
-		t.Error("the two searches took different decisions")
+	first, second := search("1"), search("2")
+	for i, d := range first {
+		if d.Runs != second[i].Runs {
+			t.Errorf("%s: %s: taken in %d runs, then in %d; does it depend on the order of a map?",
+				d.ID(), d.Condition, d.Runs, second[i].Runs)
+		}
 	}
 }
 

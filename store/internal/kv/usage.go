@@ -127,7 +127,7 @@ func (u *Usage) Since(owner, age string) (n int64) {
 func (u *Usage) Longest(includes func(group string) bool) *Account {
 	most := ""
 	for group, rank := range u.ranks {
-		if last, _ := rank.Max(); last > most && includes(group) {
+		if last, _ := rank.Max(); includes(group) && last > most {
 			most = last
 		}
 	}
