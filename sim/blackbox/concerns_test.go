@@ -1,8 +1,6 @@
 package blackbox_test
 
 import (
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/sim/promise"
@@ -20,14 +18,12 @@ at 20s run import with format=xml
 	stepOfTime    = "at 1s jump all ahead 1m for 12s\n"
 )
 
-// Promises without a checker are asked as any other.
 func TestAPromiseReportsTheDifferencesThatConcernIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		lines, promise string
 		jobs           []string
 		broken         bool
 		judged         int // unless it is broken
-		note           string
 	}{
 		"it counts executions": {promise: "parameters-passed", judged: 2},
 		"a wrong value":        {lines: forgetsValues, promise: "parameters-passed", broken: true},
@@ -35,7 +31,7 @@ func TestAPromiseReportsTheDifferencesThatConcernIt(t *testing.T) {
 		"after a step":         {lines: forgetsValues + stepOfTime, promise: "parameters-passed", broken: true},
 		"of another job":       {lines: forgetsValues, promise: "parameters-passed", jobs: []string{"import"}, judged: 1},
 		"another promise":      {lines: forgetsValues, promise: "waits", judged: 2},
-		"it names a gap":       {lines: lateUpgrade, promise: "waits", note: "during an upgrade"},
+		"it fills a gap":       {lines: lateUpgrade, promise: "waits", judged: 2},
 		"timely is waived": {
 			lines: forgetsValues + `waive timely because "a test"`, promise: "parameters-passed", broken: true,
 		},
@@ -43,8 +39,7 @@ func TestAPromiseReportsTheDifferencesThatConcernIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p, _ := promise.Find(c.promise)
 			v := p.Check(run(t, parse(t, chainWithValues+c.lines), 1), promise.Params{Jobs: c.jobs})
-			noted := slices.ContainsFunc(v.Notes, func(note string) bool { return strings.Contains(note, c.note) })
-			if v.Kept() == c.broken || (!c.broken && v.Judged != c.judged) || noted != (c.note != "") {
+			if v.Kept() == c.broken || (!c.broken && v.Judged != c.judged) || v.Notes != nil {
 				t.Errorf("got %+v, want %+v", v, c)
 			}
 		})
@@ -52,7 +47,7 @@ func TestAPromiseReportsTheDifferencesThatConcernIt(t *testing.T) {
 }
 
 func TestWithoutAReferenceAVerdictSaysSo(t *testing.T) {
-	h := run(t, parse(t, chainWithValues), 1)
+	h := run(t, parse(t, "members 3 servers\nlasts 20s\njob a at 5s everywhere\njob b after a params n=1"), 1)
 	h.CompareWith(nil)
 	p, _ := promise.Find("parameters-passed")
 	if v := p.Check(h, promise.Params{}); v.Judged != 0 || len(v.Notes) != 1 {

@@ -288,7 +288,6 @@ var reaches = map[string]reach{
 
 	"timely": firstEpoch, "booked": firstEpoch, "handed": firstEpoch, "foretold": firstEpoch,
 	"each-item-once": firstEpoch, "items-go-on": firstEpoch, "jobs-linearizable": firstEpoch,
-	"waits": firstEpoch, "backfilled": firstEpoch, "mended": firstEpoch, "heard": firstEpoch,
 }
 
 // alsoLeftOut has what else a checker leaves out in the epochs after the first.

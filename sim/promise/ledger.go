@@ -218,6 +218,7 @@ type execution struct {
 	pinned      bool              // its members were fixed when it was created
 	waiting     point             // when it began to wait for other jobs
 	freed       point             // when they had ended as required
+	forced      point             // when a user released it
 	laterWaits  []pause           // for other jobs, after it had passed them once
 	released    point             // when its turn in a backfill last came
 	steppedBack bool              // it has given that turn to a regular run

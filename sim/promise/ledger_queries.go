@@ -94,3 +94,12 @@ func (x *execution) superseded() bool {
 		return y.id > x.id && y.due != 0 && y.created.before(x.closed)
 	})
 }
+
+// lastAttempts returns the last attempt of each slot.
+func (x *execution) lastAttempts() map[int]*attempt {
+	last := map[int]*attempt{}
+	for _, a := range x.attempts {
+		last[a.id.Slot] = a
+	}
+	return last
+}

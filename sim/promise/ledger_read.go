@@ -258,6 +258,8 @@ func (r *reader) event(e *orrerypb.Event) {
 		r.execution(e).asked = r.point
 	case eventApproved:
 		r.approves(r.execution(e))
+	case store.EventForced:
+		r.execution(e).forced = r.point
 	case store.EventExecutionUpdated:
 		x := r.execution(e)
 		x.version = x.job.version(e.GetVersion())

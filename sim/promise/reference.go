@@ -26,8 +26,8 @@ type Comparison struct {
 	Concerns []string // the names of the other promises that it breaks
 }
 
-// CompareWith sets the reference for timely, and for the promises that report its differences. Without one, their
-// verdicts say what was not checked.
+// CompareWith sets the reference for timely, and for the promises that report its differences. Without one, they
+// check what the log alone shows, and their verdicts say what was not checked.
 func (h *History) CompareWith(r Reference) {
 	h.reference = r
 	h.compared = nil
@@ -63,7 +63,7 @@ func timely(t *checker) {
 // share is the part of a promise that the reference scheduler judges.
 type share struct {
 	about    func(*execution) bool // selects the executions that it is about, among those with a version
-	recalled bool                  // it is also judged for those that the reference has recalled
+	recalled bool                  // the reference judges it for recalled ones too; else it needs a fallback
 }
 
 // shares has them by the names of the promises. docs/dev/checkers.md says why the others have none.
@@ -86,7 +86,7 @@ var shares = map[string]share{
 }
 
 // askReference adds the reference's share of a promise: its difference if that concerns the promise, a check for each
-// execution that it has compared, and notes on the others.
+// execution that it has compared, and notes on the others. Where the reference has gaps, a fallback checks the share.
 func (t *checker) askReference(name string) {
 	s, ok := shares[name]
 	if !ok {
@@ -97,6 +97,10 @@ func (t *checker) askReference(name string) {
 		t.checks++
 		t.found = append(t.found, c.Timely.Evidence...)
 	}
+	hasGaps := c == nil || (len(c.Recalled) > 0 && !s.recalled)
+	if hasGaps && t.fallBack(name) {
+		return
+	}
 	for _, x := range t.ledger().executions {
 		switch {
 		case x.version == nil || !t.covers(x.job.name) || !s.about(x):
@@ -104,8 +108,6 @@ func (t *checker) askReference(name string) {
 			t.noteOnce("the reference scheduler judges neither recordings nor what follows a restore")
 		case x.created.at > c.Until:
 			t.noteOnce("the reference scheduler has stopped early")
-		case c.Recalled[uint64(x.id)] && !s.recalled:
-			t.noteOnce("the reference scheduler leaves out the runs during an upgrade, or after a step of the time")
 		default:
 			t.checks++
 		}

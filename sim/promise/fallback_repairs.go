@@ -1,0 +1,72 @@
+package promise
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// repairsOnlyFailures checks repairs. Each takes the place of one execution that did not succeed, and runs only where
+// that did not. Its tree then continues as if that had been the first end, and nothing in it is decided twice.
+func repairsOnlyFailures(t *checker) {
+	repaired := map[*execution]*execution{}
+	for _, x := range t.ledger().executions {
+		old := x.repairs
+		if old == nil || !t.covers(x.job.name) {
+			continue
+		}
+		t.checks++
+		fault, end := "", old.asOf(x.created)
+		switch {
+		case (repaired[old] != nil && !repaired[old].gaveWay()) || !end.closed.before(x.created) ||
+			(end.outcome == orrery.OutcomeSucceeded && !old.lacksMembers()):
+			fault = "which was open, had succeeded or was repaired before"
+		case x.job != old.job || x.root != old.root || x.due != old.due:
+			fault = "but has another job, root or due time"
+		case x.marked != nil && x.attempts != nil, x.markedWhole() && x.outcome != orrery.OutcomeSucceeded:
+			fault = "as done, but ran or did not succeed"
+		case x.reason == orrery.ReasonOverlap || x.reason == orrery.ReasonQueueFull:
+			fault = "but was skipped instead of waiting for its turn"
+		case x.gaveWay():
+			t.checkWithdrawn(x)
+		case x.marked == nil && len(old.chosen) > 1 && !old.hasItems() && !x.hasItems(): // eachItemOnce checks items
+			fault = x.memberFault()
+		}
+		repaired[old] = x
+		if fault != "" {
+			t.violation(x.created.at, "execution %d of %s repairs execution %d, %s", x.id, x.job.name, old.id, fault)
+		}
+	}
+	if len(repaired) > 0 {
+		chainOnce(t)
+	}
+}
+
+// memberFault compares the members of a repair with those on which the former execution did not succeed.
+func (x *execution) memberFault() string {
+	for slot, last := 0, x.repairs.lastAttempts(); slot < len(x.repairs.chosen); slot++ {
+		a := last[slot]
+		if a == nil {
+			continue
+		}
+		again := slices.ContainsFunc(x.attempts, func(b *attempt) bool { return b.member == a.member })
+		succeeded := a.outcome == orrery.OutcomeSucceeded
+		if succeeded && again && !slices.ContainsFunc(slices.Collect(maps.Values(last)), func(b *attempt) bool {
+			return b.member == a.member && b.outcome != orrery.OutcomeSucceeded
+		}) {
+			return "but ran on " + a.member + ", where that had succeeded"
+		} else if !succeeded && !again && x.outcome == orrery.OutcomeSucceeded {
+			return "and succeeded without running on " + a.member
+		}
+	}
+	return ""
+}
+
+// asOf returns an execution with the end that it had at a point, or got next.
+func (x *execution) asOf(p point) *execution {
+	if i := slices.IndexFunc(x.formerEnds, func(end *execution) bool { return p.before(end.reopened) }); i >= 0 {
+		return x.formerEnds[i]
+	}
+	return x
+}
