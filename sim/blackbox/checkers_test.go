@@ -58,3 +58,15 @@ at starting a partition that-member | rest for 70s`), 1)
 	}
 	wantEvidence(t, h, "archived", "is in no row")
 }
+
+func TestAQuotaWithRoomExcusesNoOvertaking(t *testing.T) {
+	const text = `members 3 servers
+lasts 2m
+scope shop run-as any runs 5
+resource db capacity 4
+job query every 3s takes 5s uses db=1 scope shop
+job reindex at 70s takes 5s uses db=4 scope shop
+`
+	wantEvidence(t, run(t, parse(t, text), 1), "in-turn", "")
+	wantEvidence(t, run(t, parse(t, text+"knob overtake-in-line"), 1), "in-turn", "came first")
+}

@@ -96,9 +96,11 @@ func (a *attempt) heldSince() point {
 	return since
 }
 
+// notice is how long the leader may take to learn of a run or of free room, or to repeat an assignment.
+const notice = 2 * time.Second
+
 // inTurn checks that no run overtakes one that waits for the same job's resources, or for the only thing that it lacks.
 func inTurn(t *checker) {
-	const notice = 2 * time.Second // for the leader to learn of a run, or to repeat an assignment
 	l, w := t.ledger(), newTimekeeping(t)
 	for _, x := range l.executions {
 		if x.version == nil || len(x.version.def.Uses) == 0 || !x.permitted.happened() ||
@@ -115,14 +117,39 @@ func inTurn(t *checker) {
 			begun := y.firstAssigned()
 			if begun.happened() && since.at+notice < begun.wrote &&
 				begun.at+notice < served.at && y.version != nil && !y.pinned && x.ahead(y) &&
-				((y.version == x.version && y.source().GetMember() == "") ||
-					(!w.excused.touch(begun.wrote, begun.at) && t.competes(x, y, begun))) {
+				(t.needsTheSame(x, y) || (!w.excused.touch(begun.wrote, begun.at) && t.competes(x, y, begun))) {
 				t.violation(begun.at, "execution %d of %s got resources at %s, although execution %d of %s came first and had waited since %s",
 					y.id, y.job.name, moment(begun.at), x.id, x.job.name, moment(x.permitted.at))
 				break
 			}
 		}
 	}
+}
+
+// needsTheSame reports whether x could have started in the place of y, since it runs the same on the same members.
+func (t *checker) needsTheSame(x, y *execution) bool {
+	if y.version != x.version || y.source().GetMember() != "" {
+		return false
+	}
+	homes := t.homesOf(x)
+	return homes == nil || slices.Equal(homes, t.homesOf(y))
+}
+
+// homesOf returns the members that member_of ties an execution to, sorted; nil: it may run on any.
+func (t *checker) homesOf(x *execution) (homes []string) {
+	if x.version.def.MemberOf == "" {
+		return nil
+	}
+	for _, parent := range t.parentsOf(x) {
+		if parent.job.name != x.version.def.MemberOf || parent.elsewhere() {
+			continue
+		}
+		for _, a := range parent.lastAttempts() {
+			homes = append(homes, a.member)
+		}
+	}
+	slices.Sort(homes)
+	return slices.Compact(homes)
 }
 
 // firstAssigned returns when an execution first got a member.
@@ -150,9 +177,11 @@ func (x *execution) ahead(y *execution) bool {
 // room, or one of the only member that suits it.
 func (t *checker) competes(x, y *execution, p point) bool {
 	names := slices.Collect(maps.Keys(x.version.def.Uses))
-	members := slices.DeleteFunc(slices.Clone(t.Members), func(m Member) bool { return !t.suits(m, x.version, p) })
-	_, hasQuota := t.ledger().catalogAt(p).scopes[x.version.def.Scope()].Quotas[orrery.QuotaRuns]
-	if len(names) > 1 || hasQuota || y.uses(names[0]) == 0 || x.onSeveral() || len(members) == 0 ||
+	homes := t.homesOf(x)
+	members := slices.DeleteFunc(slices.Clone(t.Members), func(m Member) bool {
+		return !t.suits(m, x.version, p) || (homes != nil && !slices.Contains(homes, m.Name))
+	})
+	if len(names) > 1 || y.uses(names[0]) == 0 || x.onSeveral() || len(members) == 0 || t.lacksQuota(x, p) ||
 		t.pausedBetween(members[0].coveredBy, p.at-time.Minute, p.at) != nil {
 		return false
 	}
@@ -160,4 +189,30 @@ func (t *checker) competes(x, y *execution, p point) bool {
 		return x.uses(names[0]) <= capacity && members[0].Slots == 0
 	}
 	return len(members) == 1 && slices.Contains(y.chosen, members[0].Name) && y.placement.Targets != orrery.TargetsAll
+}
+
+// lacksQuota reports whether the scope of an execution had used up its quota of runs, just before a point was decided.
+func (t *checker) lacksQuota(x *execution, p point) bool {
+	scope := x.version.def.Scope()
+	quota, limited := t.ledger().catalogAt(p).scopes[scope].Quotas[orrery.QuotaRuns]
+	if !limited {
+		return false
+	}
+	used := 0
+	for _, y := range t.ledger().executions {
+		if y.version == nil || y.version.def.Scope() != scope || y.elsewhere() {
+			continue
+		}
+		running := 0
+		for _, a := range slices.Concat(y.attempts, y.withdrawn) {
+			if a.assigned.before(p) && t.orEnd(a.over(), a.withdrawn).at >= p.wrote-notice {
+				running++
+			}
+		}
+		if !y.hasItems() { // its members count once
+			running = min(running, 1)
+		}
+		used += running
+	}
+	return used >= int(quota)
 }

@@ -79,6 +79,9 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 		if changed || s.choose(c, before) == nil || s.lacks(other, nil) != nil || s.mayWaitAtHome(c, before) {
 			continue
 		}
+		if s.mayWaitForAll(c, before) {
+			continue
+		}
 		lacked := s.lacks(other, before)
 		displaced := lacked == nil && !s.keptFrom(other, before) &&
 			(s.choose(c, after) == nil || s.lacks(other, after) != nil)
@@ -89,6 +92,13 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 		}
 	}
 	return nil
+}
+
+// mayWaitForAll reports whether a run for all members may be waiting for a faulty one that is full.
+func (s *Scheduler) mayWaitForAll(c claim, used amounts) bool {
+	return c.Run.Def.Everywhere && !c.queues && slices.ContainsFunc(s.Members, func(m *Member) bool {
+		return m.Faulty && s.matches(c.Run, m) && !s.fits(c.Run, m, used)
+	})
 }
 
 func (r *Run) aheadOf(other *Run) bool {
