@@ -62,14 +62,13 @@ func (f *decisionsFlags) run(out io.Writer, file string, paths []string) error {
 	if err != nil {
 		return err
 	}
-	reached := 0
 	for _, d := range selected {
-		reached += min(d.Runs, 1)
 		if d.Runs <= f.atMost {
 			f.printDecision(out, d)
 		}
 	}
 	if f.format == "text" {
+		reached := (&reach.Tally{Decisions: selected}).Reached()
 		fmt.Fprintf(out, "%s: %d of %d decisions reached\n", printer.Plural(tally.Runs, "run"), reached, len(selected))
 	}
 	return nil

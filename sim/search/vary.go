@@ -9,6 +9,9 @@ import (
 
 // drawMore adds to a generated scenario one more step or fault of its topics, or an edit of a job.
 func (m *mutator) drawMore() string {
+	if len(m.s.Steps)+len(m.s.Faults) >= maxActions {
+		return ""
+	}
 	drawn := m.entry.workload
 	w := *drawn
 	w.mutator = m
@@ -20,7 +23,7 @@ func (m *mutator) drawMore() string {
 		w.add("at <now> put <edited>", one(m, w.jobs))
 	}
 	longer, err := w.parse(m.s.Name)
-	if err != nil || len(m.s.Steps)+len(m.s.Faults) >= maxActions {
+	if err != nil {
 		return ""
 	}
 	last := 1 + strings.Count(strings.Join(drawn.lines, "\n"), "\n")

@@ -49,7 +49,8 @@ func (s Days) runs(day int64, scheduled func(date) bool) bool {
 		return false
 	}
 	for from := day; !scheduled(dateOf(from)); {
-		if from -= s.Instead; s.open(from) || max(day-from, from-day) > maxMoved {
+		from -= s.Instead
+		if s.open(from) || max(day-from, from-day) > maxMoved {
 			return false
 		}
 	}

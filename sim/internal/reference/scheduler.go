@@ -128,7 +128,7 @@ type Version struct {
 	scenario.Job
 	Number uint64 // from 1
 
-	several bool // it asks for several members itself, whatever the cluster's settings say
+	several bool // it asks for several members itself, regardless of the cluster's settings
 	zone    *time.Location
 	former  FormerRules
 
