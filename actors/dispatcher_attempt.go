@@ -114,17 +114,14 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 	case d.catalog != nil && !d.clock.Known():
 		return // pauses need the time
 	case d.paused(m, d.memberPauses(time.Time{})):
-		if a.unstarted() { // otherwise an earlier leader may have sent it, and it waits for the end of the pause
+		if a.unstarted() {
 			d.markLost(a, orrery.ReasonRefused)
+		} else { // an earlier leader may have sent it
+			d.askToRefuse(a, m)
 		}
 		return
 	case d.tooOld(m, a): // an older leader has placed it, or its scope or a job after it was defined since
-		d.send(m, &orrerypb.CancelAttempt{
-			Term:        d.term,
-			Attempt:     a.ref(),
-			Reason:      string(orrery.ReasonRefused),
-			Incarnation: a.incarnation,
-		})
+		d.askToRefuse(a, m)
 		return
 	case a.offer != 0, a.id.N == 1 && !a.alone && d.offers.unanswered[a.id.Execution] > 0:
 		return
@@ -151,6 +148,16 @@ func (d *Dispatcher) run(a *attempt, m *member) {
 		return
 	}
 	d.sendRun(a, m, nil)
+}
+
+// askToRefuse has a member bar an attempt that it does not hold. Its answer says whether that has ever started.
+func (d *Dispatcher) askToRefuse(a *attempt, m *member) {
+	d.send(m, &orrerypb.CancelAttempt{
+		Term:        d.term,
+		Attempt:     a.ref(),
+		Reason:      string(orrery.ReasonRefused),
+		Incarnation: a.incarnation,
+	})
 }
 
 // tooOld reports whether a member lacks a feature that an attempt needs.
@@ -389,7 +396,8 @@ func (d *Dispatcher) refusalJustified(m *member, a *attempt) bool {
 	if a.job == nil {
 		return false
 	}
-	return !d.catalog.Confinement(a.job).Admits(m.candidate()) || !d.takes(m, a.job) || d.tooOld(m, a)
+	return !d.catalog.Confinement(a.job).Admits(m.candidate()) || !d.takes(m, a.job) || d.tooOld(m, a) ||
+		(d.clock.Known() && d.paused(m, d.memberPauses(time.Time{})))
 }
 
 // aboutAttempt is a member's message about an attempt.

@@ -139,6 +139,28 @@ func TestAnUnsentAttemptIsWithdrawnFromAPausedMember(t *testing.T) {
 	k.wantSlot(waits, 0, orrery.StateRunning, 1, "m1")
 }
 
+func TestANewLeaderTakesAnAttemptBackFromAPausedMember(t *testing.T) {
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	id := k.trigger()
+	run := k.theRun("m1") // it never arrives
+	k.pauseMember("m1", time.Hour)
+	k.depose()
+	k.give(CatalogChanged{k.state.Catalog()})
+	k.forget()
+	k.open("m1")
+	cancels := heardBy[*orrerypb.CancelAttempt](k, "m1")
+	if len(cancels) == 0 || len(k.runs("m1")) > 0 {
+		t.Fatalf("m1 got the cancellations %v and the orders %v", cancels, k.runs("m1"))
+	}
+	k.give(&orrerypb.AttemptRefused{
+		Term: k.term, Attempt: run.Attempt, Member: "m1", Incarnation: 1, Reason: cancels[0].Reason,
+	})
+	k.settle()
+	if x := k.execution(id); !x.Ready {
+		t.Errorf("it does not wait for another member: %v", x)
+	}
+}
+
 func TestAJobForAllWaitsBrieflyForUnknownTags(t *testing.T) {
 	web := map[string]string{"role": "web"}
 	for _, arrive := range []bool{true, false} {
