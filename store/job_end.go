@@ -56,6 +56,9 @@ func (c *transaction) retire(j *job) {
 		}
 	}
 	j.blocked = false
+	if c.Has(feature.Rechecks) { // a due time that is dropped no longer keeps a date open
+		c.reviewWaitersOf(j, 0)
+	}
 }
 
 // deleteUnneeded deletes the jobs in needs that are over and that no other job needs any more. While a
