@@ -16,6 +16,7 @@ func (c *transaction) closeIfDone(x *execution) {
 			return
 		}
 		c.gather(x)
+		c.recallRows(x)
 		c.stopAwaited(x)
 	}
 	var worst *orrerypb.SlotRecord // nil: each was cancelled alone

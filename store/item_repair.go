@@ -110,7 +110,8 @@ func (c *transaction) leaveAwayUndone(j *job, x *execution) {
 	}
 }
 
-// recallRows completes the rows of a closed repair of release 1.1.0, as far as the history has the executions before it.
+// recallRows completes the rows of a repair that began under release 1.1.0, as far as the history has the executions
+// before it. Its slots must have ended.
 func (c *transaction) recallRows(x *execution) {
 	lacksRows := func() bool { return len(x.Slots)+len(x.Others) < int(x.Total) }
 	if x.Progress == nil || x.PartOfList || len(x.Others) > 0 || !lacksRows() || !c.Has(feature.ItemRows) {
