@@ -1,9 +1,11 @@
 package reference
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -25,13 +27,25 @@ func (s *Scheduler) CheckRename(name, to string) error {
 	return s.checkWritable()
 }
 
-// pausesAhead returns the pauses of a job that have not ended for good.
+// pausesAhead returns the pauses of a job that have not ended for good, or only after a due time that is undecided.
 func (s *Scheduler) pausesAhead(j *Job) []*pause {
 	return where(s.pauses, func(p *pause) bool {
 		ended := (p.Until != 0 && p.Until <= s.Now) || (p.Cron == "" && p.resumed != 0)
-		holds := slices.ContainsFunc(p.windows, func(w window) bool { return w.has(j.undecided()) })
+		holds := j.undecided() < p.end()
+		if s.Former {
+			holds = slices.ContainsFunc(p.windows, func(w window) bool { return w.has(j.undecided()) })
+		}
 		return covers(p.Definition, j) && (!ended || holds)
 	})
+}
+
+// end returns when a pause is over for good.
+func (p *pause) end() time.Duration {
+	end := cmp.Or(p.Until, Never)
+	if p.Cron == "" && p.resumed != 0 {
+		return min(end, p.resumed)
+	}
+	return end
 }
 
 // Rename gives a job another name, also in its runs, its pauses and the jobs that depend on it. Nothing else changes.
