@@ -158,6 +158,7 @@ func (d *Dispatcher) Receive(msg any) {
 			d.clockSet = m.Index
 			d.lastAt = time.Time{}
 			d.offset = lastingOffset{}
+			d.stepQueue(m.Clock)
 		}
 		d.clock.Clock = m.Clock
 		d.holds.current = false

@@ -51,6 +51,14 @@ func (d *Dispatcher) newRound(candidates []orrery.Candidate) *round {
 	return d.queue.Round(queueCluster{d}, queue.Moment{Now: d.clock.now(), Boot: d.env.Boot(), Candidates: candidates})
 }
 
+// stepQueue moves the times of the waiters to a clock that has stepped, as the state has done with their executions.
+func (d *Dispatcher) stepQueue(to Clock) {
+	boot := d.env.Boot()
+	if d.clock.Known() && to.Known() {
+		d.queue.Step(to.At(boot).Sub(d.clock.At(boot)))
+	}
+}
+
 // serveQueue offers what is free to all that wait.
 func (d *Dispatcher) serveQueue() {
 	backlog := &d.queue.Backlog

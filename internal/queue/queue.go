@@ -162,6 +162,26 @@ func (q *Queue[T]) Ended(id execution.ID, list List, now time.Time) {
 	}
 }
 
+// Step follows a step of the cluster's time, so that each waiter keeps how long it has waited.
+func (q *Queue[T]) Step(by time.Duration) {
+	for _, at := range q.runs {
+		at.waiter.Since = stepped(at.waiter.Since, by)
+	}
+	for _, l := range q.slots {
+		l.endedAt = stepped(l.endedAt, by)
+		for _, w := range l.waiters {
+			w.Since = stepped(w.Since, by)
+		}
+	}
+}
+
+func stepped(t time.Time, by time.Duration) time.Time {
+	if t.IsZero() {
+		return t
+	}
+	return t.Add(by)
+}
+
 // Recheck makes rounds examine every retry, until one is finished. Otherwise they give up after [maxMisses].
 func (q *Queue[T]) Recheck() { q.recheck = true }
 

@@ -233,3 +233,21 @@ func TestARunStartsAtOnceBesideAnyLists(t *testing.T) {
 		}
 	})
 }
+
+func TestAStepOfTheTimeIsNoWait(t *testing.T) {
+	for _, by := range []time.Duration{time.Hour, -time.Hour} {
+		for waited, want := range map[time.Duration]string{0: "d", OvertakenFor: ""} {
+			c := newCluster(amounts{"lock": 1}, 2)
+			c.now = time.Unix(1e9, 0)
+			c.add(run("a").using("lock"), run("b"), run("c").using("lock"), run("d"))
+			c.serve()
+			c.Step(by)
+			c.now = c.now.Add(by + waited)
+			c.serve()
+			c.end("b")
+			if got := c.serve(); got != want {
+				t.Errorf("a step of %v and a wait of %v start %q, want %q", by, waited, got, want)
+			}
+		}
+	}
+}
