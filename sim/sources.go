@@ -174,7 +174,8 @@ func (p sourcesPort) Ack(ref uint64) {
 	s.unacked = -1
 	if !w.receipts[r] && !p.rarely("ack-is-lost") {
 		w.receipts[r] = true
-		acked[r.job] = cmp.Or(acked[r.job], w.now)
+		job := s.trigger.GetJob()
+		acked[job] = cmp.Or(acked[job], w.now)
 	}
 	p.later(func() { p.poll(ref) })
 }
@@ -182,25 +183,31 @@ func (p sourcesPort) Ack(ref uint64) {
 func (p sourcesPort) Close(ref uint64) { delete(p.open, ref) }
 
 // receipt is a message that the broker has given to the consumer of a job. Each cluster has its own consumers.
-type receipt struct{ cluster, job, key string }
+type receipt struct{ cluster, consumer, key string }
+
+// consumer returns the name by which the broker knows a job. A rename keeps it, and a later job of that name has
+// another.
+func (s *subscription) consumer() string {
+	return fmt.Sprintf("%s-%d", cmp.Or(s.trigger.GetFirstName(), s.trigger.GetJob()), s.trigger.GetUid())
+}
 
 // receiptOf returns the receipt for the message that waits for Ack.
 func (p sourcesPort) receiptOf(s *subscription) receipt {
 	m := p.agent.member
-	return receipt{clusterID(m.cluster), s.trigger.GetJob(), m.world.history.Messages[s.unacked].Key}
+	return receipt{clusterID(m.cluster), s.consumer(), m.world.history.Messages[s.unacked].Key}
 }
 
 // isAcked reports whether the job's own consumer, or that of a former cluster, has acknowledged a message.
 func (p sourcesPort) isAcked(s *subscription, key string) bool {
 	m := p.agent.member
-	hasAcked := func(cluster string) bool { return m.world.receipts[receipt{cluster, s.trigger.GetJob(), key}] }
+	hasAcked := func(cluster string) bool { return m.world.receipts[receipt{cluster, s.consumer(), key}] }
 	return hasAcked(clusterID(m.cluster)) || slices.ContainsFunc(s.trigger.GetFormerClusters(), hasAcked)
 }
 
 // isGivenElsewhere reports whether the consumer of any other cluster has got a message, even if no snapshot knows it.
 func (p sourcesPort) isGivenElsewhere(r receipt) bool {
 	for other := range p.agent.member.world.receipts {
-		if other.job == r.job && other.key == r.key && other.cluster != r.cluster {
+		if other.consumer == r.consumer && other.key == r.key && other.cluster != r.cluster {
 			return true
 		}
 	}
