@@ -270,7 +270,7 @@ func (m *member) upgrade() {
 	m.release = store.Version
 }
 
-// leave makes the agent leave the cluster and end.
+// leave makes the agent leave the cluster and end. No process outlives that.
 func (m *member) leave() { m.shutDown("left", true) }
 
 func (m *member) shutDown(word string, leave bool) {
@@ -287,6 +287,9 @@ func (m *member) shutDown(word string, leave bool) {
 		}
 		m.world.note(Noted, m.name, "", nil, "%s", word)
 		m.kill(false)
+		if leave {
+			m.supervisor.ShutDown()
+		}
 		if m.restartWanted {
 			m.start()
 		}

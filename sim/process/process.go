@@ -163,6 +163,15 @@ func (s *Supervisor) Kill() bool {
 	return true
 }
 
+// ShutDown ends all processes at once, for a member that has left the cluster.
+func (s *Supervisor) ShutDown() {
+	for _, p := range s.sorted() {
+		if p.step < recording {
+			s.end(p, cmp.Or(p.reason, orrery.ReasonShutdown), exitKILL)
+		}
+	}
+}
+
 // exit handles a process that exits by itself. If End was called before, that reason is kept.
 func (s *Supervisor) exit(p *Process) {
 	switch {
