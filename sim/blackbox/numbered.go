@@ -23,6 +23,7 @@ type numberedScheduler struct {
 	edited    map[*reference.Job]time.Duration // when each was last written, in real time
 	requests  map[string]bool                  // that were accepted
 	version   int                              // of the state, whose rules a definition gets
+	onePause  bool                             // the schedule and writes were paused as one
 
 	configured     time.Duration    // when the settings were last written, in real time
 	formerSettings scenario.Cluster // until then
@@ -33,6 +34,9 @@ const epoch = time.Nanosecond
 
 // versionReservedUsers is the first version of the state whose new clusters reserve the users of scopes.
 const versionReservedUsers = 7
+
+// versionTwoPauses is the first version of the state that pauses the schedule and writes separately.
+const versionTwoPauses = 3
 
 // versionHolds is the first version of the state whose pauses hold runs.
 const versionHolds = 7
@@ -119,11 +123,7 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 		ns.version = max(ns.version, int(body.RaiseVersion.GetVersion()))
 		ns.ref.Former = ns.version < version
 	case *orrerypb.Command_SetPaused:
-		if body.SetPaused.GetWrites() {
-			ns.ref.WritesPaused = body.SetPaused.GetPaused()
-		} else {
-			ns.ref.Pause(body.SetPaused.GetPaused())
-		}
+		ns.setPaused(body.SetPaused)
 	case *orrerypb.Command_WriteNamed:
 		d := ns.definitionOf(body.WriteNamed.GetNamed())
 		switch {
@@ -137,6 +137,23 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 		}
 	}
 	return err
+}
+
+// setPaused pauses or resumes the schedule or writes. Early versions of the state have one pause for both, which stays
+// so after an upgrade.
+func (ns *numberedScheduler) setPaused(w *orrerypb.SetPaused) {
+	paused := w.GetPaused()
+	switch {
+	case ns.version < versionTwoPauses, ns.onePause && !paused:
+		ns.onePause = paused
+		ns.ref.WritesPaused = paused
+		ns.ref.Pause(paused)
+	case w.GetWrites(), w.GetForWrites():
+		ns.ref.WritesPaused = paused
+	default:
+		ns.onePause = false
+		ns.ref.Pause(paused)
+	}
 }
 
 func (ns *numberedScheduler) put(entry *promise.Commit, w *orrerypb.Job) (*reference.Job, error) {
