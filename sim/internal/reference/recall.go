@@ -118,10 +118,12 @@ func (s *Scheduler) RecallUnplaced(r *Run, p *Part) {
 	}
 }
 
-// RecallMiss notes that a run was reported for lack of a member. A due time then becomes a catch-up.
+// RecallMiss notes that a run was reported for lack of a member. A due time then becomes a catch-up, and is
+// queued behind the others.
 func (s *Scheduler) RecallMiss(r *Run) {
 	if r.followsMisfire() {
 		r.Cause = CatchUp
+		r.Phase = Queued
 	}
 }
 
