@@ -202,7 +202,11 @@ const (
 
 // demand requires that no step of the agenda is overdue while nothing happens until a given time.
 func (j *judge) demand(until time.Duration) {
-	if !j.steady || j.recall.on || (until-j.now < shortGap && until-j.looked < lookEvery) {
+	if !j.steady || j.recall.on {
+		return
+	}
+	if until-j.now < shortGap && until-j.looked < lookEvery {
+		j.ref.NoteReservations()
 		return
 	}
 	j.looked = until

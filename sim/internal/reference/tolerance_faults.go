@@ -42,17 +42,28 @@ func (s *Scheduler) mayWaitAtHome(c claim, used amounts) bool {
 // NoteStarved notes the runs that have been overtaken for too long. The agenda does so too, but it is not read while
 // the cluster has faults, and what is kept for a run then stays kept afterwards.
 func (s *Scheduler) NoteStarved() {
-	for _, r := range s.open {
-		waits := r.Phase == Ready || slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.State == Idle })
-		if !waits || r.Def.Uses == nil || r.starved ||
-			s.Now < r.overtakenUntil() || s.lacks(r, nil) != nil {
-			continue
-		}
-		used, members := s.inUse(), where(s.Members, func(m *Member) bool { return s.matches(r, m) })
-		lacks := s.lacks(r, used)
-		hasRoom := slices.ContainsFunc(members, func(m *Member) bool { return s.fits(r, m, used) })
-		r.starved = members != nil && (len(lacks) > 1 || (len(lacks) > 0 && !hasRoom))
+	for _, r := range where(s.open, s.beginsToStarve) {
+		r.starved = true
 	}
+}
+
+// NoteReservations notes what reading the agenda would note: a reservation outlasts the moment that has caused it.
+func (s *Scheduler) NoteReservations() {
+	if slices.ContainsFunc(s.open, s.beginsToStarve) {
+		s.placementSteps()
+	}
+}
+
+// beginsToStarve reports whether a run lacks several things, has waited too long, and is not yet noted as starved.
+func (s *Scheduler) beginsToStarve(r *Run) bool {
+	waits := r.Phase == Ready || slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.State == Idle })
+	if !waits || r.Def.Uses == nil || r.starved || s.Now < r.overtakenUntil() || s.lacks(r, nil) != nil {
+		return false
+	}
+	used, members := s.inUse(), where(s.Members, func(m *Member) bool { return s.matches(r, m) })
+	lacks := s.lacks(r, used)
+	hasRoom := slices.ContainsFunc(members, func(m *Member) bool { return s.fits(r, m, used) })
+	return members != nil && (len(lacks) > 1 || (len(lacks) > 0 && !hasRoom))
 }
 
 // knownToBeThere reports whether the leader must know that the member of a part can run it.
