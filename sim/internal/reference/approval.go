@@ -35,7 +35,7 @@ func (r *Run) proposal() string {
 	slices.Sort(parents)
 	memberOf := mapped(r.parentsNamed(v.MemberOf), func(parent *Run) int { return parent.number })
 	return fmt.Sprintln(v.Su, v.Scope, v.On, v.Everywhere, memberOf, v.Canary, v.Parallel, v.StopAfter,
-		v.StopAfterPercent, values, items, parents, r.Job.Approval.SecondPerson)
+		v.StopAfterPercent, values, v.Each.Name, items, parents, r.Job.Approval.SecondPerson)
 }
 
 // asks reports whether a run waits for an approval.
