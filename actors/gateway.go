@@ -98,6 +98,7 @@ type Gateway struct {
 	seen dedupSet
 
 	queues writeQueues // leader only
+	edits  pendingEdits
 	checks quorumChecks
 }
 
@@ -109,6 +110,7 @@ func NewGateway(env Env, server bool, log store.Log) *Gateway {
 		log:    log,
 		open:   make(map[uint64]*clientRequest),
 		refs:   make(map[uint64]*clientRequest),
+		edits:  make(pendingEdits),
 		seen:   newDedupSet(maxSeen),
 		names:  make(map[string]bool),
 	}

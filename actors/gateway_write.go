@@ -193,6 +193,11 @@ func (g *Gateway) jobRead(m JobRead) {
 	if g.waitsForVersion(r, command, m.Version) {
 		return
 	}
+	if command.GetTrigger().GetManual() != nil && g.edits.changeDate(edit) {
+		r.refusal = refusal(orrery.Unavailable, "job %q is being edited", edit.Job.Name)
+		g.retryAfter(r, retryRefusedAfter)
+		return
+	}
 	if settlesDues(command) {
 		g.env.Emit(ProbeEditSettled)
 	}
@@ -226,8 +231,10 @@ func (g *Gateway) propose(r *clientRequest, command *orrerypb.Command, at time.T
 		command.RequestId += "/run"
 	}
 	r.proposed = true
+	ref := g.newRef(r)
+	g.edits.add(ref, command)
 	g.env.Send(Address{Actor: ProposerName}, Propose{
-		ReplyTo: GatewayName, Ref: g.newRef(r), Term: r.write.term, Command: command,
+		ReplyTo: GatewayName, Ref: ref, Term: r.write.term, Command: command,
 	})
 }
 
@@ -241,6 +248,7 @@ func (g *Gateway) issued(r *clientRequest, at time.Time) int64 {
 }
 
 func (g *Gateway) proposed(m Proposed) {
+	delete(g.edits, m.Ref)
 	r := g.takeRef(m.Ref)
 	if r == nil {
 		return

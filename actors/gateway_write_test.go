@@ -187,3 +187,31 @@ func TestWriteQueuesEndWithTheLeadership(t *testing.T) {
 		t.Fatalf("passed on %v", sent)
 	}
 }
+
+func TestARunWaitsOnlyForAnEditThatChangesItsDate(t *testing.T) {
+	for forDate, waits := range map[orrery.ForDate]bool{orrery.ForSame: false, orrery.ForPrevious: true} {
+		env, _ := newLeadingGateway()
+		answerRead := func(read ReadJob) {
+			job := jobOf(read, 1)
+			job.Version = store.Version
+			env.give(job)
+		}
+		edit := written("a", "edit")
+		edit.GetPutJob().Job.ForDate = uint32(forDate)
+		env.give(ask(1, edit))
+		answerRead(asked[ReadJob](t, env))
+		put := asked[Propose](t, env)
+		env.give(ask(2, &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "a"}}}))
+		answerRead(asked[ReadJob](t, env))
+		if waits {
+			if sent := env.taken(); len(sent) != 0 {
+				t.Fatalf("before the edit is applied: %v", sent)
+			}
+			env.give(Proposed{Ref: put.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{}})
+			env.taken()
+			env.pass(retryRefusedAfter)
+			answerRead(asked[ReadJob](t, env))
+		}
+		asked[Propose](t, env)
+	}
+}
