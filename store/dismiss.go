@@ -59,7 +59,7 @@ func (c *transaction) dismiss(command *orrerypb.Dismiss) *orrerypb.Answer {
 			"job %q has no such undone work; it may be done or dismissed already. If it is stranded, dismiss the job that has failed",
 			j.Name)
 	}
-	if repair := c.openRepairOf(d.undone); repair != nil {
+	if repair := c.openRepairOf(j, d.undone); repair != nil {
 		return apply.Refuse(orrery.Conflict,
 			"execution %d is retrying the work of execution %d; wait for it, or cancel it first", repair.Id, repair.Repairs)
 	}
@@ -118,9 +118,17 @@ func (c *transaction) dismissalOf(j *job, command *orrerypb.Dismiss) (d dismissa
 }
 
 // openRepairOf returns a repair that would still do some of this work after its dismissal, or nil.
-func (c *transaction) openRepairOf(undone []*orrerypb.Undone) *execution {
+// The execution that it repairs may have left the history.
+func (c *transaction) openRepairOf(j *job, undone []*orrerypb.Undone) *execution {
+	repairs := map[uint64]*execution{}
+	for _, id := range openIDs(c.Tx, j.Uid) {
+		if x := c.execution(id); x.Repairs != 0 {
+			repairs[x.Repairs] = x
+		}
+	}
 	for _, u := range undone {
-		if repair := c.execution(c.recordOf(u.Execution).GetRepairedBy()); repair != nil && !repair.closed() {
+		repair := cmp.Or(repairs[u.Execution], c.execution(c.recordOf(u.Execution).GetRepairedBy()))
+		if repair != nil && !repair.closed() {
 			return repair
 		}
 	}
