@@ -88,7 +88,8 @@ func (ps Pauses) Unpaused(due []schedule.DueMinute) []schedule.DueMinute {
 //
 // Afterwards every due time in a pause is a missed one, however young. The pause's Missed replaces the policy
 // for them, and they are skipped with ReasonPaused. A Decision ends where the policy changes, so its Next may be
-// before now: call Decide again from there. Of all missed due times with MisfireOnce, only the latest fires.
+// before now: call Decide again from there. Of all missed due times with MisfireOnce, only the latest fires, and
+// of all with MisfireAll the latest Max.
 func (ps Pauses) Decide(
 	s *schedule.Schedule, p schedule.MisfirePolicy, head, now time.Time,
 ) (d schedule.Decision, held Window) {
@@ -100,7 +101,8 @@ func (ps Pauses) Decide(
 	}
 	st, superseded := ps.stretchFrom(s, p, head, now)
 	policy := st.policy(p)
-	if superseded || (policy.Policy == schedule.MisfireOnce && ps.catchesUpLater(s, p, st, now)) {
+	policy.Max = ps.catchUpsLeft(s, p, st, now)
+	if superseded || policy.Max == 0 {
 		policy.Policy = schedule.MisfireSkip
 	}
 	if st.missed == MissedSkip { // even if the schedule has a Grace
@@ -199,19 +201,27 @@ func (st stretch) policy(p schedule.MisfirePolicy) schedule.MisfirePolicy {
 	return p
 }
 
-// catchesUpLater reports whether a due time after the stretch is missed, with MisfireOnce.
-func (ps Pauses) catchesUpLater(s *schedule.Schedule, p schedule.MisfirePolicy, st stretch, now time.Time) bool {
-	for range schedule.MaxFires {
+// catchUpsLeft returns how many due times of a stretch may be caught up. Later ones that are missed under the same
+// policy come first.
+func (ps Pauses) catchUpsLeft(s *schedule.Schedule, p schedule.MisfirePolicy, st stretch, now time.Time) int {
+	policy := st.policy(p)
+	left := policy.Waiting()
+	for range schedule.MaxFires + left {
 		due := st.next(s)
-		if due.IsZero() || due.After(now) {
+		if left == 0 || due.IsZero() || due.After(now) {
 			break
 		}
 		st = ps.stretchAt(due)
-		if then := st.policy(p); then.Policy == schedule.MisfireOnce && now.Sub(due) >= then.After {
-			return true
+		then := st.policy(p)
+		if then.Policy != policy.Policy {
+			continue
+		}
+		for left > 0 && !due.IsZero() && endsAfter(st.until, due) && now.Sub(due) >= then.After {
+			left--
+			due = s.Next(due)
 		}
 	}
-	return false
+	return left
 }
 
 // maxOwed bounds the counts of Owed: three hours of a job that is due every second.

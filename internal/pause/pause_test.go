@@ -280,10 +280,11 @@ func TestPausesAgreeWithAModel(t *testing.T) {
 			Policy: schedule.Misfire(rapid.IntRange(0, 2).Draw(t, "misfire")),
 			After:  150 * time.Second,
 			Window: 50 * time.Minute,
-			Max:    100,
+			Max:    rapid.SampledFrom([]int{1, 3, 100}).Draw(t, "max"),
 		}
 		_, inForce := rule[now]
 		var want []string
+		var all []int
 		once := -1
 		for n := 0; n <= now; n += step {
 			missed, paused := rule[n]
@@ -298,11 +299,14 @@ func TestPausesAgreeWithAModel(t *testing.T) {
 			case !paused && now-n <= 2:
 				fate = "fired"
 			case how == schedule.MisfireAll && now-n <= 50:
-				fate = "caught up"
+				all = append(all, len(want))
 			case how == schedule.MisfireOnce && now-n <= 50:
 				once = len(want)
 			}
 			want = append(want, fmt.Sprint(n, " ", fate, " ", paused && fate == "skipped"))
+		}
+		for _, i := range all[max(0, len(all)-policy.Max):] {
+			want[i] = fmt.Sprint(i*step, " caught up false")
 		}
 		if once >= 0 {
 			want[once] = fmt.Sprint(once*step, " caught up false")

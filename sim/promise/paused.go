@@ -100,15 +100,11 @@ func (p pausedDecision) policyFor(due int64) (policy orrery.MisfirePolicy, misse
 }
 
 // owed reports whether a due time must run. With once, any later one that is missed with once replaces it. With all,
-// the latest misfire_max of those in a row run.
+// the latest misfire_max of those run.
 func (p pausedDecision) owed(due int64) bool {
 	policy, missed := p.policyFor(due)
-	w, left := p.windowAt(due), policy.Waiting()
+	left := policy.Waiting()
 	for later := p.oracle.next(due); left > 0 && later != 0 && later <= p.stamp; later = p.oracle.next(later) {
-		then := p.windowAt(later)
-		if policy.Policy == orrery.MisfireAll && (then.missed != w.missed || (then.pause == "") != (w.pause == "")) {
-			break
-		}
 		if then, missed := p.policyFor(later); missed && then.Policy == policy.Policy {
 			left--
 		}

@@ -85,21 +85,17 @@ func (s *Scheduler) Fire(j *Job, through time.Duration) {
 // sortOut returns the cause of each overdue time's run, or "" if it is skipped. One is missed if it is too old or was
 // in a pause. Of those that follow the same policy, the latest are caught up.
 func (s *Scheduler) sortOut(j *Job) []Cause {
-	causes, later := make([]Cause, len(j.overdue)), map[window]int{}
+	causes, later := make([]Cause, len(j.overdue)), map[scenario.Misfire]int{}
 	for i, due := range slices.Backward(j.overdue) {
 		w, paused := s.pauseOfJob(j, due)
 		policy, age := cmp.Or(w.missed, j.Misfire), s.Now-due
-		group := window{missed: policy}
-		if policy == scenario.MisfireAll {
-			group = window{until: w.until, missed: w.missed} // each pause has its own misfire_max
-		}
 		switch {
 		case j.StartDeadline > 0 && age > j.StartDeadline:
 		case !paused && age < s.misfireAfter():
 			causes[i] = Scheduled
-		case age <= j.MisfireWindow && later[group] < j.makesUp(policy):
+		case age <= j.MisfireWindow && later[policy] < j.makesUp(policy):
 			causes[i] = CatchUp
-			later[group]++
+			later[policy]++
 		}
 	}
 	return causes
