@@ -2,6 +2,7 @@ package store
 
 import (
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -40,6 +41,9 @@ func (q query) verdict(uid uint64, now time.Time) *orrerypb.CheckFinish {
 	if command.Next.DueNs != 0 {
 		command.Next.AtNs = max(now.UnixNano(), command.Next.AfterNs)
 	}
+	if o.Done && !q.isTriggered(def, now) { // an edit may still add a due time to the promise that was kept
+		command.Next.AfterNs = min(now.UnixNano(), command.Next.AfterNs)
+	}
 	return command
 }
 
@@ -52,6 +56,8 @@ func (q query) promise(j *orrerypb.JobState, def *Definition, now time.Time) *or
 		return q.promiseAfter(j, def, min(was.AfterNs, at), now)
 	case was.SetNs-at > int64(q.s.Config().MisfireAfter): // computed by a clock that was ahead
 		return q.promiseAfter(j, def, at, now)
+	case was.AfterNs > at && !q.isFinishBy(def, was.AfterNs+1) && !q.isTriggered(def, now):
+		return q.promiseAfter(j, def, at, now) // the time that was reported as late is no longer promised
 	case was.DueNs != 0 && was.DueNs <= at:
 		if q.isTriggered(def, now) &&
 			def.Job.FinishAfter(wire.Time(was.DueNs), q.s.Config()).UnixNano() > def.Record.UpdatedNs {
@@ -67,6 +73,11 @@ func (q query) promise(j *orrerypb.JobState, def *Definition, now time.Time) *or
 		}
 	}
 	return q.promiseAfter(j, def, max(was.AfterNs, at), now)
+}
+
+// isFinishBy reports whether the clock of a job shows its finish_by at a time.
+func (q query) isFinishBy(def *Definition, at int64) bool {
+	return def.Job.FinishAfter(wire.Time(at-1), q.s.Config()).UnixNano() == at
 }
 
 // hasCome reports whether a job has decided a past due time, or still holds it. An edit of a calendar leaves it alone.
@@ -179,6 +190,26 @@ func (d *Definition) lastDue(before time.Time) (due time.Time, date int32) {
 	return due, int32(d.Schedule.DateOf(due))
 }
 
+// dueOn returns the first undecided due time of a job for a date, or zero.
+func (d *Definition) dueOn(j *orrerypb.JobState, date orrery.Date) time.Time {
+	head := wire.Time(dueOf(j))
+	if head.IsZero() || d.Schedule == nil {
+		return time.Time{}
+	}
+	due := head
+	if days := int(date) - int(d.Schedule.DateOf(head)); days > 0 {
+		after := func(seconds int) time.Time { return d.Schedule.Next(head.Add(time.Duration(seconds) * time.Second)) }
+		due = after(sort.Search((days+1)*24*60*60, func(seconds int) bool {
+			next := after(seconds)
+			return next.IsZero() || d.Schedule.DateOf(next) >= date
+		}))
+	}
+	if due.IsZero() || d.Schedule.DateOf(due) != date {
+		return time.Time{}
+	}
+	return due
+}
+
 // jobNamed returns a job that exists, and its state.
 func (q query) jobNamed(name string) (*Definition, *orrerypb.JobState) {
 	uid, _ := lookupName(q.t, name)
@@ -236,8 +267,8 @@ func (q query) findReopened(name string, date int32, by time.Time, known map[str
 		return open
 	}
 	def, j := q.jobNamed(name)
-	next := wire.Time(dueOf(j))
-	open := !next.IsZero() && next.Before(by) && def.Schedule != nil && def.Schedule.DateOf(next) == orrery.Date(date)
+	next := def.dueOn(j, orrery.Date(date))
+	open := !next.IsZero() && next.Before(by)
 	open = open || j.Outbox > 0 || slices.ContainsFunc(openIDs(q.t, j.Uid), func(id uint64) bool {
 		x := loadExecution(q.t, id)
 		return x.Date == date && x.Backfill == 0 && (x.DueNs != 0 || len(x.Parents) > 0)
@@ -290,14 +321,11 @@ func (q query) progress(def *Definition, j *orrerypb.JobState, due time.Time, da
 		Join:    def.Job.Join,
 		WaitFor: def.Job.WaitFor,
 		Median:  median(j),
+		Due:     def.dueOn(j, orrery.Date(date)),
 		Ended:   EndOn(j.Ends, orrery.Date(date)),
 	}
 	if def.nextDue(due.Add(-1)).IsZero() {
 		p.Needs = def.Job.Needs
-	}
-	next := wire.Time(dueOf(j))
-	if !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) == orrery.Date(date) {
-		p.Due = next
 	}
 	for _, id := range openIDs(q.t, j.Uid) {
 		x := loadExecution(q.t, id)

@@ -111,7 +111,7 @@ func (w *timekeeping) checkWarned(v *version) {
 			if w.editedBetween(v, v.point, then) || w.unknowable.touch(v.at, then.at) ||
 				slices.ContainsFunc(v.job.warnings, func(e warning) bool { return e.by == by && e.before(then) }) ||
 				slices.ContainsFunc(v.job.executions, func(x *execution) bool {
-					// An edit does not reopen a promise.
+					// Only the reference knows whether an edit has reopened a promise.
 					kept := x.closed.before(v.point) && w.finishAfter(v, x.closed.stamp) == by
 					return (x.date == date || kept) && x.outcome == orrery.OutcomeSucceeded && x.closed.before(then)
 				}) {
@@ -218,10 +218,12 @@ func (o *outlook) end(need orrery.Need) int64 {
 	}
 	if schedule, err := o.ledger().timetableOf(v); err == nil {
 		due = schedule.next(v.job.decidedBefore(o.known, v.dueAfter()))
-		if last != nil && (due == 0 || v.def.Disabled || schedule.dateFor(due) != o.date) {
-			return never
-		} else if last != nil {
-			start = max(start, due)
+		if last != nil {
+			again := o.firstOnDate(schedule, due)
+			if again == 0 || v.def.Disabled {
+				return never
+			}
+			start = max(start, again)
 		}
 	}
 	for _, n := range v.def.Needs {
@@ -238,12 +240,25 @@ func (o *outlook) end(need orrery.Need) int64 {
 	return slices.Max(append(parents, start)) + median
 }
 
+// firstOnDate returns the first due time for the date, from a given one on, or 0.
+func (o *outlook) firstOnDate(schedule *timetable, due int64) int64 {
+	for _, stride := range []time.Duration{time.Hour, time.Minute, 0} {
+		for due != 0 && schedule.dateFor(due+int64(stride)) < o.date {
+			due = schedule.next(due + int64(stride))
+		}
+	}
+	if due == 0 || schedule.dateFor(due) != o.date {
+		return 0
+	}
+	return due
+}
+
 // unsettled reports whether a job, or one before it in its chain, has a run for the date that is open, to come
 // or has failed.
 func (o *outlook) unsettled(v *version) bool {
 	if schedule, err := o.ledger().timetableOf(v); err == nil {
-		due := schedule.next(v.job.decidedBefore(o.known, v.dueAfter()))
-		if due != 0 && due < o.by && schedule.dateFor(due) == o.date {
+		due := o.firstOnDate(schedule, schedule.next(v.job.decidedBefore(o.known, v.dueAfter())))
+		if due != 0 && due < o.by {
 			return true
 		}
 	}

@@ -94,7 +94,8 @@ func (s *Scheduler) kept(j *Job, p promise) bool {
 
 // unsettled reports whether a run for the date of a promise is open or to come, in a job or before it in its chain.
 func (s *Scheduler) unsettled(j *Job, p promise) bool {
-	return (j.undecided() < p.by && s.dateAt(j, j.undecided()) == p.date) ||
+	lastToCome := j.undecided() < p.due && s.dateAt(j, p.due) == p.date && s.dueAfter(j, p.due-1) == p.due
+	return lastToCome || (j.undecided() < p.by && s.dateAt(j, j.undecided()) == p.date) ||
 		slices.ContainsFunc(j.open, func(r *Run) bool {
 			return r.Date == p.date && r.backfill == nil && (r.Due != 0 || r.parents != nil)
 		}) ||
