@@ -37,7 +37,7 @@ func (c *transaction) dateAt(dates []int32, i int) int32 {
 }
 
 const (
-	// datesKept is the number of dates for which a job's ends are kept if other jobs wait for it: a month.
+	// datesKept is the number of dates for which a job's ends are kept if its dates count: a month.
 	datesKept = 32
 
 	// fewDatesKept is that number for all other jobs: yesterday, today and tomorrow, so that a new
@@ -98,7 +98,7 @@ func (c *transaction) recordEnd(j *job, x *execution) {
 		return
 	}
 	waiters, kept := linkedIDs(c.Tx, j.Name, edgeWaits), fewDatesKept
-	if len(waiters) > 0 {
+	if len(waiters) > 0 || (c.Has(feature.Owed) && c.isDated(j)) {
 		kept = datesKept
 	}
 	today := uint32(c.date())
