@@ -13,13 +13,19 @@ const (
 	versionBytesKept = 1 << 18 // in total; the current and the previous one are always kept
 )
 
-// nextVersion returns the number that follows the version of a definition, which was written at a time. After a restore
-// it is one that the definition cannot have had, so that a write for a lost version fails.
-func (c *transaction) nextVersion(version uint64, writtenNs int64) uint64 {
-	if restored := c.Meta.Restored; restored != nil && version != 0 && writtenNs <= restored.AtNs {
-		return max(version, restored.VersionFloor) + 1
+// nextVersion returns the number that follows the version of a definition. If a restore has brought the definition, it
+// is one that it cannot have had, so that a write for a lost version fails.
+func (c *transaction) nextVersion(version uint64, restored bool) uint64 {
+	if restored && version != 0 {
+		return max(version, c.Meta.Restored.GetVersionFloor()) + 1
 	}
 	return version + 1
+}
+
+// predatesRestore reports whether a job was created before the latest restore. Its stamps cannot tell: the time may
+// have stepped back since.
+func (c *transaction) predatesRestore(j *job) bool {
+	return RestoresBefore(j.Uid) < RestoresBefore(c.Meta.LastUid)
 }
 
 // keptVersions returns the stored versions of a job from oldest to current, in that order. An oldest of 0 is current.

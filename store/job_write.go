@@ -142,7 +142,7 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	}
 	former := j.def
 	if former != nil {
-		record.Version = c.nextVersion(j.Version, former.Record.UpdatedNs)
+		record.Version = c.nextVersion(j.Version, c.predatesRestore(j))
 		record.CreatedNs = former.Record.CreatedNs
 	}
 	j.def = c.s.define(c.s.shown(c.Tx, record))

@@ -138,7 +138,7 @@ func (c *transaction) putVersion(
 ) *orrerypb.Answer {
 	record := &orrerypb.NamedRecord{
 		Named:         named,
-		Version:       c.nextVersion(former.GetVersion(), former.GetUpdatedNs()),
+		Version:       c.nextVersion(former.GetVersion(), former.GetUpdatedNs() <= c.Meta.Restored.GetAtNs()),
 		UpdatedNs:     c.Meta.LastAtNs,
 		Author:        c.Author,
 		Revision:      c.nextRevision(),

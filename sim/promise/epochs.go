@@ -246,9 +246,7 @@ func (h *History) jumpedAfterRestore(write *orrerypb.Event, former uint64) bool 
 	isRestored := slices.ContainsFunc(h.Opening.Jobs, func(j *orrerypb.JobView) bool {
 		return j.GetRecord().GetUid() == write.GetUid() && j.GetRecord().GetVersion() == former
 	})
-	v := h.ledger().byUID[orrery.UID(write.GetUid())].version(former)
-	seemsOlder := v != nil && v.stamp <= h.Opening.Meta.GetRestored().GetAtNs() // the restore's clock was ahead
-	return (isRestored || seemsOlder) && !h.wasIssued(write)
+	return isRestored && !h.wasIssued(write)
 }
 
 // wasIssued reports whether the cluster has used the version of a write, or a higher one, before the epoch.
