@@ -504,6 +504,8 @@ func (r *reader) addExisting(view *orrerypb.JobView) {
 	v.calendars = r.catalogAt(r.point).calendars
 	if v.next != 0 {
 		v.stamp = v.next - 1
+	} else { // a ping may have claimed its last due time
+		v.stamp = max(v.stamp, state.GetLastDecidedNs())
 	}
 	v.def.Disabled = state.GetDisabled() || state.GetOver()
 	if state.GetOver() {
