@@ -76,7 +76,7 @@ func archived(t *checker) {
 	for _, id := range t.Archive.Kept {
 		kept[uint64(id)] = true
 	}
-	var inGaps uint64
+	inGaps := map[uint64]bool{} // by execution: a second end replaces the row of the first
 	takenBack := t.endsTakenBack()
 	for i := range t.Commits {
 		c := &t.Commits[i]
@@ -102,12 +102,12 @@ func archived(t *checker) {
 					moment(flushed.At),
 				)
 			case !found.has(e, takenBack[e]) && e.Kind == store.EventExecutionClosed:
-				inGaps++
+				inGaps[e.Execution] = true
 			}
 		}
 	}
-	if inGaps > found.gapped {
-		t.violation(t.End, "the archive lacks %d executions, and its gaps name only %d", inGaps, found.gapped)
+	if uint64(len(inGaps)) > found.gapped {
+		t.violation(t.End, "the archive lacks %d executions, and its gaps name only %d", len(inGaps), found.gapped)
 	}
 }
 
