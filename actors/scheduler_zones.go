@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -64,13 +65,24 @@ func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
 	switch {
 	case schedule == nil:
 		return head
-	case job.Last.Sub(now) > s.maxAhead:
+	case job.Last.Sub(now) > s.maxAhead, s.skippedEarly(job, now):
 		s.env.Emit(ProbeClockBarredDues)
 		return s.firstUnfired(job, now)
 	case head.IsZero(), head.After(now) && later(written, created).Sub(now) > s.maxAhead: // by a clock that was ahead
 		return job.Schedule.Reaching(now).Next(later(now, job.Last))
 	}
 	return schedule.Follow(head, job.Last, written, job.Moved)
+}
+
+// skippedEarly reports whether a due time that is still ahead was decided, and is known not to have fired. Unlike one
+// that may have run, it is due again however near it is.
+func (s *Scheduler) skippedEarly(job store.NextDue, now time.Time) bool {
+	claimed := schedule.Claimed(wire.Nanos(job.Last), job.State.GetPingNs(), wire.Nanos(now))
+	if !job.Last.After(now) || !job.State.GetFiredKnown() || claimed {
+		return false
+	}
+	next := s.firstUnfired(job, now)
+	return !next.IsZero() && !next.After(job.Last)
 }
 
 // maxPassed is how many fired due times a head passes over at once. Apply passes over the rest as they come.
