@@ -86,6 +86,7 @@ func (t *checker) checkAnswer(r *Request, effects []effect, seen *Commit) {
 		t.violation(r.Answered, "%s got the answer at %s that request %s (%s) "+format, args...)
 	}
 	switch code := orrery.Code(answer.GetCode()); {
+	case code == "" && len(effects) == 0 && t.hadNothingToCancel(r):
 	case code == "" && seen == nil:
 		fail("is done, but it was never committed")
 	case code == "" && seen.At > r.Answered:
@@ -97,6 +98,20 @@ func (t *checker) checkAnswer(r *Request, effects []effect, seen *Commit) {
 	case !r.Doubtful && len(effects) > 0:
 		fail("did not happen (%s), but it took effect at index %d", code, effects[0].commit.Index)
 	}
+}
+
+// hadNothingToCancel reports whether a request cancels a backfill that had ended by its answer. The HTTP API cancels a
+// job's open backfills, so it then succeeds without a write, and names no entry of the log.
+func (t *checker) hadNothingToCancel(r *Request) bool {
+	cancel := r.Request.GetCancelBackfill()
+	if cancel == nil || r.Response.GetAnswer().GetIndex() != 0 {
+		return false
+	}
+	return slices.ContainsFunc(t.Commits, func(c Commit) bool {
+		return c.At <= r.Answered && slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool {
+			return e.GetKind() == store.EventBackfillEnded && e.GetBackfill() == cancel.GetId()
+		})
+	})
 }
 
 // checkDone checks an answer that reports an effect.

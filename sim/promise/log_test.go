@@ -149,7 +149,23 @@ func TestAckedIsDurable(t *testing.T) {
 		c.RequestId = r.Request.GetRequestId()
 		m.propose(c)
 	}
+	cancelsWithoutAWrite := func(id uint64, answered time.Duration) func(*model) {
+		return reported(func(m *model, r *Request) {
+			ended := &orrerypb.Event{Kind: store.EventBackfillEnded, Backfill: 7}
+			m.Commits[1].Events = append(m.Commits[1].Events, ended)
+			r.Request = &orrerypb.Request{
+				RequestId: "c1-9",
+				Body:      &orrerypb.Request_CancelBackfill{CancelBackfill: &orrerypb.CancelBackfill{Id: id}},
+			}
+			r.Response = &orrerypb.Response{Answer: &orrerypb.Answer{Changed: true}}
+			r.Answered = answered
+		})
+	}
 	runCases(t, "acked-is-durable", map[string]testCase{
+		"a backfill had ended before its cancel": {setup: cancelsWithoutAWrite(7, 4*time.Second), checks: 2},
+		"it ended afterwards":                    {setup: cancelsWithoutAWrite(7, 2*time.Second), violation: "never committed"},
+		"another one had ended":                  {setup: cancelsWithoutAWrite(8, 4*time.Second), violation: "never committed"},
+
 		"a confirmed write is committed": {setup: reported(func(*model, *Request) {}), checks: 2},
 		"all that clients do": {setup: func(m *model) {
 			m.put(backup)
