@@ -38,6 +38,7 @@ type modelAgent struct {
 	accepted    *serverLinks      // servers only
 	links       *links            // of either; nil on other workers
 	state       *store.State      // servers only
+	clock       actors.Clock      // of the leader's actors, while it leads
 	newest      map[string]uint64 // the latest known incarnation of each member
 	stalled     map[string]*lane  // see streamStalled
 	strayAt     uint64            // the entry that has made its state diverge; 0: none

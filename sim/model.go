@@ -191,6 +191,7 @@ func (e *env) Send(to actors.Address, msg any) {
 		w.cover.add(to.Actor + "." + w.trace.nameOf(unwrap(msg)))
 	}
 	if to.Member == "" || to.Member == e.Self() {
+		e.agent.noteClock(msg)
 		e.agent.host.post(to.Actor, e.agent.withoutStrayAnswer(msg))
 		return
 	}

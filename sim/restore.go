@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -149,8 +150,9 @@ func (l *modelAgent) adapt(job *restoreJob, index uint64) {
 	}
 	job.index = index
 	job.term = l.raft.Term()
+	now := restore.Time(l.member.wall(), l.clock.At(l.member.boot()))
 	done := backup.Adapt(store.Raised{
-		Index: job.index, Term: job.term, Floor: l.member.wall(), SkipMissed: !job.fault.RunMissed, With: with,
+		Index: job.index, Term: job.term, Floor: now, SkipMissed: !job.fault.RunMissed, With: with,
 		Above: is.Counters, Audit: is.Audit, Pauses: is.Pauses, Work: is.Work,
 	})
 	for _, c := range done.Plan.Changes() {
@@ -160,6 +162,16 @@ func (l *modelAgent) adapt(job *restoreJob, index uint64) {
 	}
 	job.state = bytesOf(backup)
 	l.raft.Replace(job.state)
+}
+
+// noteClock keeps the clock that a message gives to an actor of the leader.
+func (l *modelAgent) noteClock(msg any) {
+	switch m := msg.(type) {
+	case actors.LeadershipGained:
+		l.clock = actors.Clock{Wall: m.Wall, Boot: m.Boot}
+	case actors.ClockSet:
+		l.clock = m.Clock
+	}
 }
 
 // readArchive returns the rows that the bucket has now; none while it is away.

@@ -69,6 +69,16 @@ type Terms struct {
 
 	// With returns all options but the cluster's id. It is called while the cluster still works, and may take its time.
 	With func(backup *store.State) restore.Options
+
+	// Now returns the time of the restore; nil: that of the system.
+	Now func() time.Time
+}
+
+func (t Terms) now() time.Time {
+	if t.Now == nil {
+		return time.Now()
+	}
+	return t.Now()
 }
 
 func (t Terms) options(backup *store.State, cluster string) (with restore.Options) {
@@ -118,6 +128,7 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done store
 	index := l.raft.LastIndex() + restoreGap
 	as.Index = index + 1
 	as.Term = term
+	as.Floor = terms.now()
 	as.SkipMissed = !terms.RunMissed
 	as.With = with
 	done = backup.Adapt(as)
@@ -170,6 +181,7 @@ func (l *Log) PlanRestore(ctx context.Context, r io.Reader, terms Terms) (store.
 		return store.Restoration{}, err
 	}
 	as.Index, as.Term = backup.Index(), backup.Term()
+	as.Floor = terms.now()
 	as.SkipMissed = !terms.RunMissed
 	as.With = with
 	return backup.Adapt(as), nil
@@ -198,7 +210,7 @@ func (l *Log) readCurrent(ctx context.Context, what string) (store.Raised, error
 	}
 	defer now.Close()
 	is, err := store.ReadReplaced(now)
-	return store.Raised{Above: is.Counters, Audit: is.Audit, Pauses: is.Pauses, Work: is.Work, Floor: time.Now()}, err
+	return store.Raised{Above: is.Counters, Audit: is.Audit, Pauses: is.Pauses, Work: is.Work}, err
 }
 
 // refuseProposals makes Propose refuse all entries, or accept them again.

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -65,6 +66,7 @@ type Host struct {
 	fail    sync.Once
 	stop    sync.Once
 	callers callers
+	clock   atomic.Pointer[actors.Clock] // see ClusterTime
 }
 
 // New returns a host without actors. Messages posted before Start are dropped.
@@ -126,6 +128,7 @@ func (h *Host) Post(to string, msg any) {
 		h.callers.answered(answer)
 		return
 	}
+	h.noteClock(msg)
 	h.mu.RLock()
 	pid := h.pids[to]
 	if h.stopped {
