@@ -56,12 +56,24 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}}, nil
 }
 
-// encode returns a decision about the stored job for the log, or nil if it decides nothing.
+// encode returns a decision about the stored job for the log, or nil if it decides nothing. If the Scheduler may be
+// about to move the job's next due time, an empty decision names that time, so that Apply can check it.
 func (e jobEdit) encode(d orrery.Decision) *orrerypb.Decision {
 	if e.Definition == nil {
 		return nil
 	}
-	return decisionOrNil(d, e.Schedule)
+	encoded := decisionOrNil(d, e.Schedule)
+	if encoded == nil && feature.Has(e.Version, feature.Steps) && e.steppedBack() {
+		return &orrerypb.Decision{NextNs: e.State.GetNextNs()}
+	}
+	return encoded
+}
+
+// steppedBack reports whether the stored job was written or decided at a time that is ahead again.
+func (e jobEdit) steppedBack() bool {
+	latest := wire.Time(max(e.State.GetLastDecidedNs(), e.Definition.Record.GetCreatedNs()))
+	latest = later(latest, e.Catalog.LastEdit(e.Definition))
+	return latest.Sub(e.at) > e.Config.MisfireAfter
 }
 
 // withDroppedKeys returns a request with the rules of the stored job, and its newer keys, if a member of an

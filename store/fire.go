@@ -58,6 +58,9 @@ func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBe
 	if c.revised && (len(j.def.calendars) > 0 || decides(settle)) {
 		return outdatedByRevision()
 	}
+	if c.racesWithMove(j, settle) {
+		return apply.Outdated("job %q: its next due time is being moved, as the time has stepped back", j.Name)
+	}
 	if decides(settle) {
 		if refused := checkDecision(j, settle); refused != nil {
 			return refused
@@ -78,6 +81,15 @@ func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBe
 		return apply.Outdated("job %q was decided up to a later time than the next due time of the write", j.Name)
 	}
 	return nil
+}
+
+// racesWithMove reports whether a write was computed from a next due time that the leader has moved since, or has yet
+// to examine. After a step back, a write names that time in a decision without due times.
+func (c *transaction) racesWithMove(j *job, settle *orrerypb.Decision) bool {
+	if settle == nil || decides(settle) || !c.Has(feature.Steps) {
+		return false
+	}
+	return settle.NextNs != j.NextNs || (c.Meta.ClockSet != 0 && c.Meta.Zones == "")
 }
 
 // settle decides the due times before a write of the job.

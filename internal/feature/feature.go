@@ -152,6 +152,7 @@ const (
 	ItemRows      // items continue in the next job, and can be handled alone; canaries; member_of
 	Approvals     // runs wait for a person
 	Claims        // a ping waits for all past due times; an edit can add some before the one that it has claimed
+	Steps         // edits and notifications follow a step of the time; an early run that is skipped is due again
 	ReplacerFirst // no booking takes the room that a run has made by replacing another
 	ExactSpans    // the due times of a new schedule do not count as fired between those of the former
 )
