@@ -6,9 +6,6 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/internal/attention"
-	"github.com/orrery-scheduler/orrery/internal/gate"
-	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -389,61 +386,6 @@ var leaderActors = []string{
 }
 
 const numUntimed = 2
-
-// interested returns the leader's actors that need an event. Skips are frequent, and only concern the Dispatcher
-// if the execution may have waited in one of its lines.
-func interested(e *orrerypb.Event) []string {
-	// A repair that is withdrawn may have slots that wait for members.
-	if e.GetKind() == store.EventSkipped && (e.GetLined() || e.GetReason() == string(orrery.ReasonResumed)) {
-		return []string{DispatcherName}
-	}
-	if e.GetKind() == store.EventWaiting && e.GetReason() != "" { // it waits again, with other timers
-		return []string{DispatcherName, SchedulerName}
-	}
-	return interests[e.GetKind()]
-}
-
-// interests lists the leader's actors that need each kind of event. Kinds that are not listed
-// result from their own actions.
-var interests = map[string][]string{
-	store.EventJobPut:              {SchedulerName, DispatcherName},
-	store.EventJobEnabled:          {SchedulerName},
-	store.EventDueAgain:            {SchedulerName},
-	store.EventUnpaused:            {SchedulerName},
-	store.EventConfigSet:           {SchedulerName, DispatcherName},
-	store.EventVersionRaised:       {DispatcherName},
-	store.EventExecutionCreated:    {SchedulerName, DispatcherName}, // its deadlines, and its place in the queue
-	store.EventBackoffSet:          {SchedulerName},
-	store.EventExecutionReady:      {DispatcherName},
-	store.EventHeld:                {DispatcherName, SchedulerName}, // its timers have a new revision
-	store.EventHoldEnded:           {SchedulerName},                 // its deadline
-	store.EventFileSeen:            {DispatcherName},
-	store.EventLeftLine:            {DispatcherName},
-	store.EventExecutionClosed:     {DispatcherName, NotifierName},
-	store.EventCancelling:          {DispatcherName},
-	store.EventAttemptAssigned:     {DispatcherName, NotifierName},
-	store.EventAttemptEnded:        {DispatcherName},
-	store.EventAttemptLost:         {DispatcherName},
-	store.EventAttemptWithdrawn:    {DispatcherName, SchedulerName}, // its slot may be due immediately
-	store.EventAttemptResumed:      {DispatcherName, SchedulerName}, // its execution has timers again
-	store.EventSlotDue:             {DispatcherName},
-	store.EventSlotsHeld:           {DispatcherName, SchedulerName}, // its deadline stops or continues
-	store.EventSlotsStopped:        {DispatcherName},
-	store.EventWatched:             {SchedulerName},
-	store.EventReleased:            {SchedulerName}, // its deadline
-	store.EventFinishWatched:       {SchedulerName},
-	store.EventLate:                {NotifierName},
-	store.EventMissed:              {NotifierName},
-	gate.EventAsked:                {NotifierName},
-	attention.EventStuck:           {NotifierName},
-	store.EventSlow:                {NotifierName},
-	store.EventBookingsDue:         {SchedulerName},
-	store.EventWatchesChanged:      {DispatcherName},
-	placement.EventTestHolds:       {DispatcherName},
-	placement.EventTestReleased:    {DispatcherName},
-	store.EventOutboxAdded:         {ChainName},
-	store.EventNotificationDropped: {NotifierName},
-}
 
 func (s *Store) openSnapshot(id uint64) {
 	s.dropSnapshot()

@@ -61,6 +61,9 @@ func (c *transaction) takeFire(j *job, previous, due int64) bool {
 	if c.Has(feature.FiredOnce) {
 		c.addFired(j, previous, due)
 	}
+	if c.Has(feature.Steps) && RanEarly(j.JobState, due) { // its early run was skipped: nothing is left to repeat
+		j.Early = fired.Spans(j.Early).Without(c.At, due, due)
+	}
 	return true
 }
 
@@ -82,12 +85,34 @@ func (c *transaction) addFired(j *job, previous, due int64) {
 
 // unfire takes back the record of a due time whose execution was skipped without an attempt.
 func (c *transaction) unfire(j *job, x *execution) {
-	if !hasDueTime(x) || x.SkippedToNs != 0 || x.Early ||
-		hasStarted(x.ExecutionRecord) || !HasFired(j.JobState, x.DueNs) {
+	if !hasDueTime(x) || x.SkippedToNs != 0 || hasStarted(x.ExecutionRecord) || !HasFired(j.JobState, x.DueNs) {
 		return
+	}
+	if x.Early {
+		if !c.mayUnfireEarly(j, x) {
+			return
+		}
+		if x.DueNs > c.At && (j.NextNs == 0 || j.NextNs > x.DueNs) {
+			c.Meta.Zones = "" // the leader then examines all due times, and moves the head back
+		}
 	}
 	j.Fired = fired.Spans(j.Fired).Without(c.At, x.DueNs, x.DueNs)
 	c.saveJob(j)
+}
+
+// mayUnfireEarly reports whether no other run can have had the due time of an early one. A rerun fires it again, and
+// what a restore skips may have run elsewhere.
+func (c *transaction) mayUnfireEarly(j *job, x *execution) bool {
+	if !c.Has(feature.Steps) || c.restoring || !RanEarly(j.JobState, x.DueNs) {
+		return false
+	}
+	return !slices.ContainsFunc(append(openIDs(c.Tx, j.Uid), keptIDs(c.Tx, j.Uid)...), func(id uint64) bool {
+		if id <= x.Id {
+			return false
+		}
+		later := c.execution(id)
+		return later != nil && hasDueTime(later) && later.DueNs == x.DueNs
+	})
 }
 
 // skipsFired reports whether the due times that a decision skips have all fired early.

@@ -373,7 +373,10 @@ func (w *timekeeping) decided(j *job, due int64, by time.Duration, decisions []*
 		}
 		return
 	}
-	if j.hadFired(due, point{}) {
+	wasOpen := slices.ContainsFunc(j.fired[due], func(x *execution) bool { // when its due time came; it was skipped later
+		return x.closed.stamp >= due && x.closed.at >= at-w.skew && !x.undone.happened()
+	})
+	if wasOpen || j.hadFired(due, point{}) {
 		return // it fired early, which checkJob judges
 	}
 	w.violation(at, "%s was due at %s and was never decided, although %s", j.name, moment(at), although)

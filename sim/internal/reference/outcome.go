@@ -60,6 +60,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 		return
 	}
 	r.ended = s.Now
+	s.unclaimSkipped(r)
 	if r.Def.Elsewhere && outcome != Skipped {
 		j.remember(r)
 	}
