@@ -122,6 +122,7 @@ type notice struct {
 	step  noticeStep
 	tries int
 	from  time.Duration // by Boot; when waiting: earliest time to send; when sent: timeout; when held: since
+	until time.Duration // by Boot, which no step of the time moves: when it is given up
 	gone  bool          // the state has dropped it
 	next  *notice       // the next one about the execution, held until this one is done
 }
@@ -292,6 +293,8 @@ func (n *Notifier) rowsRead(rows []*orrerypb.Notification) {
 	n.fresh = false
 	for _, row := range rows {
 		fresh := &notice{row: row, lanes: lanesOf(row), from: n.env.Boot()}
+		age := max(0, n.clock.now().Sub(wire.Time(row.GetAtNs())))
+		fresh.until = fresh.from + noticeKept - age
 		n.notices[row.GetId()] = fresh
 		n.last = row.GetId()
 		held := n.hold(fresh)
@@ -449,7 +452,7 @@ func (n *Notifier) answered(m NotifyDone) {
 
 // failed schedules a retry, or gives up.
 func (n *Notifier) failed(notice *notice, m NotifyDone) {
-	left := noticeKept - n.clock.now().Sub(wire.Time(notice.row.GetAtNs()))
+	left := notice.until - n.env.Boot()
 	if next := notice.next; next != nil {
 		left = min(left, next.from+supersededKept-n.env.Boot())
 	}

@@ -69,6 +69,9 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 	if c.Meta.LastAtNs-now > int64(c.s.Config().MisfireAfter) {
 		c.Meta.Zones = "" // the leader then examines all due times: decided ones may be in the future
 	}
+	if c.Has(feature.Steps) {
+		c.notices().Redate(move)
+	}
 	c.dismissEarly(now)
 	c.redateBookings(now, c.Meta.LastAtNs)
 	c.Meta.LastAtNs = now

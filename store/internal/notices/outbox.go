@@ -63,6 +63,16 @@ func (o Outbox) Remove(id uint64) *orrerypb.Notification {
 	return n
 }
 
+// Redate lets move change the time of each row, so that a step of the cluster's time does not change its age.
+func (o Outbox) Redate(move func(ns *int64)) {
+	for _, id := range records.AllIDs(o.Tx, records.Notifications.Prefix) {
+		key := records.Notifications.Key(id)
+		n := records.Load[orrerypb.Notification](o.Tx, key)
+		move(&n.AtNs)
+		o.Tx.Put(key, records.Encode(n))
+	}
+}
+
 // Commands has the command with which the leader drains the outbox.
 var Commands = []apply.Row[Outbox]{apply.Declare(apply.Command[Outbox, *orrerypb.Drained]{
 	Since:     feature.Basics,
