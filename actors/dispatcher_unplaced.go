@@ -56,7 +56,12 @@ func (d *Dispatcher) waitedBefore(x *orrerypb.ExecutionRecord) time.Duration {
 	if x.GetReadyNs() == 0 || d.lastAt.IsZero() {
 		return 0
 	}
-	return max(0, min(d.lastAt.Sub(wire.Time(x.GetReadyNs())), d.misfireAfter()-freshBeats*d.config.HeartbeatEvery))
+	ready := wire.Time(x.GetReadyNs())
+	waited := d.lastAt.Sub(ready)
+	if d.clock.Known() {
+		waited = min(waited, d.clock.now().Sub(ready)) // earlier leaders may have been ahead
+	}
+	return max(0, min(waited, d.misfireAfter()-freshBeats*d.config.HeartbeatEvery))
 }
 
 // awaitMember starts the timeout of a waiting execution.
