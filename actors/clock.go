@@ -178,7 +178,7 @@ func (d *Dispatcher) adoptTime(h *orrerypb.Heartbeat) {
 // findTime computes the time from the members' clocks when no server knows it, because they all
 // have just started. It needs a majority of the servers, and takes the median. Between two middle
 // clocks, the last stamp in the log decides: a clock that is behind that stamp is wrong, and if
-// only one clock is shortly after it, that clock is right. Otherwise the longer uptime decides.
+// only one clock is shortly after it, that clock is right. Otherwise see breaksTie.
 func (d *Dispatcher) findTime() {
 	raising := d.raiseEmptyState()
 	if raising || !d.heardMajority() {
@@ -194,11 +194,21 @@ func (d *Dispatcher) findTime() {
 	})
 	median, other := all[(len(all)-1)/2], all[len(all)/2]
 	decided := median.at.Sub(d.lastAt) <= nearStamp && other.at.Sub(d.lastAt) > nearStamp
-	if median.at.Before(d.lastAt.Add(-d.config.MaxClockSkew)) || (!decided && median.uptime < other.uptime) {
+	if median.at.Before(d.lastAt.Add(-d.config.MaxClockSkew)) || (!decided && d.breaksTie(other, median)) {
 		median = other
 	}
 	median.clock.agreed = true // if it is set back, that is a correction
 	d.setClock(Clock{Wall: median.at, Boot: d.env.Boot()})
+}
+
+// breaksTie reports whether one middle clock is preferred to the other: it has the longer uptime. But a single server
+// does not wait for its workers, so it keeps its own clock against one that differs, whichever it has heard so far.
+func (d *Dispatcher) breaksTie(one, other reading) bool {
+	hasOwn := one.clock == &d.ownClock || other.clock == &d.ownClock
+	if hasOwn && len(d.log.Servers()) == 1 && one.at.Sub(other.at).Abs() > d.config.MaxClockSkew {
+		return one.clock == &d.ownClock
+	}
+	return one.uptime > other.uptime
 }
 
 func (d *Dispatcher) heardMajority() bool {
