@@ -2,6 +2,7 @@ package promise
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -119,10 +120,8 @@ func (w *dueWalk) written(v *version) {
 	}
 	w.schedule = w.parse(v)
 	w.cursor = max(v.stamp, w.latest)
-	if only := w.onlyDue(); !v.toggle && only != 0 && only <= v.stamp && only > w.latest {
-		if late := w.schedule.Misfire(v.def.MisfirePolicy(v.config)).After; v.stamp-only < int64(late) {
-			w.cursor = only - 1
-		}
+	if only := w.onlyDue(v); !v.toggle && only > w.latest {
+		w.cursor = only - 1
 	}
 }
 
@@ -139,17 +138,18 @@ func (w *dueWalk) parse(v *version) *orrery.Schedule {
 	return schedule.Reaching(wire.Time(v.reach))
 }
 
-// onlyDue returns the due time of a schedule with only one, such as @at; 0: it has none or
-// more.
-func (w *dueWalk) onlyDue() int64 {
+// onlyDue returns the due time of a schedule with only one, such as @at, if it had just passed when a version was
+// written; otherwise 0.
+func (w *dueWalk) onlyDue(v *version) int64 {
 	if w.schedule == nil {
 		return 0
 	}
-	due := w.schedule.Next(time.Time{})
-	if due.IsZero() || !w.schedule.Next(due).IsZero() {
+	late := w.schedule.Misfire(v.def.MisfirePolicy(v.config)).After
+	due := w.next(v.stamp - int64(late))
+	if due == 0 || due > v.stamp || w.next(due) != 0 || w.next(math.MinInt64) != due {
 		return 0
 	}
-	return due.UnixNano()
+	return due
 }
 
 // next returns the first due time after a stamp, or 0.
@@ -481,6 +481,8 @@ func (t *checker) checkSkip(x *execution) {
 	if x.reason == orrery.ReasonUnmet { // the end of a backfill also skips the runs of a job that is being deleted
 		allowed = x.waitsAt(x.closed) &&
 			(t.tooLate(x, x.closed, x.version.def.WaitLimit()) || (x.backfill != nil && x.backfill.stuck(x.closed)))
+	} else if x.reason == orrery.ReasonStartDeadline { // it also holds for an attempt that outlives its job
+		allowed = x.version != nil && t.tooLate(x, x.closed, x.version.def.StartDeadline)
 	} else if v := x.skippedBy; v != nil {
 		switch x.reason {
 		case orrery.ReasonOverlap:
@@ -507,8 +509,6 @@ func (t *checker) checkSkip(x *execution) {
 			allowed = t.unansweredTooLong(x)
 		case orrery.ReasonUnplaced:
 			allowed = mayGiveUp(x)
-		case orrery.ReasonStartDeadline:
-			allowed = x.version != nil && t.tooLate(x, x.closed, x.version.def.StartDeadline)
 		}
 	}
 	switch {

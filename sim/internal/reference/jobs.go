@@ -30,7 +30,7 @@ func (s *Scheduler) PutKeeping(def scenario.Job, former FormerRules) (*Job, erro
 	j.editors = append(without(j.editors, s.Author), s.Author)
 	j.leastHistory = min(cmp.Or(j.leastHistory, v.History), v.History)
 	s.edit(j, v)
-	if !j.dueOnce() {
+	if !j.dueOnce() && !s.daysLeaveOne(j) {
 		return j, nil
 	}
 	only := s.dueAfter(j, s.Now-day)
@@ -96,6 +96,20 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 func (j *Job) dueOnce() bool {
 	return j.Schedule.Kind == scenario.AtOnce ||
 		(j.Expires != Never && (j.StartsAt != 0 || j.Schedule.Kind == scenario.Every))
+}
+
+// daysLeaveOne reports whether the days of a job leave it a single due time, which has just passed.
+func (s *Scheduler) daysLeaveOne(j *Job) bool {
+	const century = 36525 * day // further than any date that a scenario names
+	if len(j.Days.Only) == 0 || j.Schedule.Kind != scenario.Cron {
+		return false
+	}
+	due := s.dueAfter(j, s.Now-s.misfireAfter())
+	if due > s.Now || s.dueAfter(j, due) != Never {
+		return false
+	}
+	times, _ := s.readCron(s.specOf(j), century) // it was read when the job was written
+	return s.nextOf(times, due) >= j.Expires && s.nextOf(times, -century) == due
 }
 
 func sameTimes(a, b scenario.Job) bool {
