@@ -8,7 +8,7 @@ import "math"
 func calendar(t *checker) {
 	for _, j := range t.ledger().jobs {
 		if t.covers(j.name) {
-			w := &calendarWalk{checker: t, job: j}
+			w := &calendarWalk{checker: t, job: j, latest: j.initial.GetLastDecidedNs()}
 			w.walk()
 		}
 	}

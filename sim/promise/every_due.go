@@ -24,7 +24,7 @@ const (
 func everyDueDecidedOnce(t *checker) {
 	for _, j := range t.ledger().jobs {
 		if t.covers(j.name) {
-			w := &dueWalk{checker: t, job: j}
+			w := &dueWalk{checker: t, job: j, latest: j.initial.GetLastDecidedNs()}
 			w.walk()
 			w.report()
 		}
