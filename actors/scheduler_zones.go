@@ -65,7 +65,7 @@ func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
 	switch {
 	case schedule == nil:
 		return head
-	case job.Last.Sub(now) > s.maxAhead, s.skippedEarly(job, now):
+	case job.Last.Sub(now) > s.maxAhead, s.skippedEarly(job, now), s.dueAgain(job, head, now):
 		s.env.Emit(ProbeClockBarredDues)
 		return s.firstUnfired(job, now)
 	case head.IsZero(), head.After(now) && later(written, created).Sub(now) > s.maxAhead: // by a clock that was ahead
@@ -96,4 +96,13 @@ func (s *Scheduler) firstUnfired(job store.NextDue, now time.Time) time.Time {
 		next = schedule.Next(next)
 	}
 	return next
+}
+
+// dueAgain reports whether a job's head is past a due time in the future whose early run was skipped.
+func (s *Scheduler) dueAgain(job store.NextDue, head, now time.Time) bool {
+	if len(job.State.GetEarly()) == 0 {
+		return false
+	}
+	first := s.firstUnfired(job, now)
+	return store.RanEarly(job.State, wire.Nanos(first)) && (head.IsZero() || first.Before(head))
 }
