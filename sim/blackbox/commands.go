@@ -8,7 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/internal/reference"
 	"github.com/orrery-scheduler/orrery/sim/promise"
-	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // commit takes the reference through an entry of the log, and compares the effects.
@@ -52,6 +51,9 @@ func (j *judge) request(entry *promise.Commit, c *orrerypb.Command, a *orrerypb.
 	settle := cmp.Or(c.GetPutJob().GetSettle(), c.GetSetEnabled().GetSettle(), c.GetDeleteJob().GetSettle())
 	if !j.steady && settle.GetSkippedReason() == "paused" && settle.GetSkippedPause() == "" {
 		defer j.ref.PauseAll(j.ref.PauseAll(true)) // the edit has waited for the cluster since the schedule was paused
+	}
+	if slices.ContainsFunc(settledBy(c), j.followsFormerSettings) {
+		defer j.useFormerSettings()()
 	}
 	j.unreadable = j.define(entry, c, a)
 	switch body := c.GetBody().(type) {
@@ -219,8 +221,7 @@ func (j *judge) fire(item *orrerypb.FireItem, e *effects) {
 		return
 	}
 	if j.followsFormerSettings(d) {
-		defer func(current scenario.Cluster) { j.ref.Settings = current }(j.ref.Settings)
-		j.ref.Settings = j.formerSettings
+		defer j.useFormerSettings()()
 	}
 	if d.GetSkippedToNs() != 0 {
 		j.ref.Fire(job, j.time(d.GetSkippedToNs()))
@@ -236,6 +237,30 @@ func (j *judge) fire(item *orrerypb.FireItem, e *effects) {
 			}
 		}
 	}
+}
+
+// settledBy returns the decisions with which a command settles the due times of the jobs that it writes. Some are nil.
+func settledBy(c *orrerypb.Command) []*orrerypb.Decision {
+	all := []*orrerypb.Decision{
+		c.GetPutJob().GetSettle(),
+		c.GetSetEnabled().GetSettle(),
+		c.GetDeleteJob().GetSettle(),
+		c.GetRenameJob().GetSettle(),
+	}
+	for _, put := range c.GetWriteJobs().GetPuts() {
+		all = append(all, put.GetSettle())
+	}
+	for _, deletion := range c.GetWriteJobs().GetDeletes() {
+		all = append(all, deletion.GetSettle())
+	}
+	return all
+}
+
+// useFormerSettings gives the reference the settings from before their latest change, until restore is called.
+func (j *judge) useFormerSettings() (restore func()) {
+	current := j.ref.Settings
+	j.ref.Settings = j.formerSettings
+	return func() { j.ref.Settings = current }
 }
 
 // followsFormerSettings reports whether a decision was computed just before misfire_after changed: it treats a due
