@@ -216,9 +216,9 @@ func (g *Gateway) refuse(r *clientRequest, m JobRead, err error) {
 
 // settlesDues reports whether a write also decides due times.
 func settlesDues(c *orrerypb.Command) bool {
-	return c.GetPutJob().GetSettle() != nil ||
-		c.GetDeleteJob().GetSettle() != nil ||
-		c.GetSetEnabled().GetSettle() != nil
+	return c.GetPutJob().GetSettle().GetDueNs() != 0 ||
+		c.GetDeleteJob().GetSettle().GetDueNs() != 0 ||
+		c.GetSetEnabled().GetSettle().GetDueNs() != 0
 }
 
 // propose submits a command with the leader's stamp and the client's request id.
