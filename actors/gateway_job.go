@@ -73,7 +73,7 @@ func (e jobEdit) encode(d orrery.Decision) *orrerypb.Decision {
 func (e jobEdit) steppedBack() bool {
 	latest := wire.Time(max(e.State.GetLastDecidedNs(), e.Definition.Record.GetCreatedNs()))
 	latest = later(latest, e.Catalog.LastEdit(e.Definition))
-	return latest.Sub(e.at) > e.Config.MisfireAfter
+	return latest.Sub(e.at) > e.Config.MisfireAfter || decidedEarly(e.State, e.at)
 }
 
 // withDroppedKeys returns a request with the rules of the stored job, and its newer keys, if a member of an
@@ -306,10 +306,13 @@ func (e jobEdit) decided(settled orrery.Decision) time.Time {
 	return last
 }
 
-// firstDue returns the due time with which a new version begins, or zero. It follows all decided ones, except one that
-// a ping has claimed ahead.
+// firstDue returns the due time with which a new version begins, or zero. It follows all decided ones, except those that
+// are ahead because of a ping or a step back. Apply passes over those that have fired.
 func (e jobEdit) firstDue(s *orrery.Schedule, settled orrery.Decision) time.Time {
 	s = s.Reaching(e.at)
+	if decidedEarly(e.State, e.at) && feature.Has(e.Version, feature.Steps) {
+		return s.Next(e.at)
+	}
 	decided := e.decided(settled)
 	claimed := schedule.Claimed(e.State.GetLastDecidedNs(), e.State.GetPingNs(), wire.Nanos(e.at))
 	if claimed && feature.Has(e.Version, feature.Claims) {

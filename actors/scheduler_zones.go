@@ -65,7 +65,7 @@ func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
 	switch {
 	case schedule == nil:
 		return head
-	case job.Last.Sub(now) > s.maxAhead, s.skippedEarly(job, now), s.dueAgain(job, head, now):
+	case job.Last.Sub(now) > s.maxAhead, s.dueAgain(job, head, now):
 		s.env.Emit(ProbeClockBarredDues)
 		return s.firstUnfired(job, now)
 	case head.IsZero(), head.After(now) && later(written, created).Sub(now) > s.maxAhead: // by a clock that was ahead
@@ -74,15 +74,24 @@ func (s *Scheduler) movedDue(job store.NextDue, now time.Time) time.Time {
 	return schedule.Follow(head, job.Last, written, job.Moved)
 }
 
-// skippedEarly reports whether a due time that is still ahead was decided, and is known not to have fired. Unlike one
-// that may have run, it is due again however near it is.
-func (s *Scheduler) skippedEarly(job store.NextDue, now time.Time) bool {
-	claimed := schedule.Claimed(wire.Nanos(job.Last), job.State.GetPingNs(), wire.Nanos(now))
-	if !job.Last.After(now) || !job.State.GetFiredKnown() || claimed {
+// dueAgain reports whether a job's head is past a future due time that was skipped early, or whose early run was
+// skipped. Unlike one that may have run, it is due again however near it is.
+func (s *Scheduler) dueAgain(job store.NextDue, head, now time.Time) bool {
+	decided := decidedEarly(job.State, now)
+	if !decided && len(job.State.GetEarly()) == 0 {
 		return false
 	}
-	next := s.firstUnfired(job, now)
-	return !next.IsZero() && !next.After(job.Last)
+	first := s.firstUnfired(job, now)
+	if decided && !first.IsZero() && !first.After(job.Last) {
+		return true
+	}
+	return store.RanEarly(job.State, wire.Nanos(first)) && (head.IsZero() || first.Before(head))
+}
+
+// decidedEarly reports whether a step back has left decided due times of a job ahead, and it knows which have fired.
+func decidedEarly(j *orrerypb.JobState, now time.Time) bool {
+	last, at := j.GetLastDecidedNs(), wire.Nanos(now)
+	return last > at && j.GetFiredKnown() && !schedule.Claimed(last, j.GetPingNs(), at)
 }
 
 // maxPassed is how many fired due times a head passes over at once. Apply passes over the rest as they come.
@@ -96,13 +105,4 @@ func (s *Scheduler) firstUnfired(job store.NextDue, now time.Time) time.Time {
 		next = schedule.Next(next)
 	}
 	return next
-}
-
-// dueAgain reports whether a job's head is past a due time in the future whose early run was skipped.
-func (s *Scheduler) dueAgain(job store.NextDue, head, now time.Time) bool {
-	if len(job.State.GetEarly()) == 0 {
-		return false
-	}
-	first := s.firstUnfired(job, now)
-	return store.RanEarly(job.State, wire.Nanos(first)) && (head.IsZero() || first.Before(head))
 }

@@ -52,7 +52,7 @@ func (c *transaction) isCurrent(j *job, item *orrerypb.FireItem) bool {
 }
 
 // checkSettle rejects a write of a job that would lose due times. The write must decide all that have passed by its
-// stamp, and its next due time must be later than those.
+// stamp, and its next due time must be later than those, unless they are ahead.
 func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBefore int64) *orrerypb.Answer {
 	head, decided := dueOf(j.JobState), max(j.LastDecidedNs, notBefore)
 	if c.revised && (len(j.def.calendars) > 0 || decides(settle)) {
@@ -77,16 +77,22 @@ func (c *transaction) checkSettle(j *job, settle *orrerypb.Decision, next, notBe
 	switch {
 	case head != 0 && head <= c.At:
 		return apply.Outdated("job %q has due times that are to be decided before it is written", j.Name)
-	case next != 0 && next <= decided && !c.precedesClaim(j, next):
+	case next != 0 && next <= decided && !c.precedesClaim(j, next) && !(c.knowsOfStep(settle) && next > c.At):
 		return apply.Outdated("job %q was decided up to a later time than the next due time of the write", j.Name)
 	}
 	return nil
 }
 
+// knowsOfStep reports whether a write was computed after a step back. It then has a decision without due times, which
+// names the job's next due time.
+func (c *transaction) knowsOfStep(settle *orrerypb.Decision) bool {
+	return settle != nil && !decides(settle) && c.Has(feature.Steps)
+}
+
 // racesWithMove reports whether a write was computed from a next due time that the leader has moved since, or has yet
-// to examine. After a step back, a write names that time in a decision without due times.
+// to examine.
 func (c *transaction) racesWithMove(j *job, settle *orrerypb.Decision) bool {
-	if settle == nil || decides(settle) || !c.Has(feature.Steps) {
+	if !c.knowsOfStep(settle) {
 		return false
 	}
 	return settle.NextNs != j.NextNs || (c.Meta.ClockSet != 0 && c.Meta.Zones == "")

@@ -144,6 +144,9 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 	if former != nil {
 		record.Version = c.nextVersion(j.Version, c.predatesRestore(j))
 		record.CreatedNs = former.Record.CreatedNs
+		if c.Has(feature.Steps) {
+			c.undecide(j, next)
+		}
 	}
 	j.def = c.s.define(c.s.shown(c.Tx, record))
 	j.Version = record.Version
@@ -157,9 +160,6 @@ func (c *transaction) setVersion(j *job, record *orrerypb.JobRecord, next int64)
 			c.leaveScope(j)
 		}
 		j.Scope = j.def.Job.Scope()
-	}
-	if c.precedesClaim(j, next) {
-		c.overtakeClaim(j)
 	}
 	c.setHead(j, next)
 	j.Over = j.Over && staysOver(former, j.def)

@@ -527,11 +527,7 @@ func (r *reader) written(e *orrerypb.Event) {
 		v.toggle = true
 		v.def.Disabled = e.GetKind() == store.EventJobDisabled
 	}
-	if n := len(j.decisions); n > 0 {
-		d := j.decisions[n-1]
-		claimed := d.version != nil && d.version.def.Elsewhere() && v.next < d.last()
-		v.overtakes = v.stamp < v.next && (claimed || (d.seq < j.rerun.seq && v.next <= d.last()))
-	}
+	v.overtakes = j.isOvertakenBy(v)
 	j.versions = append(j.versions, v)
 	r.facts = append(r.facts, fact{point: r.point, written: v})
 }
