@@ -38,6 +38,17 @@ func TestIgnoredKeysAreNoticedWithoutAReference(t *testing.T) {
 	}
 }
 
+func TestABackfillOfARenamedJobIsJudgedWithoutAReference(t *testing.T) {
+	s := parse(t, `members 1 server
+lasts 1m
+job a cron "0 0 2 * * *" takes 2s
+job b cron "0 0 2 * * *" waits for a
+at 10s backfill a, b dates 2026-01-01..2026-01-01
+at 30s rename job a to c
+knob ignore-wait-for`)
+	wantOnlyTheKnobToBreak(t, s, "waits")
+}
+
 func wantOnlyTheKnobToBreak(t *testing.T, s *scenario.Scenario, name string) {
 	t.Helper()
 	p, _ := promise.Find(name)

@@ -52,7 +52,10 @@ func (r *reader) booked(j *job, e *orrerypb.Event) {
 // job has room, and that each complete file and each message is booked once.
 func booked(t *checker) {
 	if t.Opening != nil {
-		return // earlier keys are not known
+		if slices.ContainsFunc(t.ledger().executions, func(x *execution) bool { return x.cause == orrery.CauseBooking }) {
+			t.noteOnce("earlier keys are not known")
+		}
+		return
 	}
 	w := newTimekeeping(t)
 	for i := range t.Commits {

@@ -10,8 +10,8 @@ import (
 // to the runs of today, and that none of its runs is stranded.
 func backfilled(t *checker) {
 	for _, b := range t.ledger().backfills {
-		for _, name := range b.request.GetNames() {
-			if v := t.ledger().named(name, b.point); v != nil && t.covers(name) {
+		for _, j := range t.ledger().jobs {
+			if v := j.versionAt(b.point); v != nil && b.names(v) && t.covers(j.name) {
 				t.checkDues(b, v)
 			}
 		}
@@ -32,11 +32,16 @@ func backfilled(t *checker) {
 	}
 }
 
+// names reports whether a backfill asks for a job, by the name that it has in a version.
+func (b *backfill) names(v *version) bool { return slices.Contains(b.request.GetNames(), v.def.Name) }
+
 // includes reports whether a backfill names a job, or one that it runs after.
 func (t *checker) includes(b *backfill, name string) bool {
 	v := t.ledger().named(name, b.point)
-	return slices.Contains(b.request.GetNames(), name) ||
-		(v != nil && slices.ContainsFunc(v.def.Needs, func(n orrery.Need) bool { return t.includes(b, n.Job) }))
+	if v == nil {
+		return false
+	}
+	return b.names(v) || slices.ContainsFunc(v.def.Needs, func(n orrery.Need) bool { return t.includes(b, n.Job) })
 }
 
 // checkDues compares the runs of a job in a backfill with the due times of its dates, by the calendars of that moment.

@@ -45,7 +45,11 @@ const (
 // required, once, as soon as there is a reason although they are as short as they may be.
 func latenessReported(t *checker) {
 	if t.Opening != nil {
-		return // earlier run times are not known
+		promises := func(v *version) bool { return v.def.FinishBy != "" }
+		if slices.ContainsFunc(t.ledger().jobs, func(j *job) bool { return slices.ContainsFunc(j.versions, promises) }) {
+			t.noteOnce("earlier run times are not known")
+		}
+		return
 	}
 	w := newTimekeeping(t)
 	byName := map[string][]warning{}
