@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -45,11 +46,7 @@ func (r *Run) build() (h *promise.History, missing string) {
 	for _, l := range h.Leaders {
 		h.End = max(h.End, l.To) // nothing is expected to run without a leader
 	}
-	state, start, missing := r.opening()
-	if state != nil {
-		defer state.Close()
-		r.commit(h, state, start)
-	}
+	missing = r.addLog(h)
 	h.Members = r.Members()
 	h.Processes = r.allProcesses(h)
 	h.Faults, h.Crashes = r.faults()
@@ -98,13 +95,39 @@ func (r *Run) leaderships() []promise.Leadership {
 	return all
 }
 
-// opening returns a recorded state, and its time, from which the log is complete up to its newest entry. The state is
-// nil if there is none.
-func (r *Run) opening() (state *store.State, at time.Duration, missing string) {
+// addLog adds the latest unbroken part of the log that follows a recorded state, and describes the rest.
+func (r *Run) addLog(h *promise.History) (missing string) {
 	if len(r.entries) == 0 {
-		return nil, 0, "no server's recording contains a log entry"
+		return "no server's recording contains a log entry"
 	}
-	first := r.newest
+	for _, last := range slices.Backward(slices.Sorted(maps.Keys(r.entries))) {
+		if r.entries[last+1] != nil {
+			continue
+		}
+		state, start := r.opening(last)
+		if state == nil {
+			continue
+		}
+		var parts []string
+		if state.Index() > 0 {
+			parts = append(parts, "the log before "+clock(start))
+		}
+		if last < r.newest {
+			h.End = r.entries[last].At
+			h.Stopped = true
+			parts = append(parts, "the checks stop at a restore or a gap in the log, at "+clock(h.End))
+		}
+		r.commit(h, state, start, last)
+		state.Close()
+		return strings.Join(parts, "; ")
+	}
+	return "no recorded state precedes the recorded log entries"
+}
+
+// opening returns a recorded state, and its time, from which the log is complete up to an index. The state is nil if
+// there is none.
+func (r *Run) opening(last uint64) (state *store.State, at time.Duration) {
+	first := last
 	for r.entries[first-1] != nil {
 		first--
 	}
@@ -128,25 +151,21 @@ func (r *Run) opening() (state *store.State, at time.Duration, missing string) {
 		if err != nil {
 			continue // replaying that life reports the error
 		}
-		if index := state.Index(); index+1 < first || index >= r.newest {
+		if index := state.Index(); index+1 < first || index >= last {
 			state.Close()
 			continue
 		}
 		for _, m := range members {
 			r.addInitial(m)
 		}
-		at := r.since(p.Header.At)
-		if state.Index() > 0 {
-			missing = fmt.Sprintf("the log before %s", clock(at))
-		}
-		return state, at, missing
+		return state, r.since(p.Header.At)
 	}
-	return nil, 0, "no recorded state precedes the recorded log entries"
+	return nil, 0
 }
 
 // beginsBeforeStart reports whether the first stamp in the log from an index on is before r.Start.
 func (r *Run) beginsBeforeStart(index uint64) bool {
-	for ; index <= r.newest; index++ {
+	for ; r.entries[index] != nil; index++ {
 		e, _ := wire.DecodeEntry(r.entries[index].content) // an actor has decoded it
 		for _, command := range e.GetCommands() {
 			if command.GetAtNs() != 0 {
@@ -161,11 +180,11 @@ func (r *Run) beginsBeforeStart(index uint64) bool {
 // faster. The leader's timestamp is used instead.
 const maxCommitDelay = 250 * time.Millisecond
 
-// commit applies the recorded log to state.
-func (r *Run) commit(h *promise.History, state *store.State, start time.Duration) {
+// commit applies the recorded log to state, up to an index.
+func (r *Run) commit(h *promise.History, state *store.State, start time.Duration, last uint64) {
 	h.Opening = promise.OpeningOf(state, start)
 	first := state.Index() + 1
-	for i := first; i <= r.newest; i++ {
+	for i := first; i <= last; i++ {
 		e := r.entries[i]
 		if _, err := h.Commit(state, e.At, i, e.Term, e.content); err != nil {
 			panic(fmt.Sprintf("merge: entry %d, which an actor has already decoded: %v", i, err))
@@ -173,7 +192,7 @@ func (r *Run) commit(h *promise.History, state *store.State, start time.Duration
 	}
 	r.stamp(h.Commits)
 	for i := range h.Logged {
-		if e := &h.Logged[i]; e.Index >= first {
+		if e := &h.Logged[i]; first <= e.Index && e.Index <= last {
 			e.At = min(e.At, h.Commits[e.Index-first].At)
 		}
 	}

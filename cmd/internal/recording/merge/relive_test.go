@@ -270,3 +270,22 @@ func TestTheTraceOfARecording(t *testing.T) {
 		t.Errorf("of %d records in %v %d have no cause", len(trace), lasted, loose)
 	}
 }
+
+// A restore leaves a gap in the log, and no recorded state after it.
+func TestTheLogBeforeAGapIsJudged(t *testing.T) {
+	parts, _ := relive(t)
+	r := read(t, parts)
+	last := r.newest / 2
+	r.entries[r.newest+1000] = r.entries[r.newest]
+	for i := last + 1; i <= r.newest; i++ {
+		delete(r.entries, i)
+	}
+	r.newest += 1000
+	h, missing := r.History()
+	if uint64(len(h.Commits)) != last || !strings.Contains(missing, "stop at a restore") {
+		t.Errorf("%d entries are known, want %d; missing: %q", len(h.Commits), last, missing)
+	}
+	if judged := r.Judge(); !judged.Kept {
+		t.Errorf("%+v", judged.Verdicts)
+	}
+}
