@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kballard/go-shellquote"
 
@@ -206,13 +207,21 @@ func endingOf(record *orrerypb.ExecutionRecord) string {
 	return ""
 }
 
-func (s *survey) whyLate(k *concern, job orrery.Job) string {
-	promise := "its finish_by"
-	if job.FinishBy != "" {
-		promise += " " + job.FinishBy + " " + cmp.Or(job.Timezone, s.zone, "UTC")
+// finishBy names the promise of a job to end by a time. The job may have been edited since.
+func (s *survey) finishBy(job orrery.Job, by time.Time) string {
+	switch {
+	case job.FinishBy == "":
+		return "its finish_by"
+	case !job.FinishAfter(by.Add(-1), orrery.ClusterConfig{Zone: s.zone}).Equal(by):
+		return "its former finish_by"
 	}
-	promise += " for " + orrery.Date(k.Late.GetDate()).String()
-	if s.now.Before(wire.Time(k.Late.GetByNs())) {
+	return "its finish_by " + job.FinishBy + " " + cmp.Or(job.Timezone, s.zone, "UTC")
+}
+
+func (s *survey) whyLate(k *concern, job orrery.Job) string {
+	by := wire.Time(k.Late.GetByNs())
+	promise := s.finishBy(job, by) + " for " + orrery.Date(k.Late.GetDate()).String()
+	if s.now.Before(by) {
 		promise += " cannot hold"
 	} else {
 		promise += " has passed"

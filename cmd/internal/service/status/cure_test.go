@@ -1,0 +1,21 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+func TestAnEditedFinishByIsNotSaidToHavePassed(t *testing.T) {
+	s := &survey{zone: "Europe/Berlin"}
+	missed := time.Date(2026, 1, 5, 5, 0, 0, 0, time.UTC)
+	for current, want := range map[string]string{
+		"06:00": "its finish_by 06:00 Europe/Berlin",
+		"09:00": "its former finish_by",
+	} {
+		if got := s.finishBy(orrery.Job{FinishBy: current}, missed); got != want {
+			t.Errorf("with %s: got %q, want %q", current, got, want)
+		}
+	}
+}
