@@ -66,11 +66,12 @@ func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p orrery.Pause, 
 		if j.head.IsZero() || !p.CoversJob(j.name, j.scope) || ctx.Err() != nil {
 			continue
 		}
-		first := j.schedule.Next(slices.MaxFunc([]time.Time{from, j.head}, time.Time.Compare).Add(-1))
+		own := others.OfJob(j.name, j.scope)
+		first := j.firstHeld(own, from, end)
 		if first.IsZero() || !first.Before(end) {
 			continue
 		}
-		pauses := slices.Concat(ending, others.OfJob(j.name, j.scope))
+		pauses := slices.Concat(ending, own)
 		key := alike{j.schedule, j.policy, first, namesOf(pauses)}
 		h, ok := known[key]
 		if !ok {
@@ -103,6 +104,16 @@ func HeldBy(ctx context.Context, k gateway.Catalog, jobs []Job, p orrery.Pause, 
 	slices.SortStableFunc(all.Jobs, func(x, y api.HeldJob) int { return y.Lost - x.Lost })
 	all.Jobs, all.AllJobs = all.Jobs[:min(len(all.Jobs), maxAffected)], len(all.Jobs)
 	return all
+}
+
+// firstHeld returns the first due time that a window may hold. It takes over those of another pause that ends in it.
+func (j Job) firstHeld(others orrery.Pauses, from, end time.Time) time.Time {
+	before, paused := others.At(j.head)
+	takesOver := paused && before.Contains(from) && !before.Contains(end)
+	if takesOver || j.head.After(from) {
+		from = j.head
+	}
+	return j.schedule.Next(from.Add(-1))
 }
 
 // endingAt returns one window of a pause, as the scheduler will see it once it has ended. The pause of the schedule
