@@ -55,10 +55,11 @@ func (r *Run) hasList() bool {
 }
 
 // markedDone returns a row as a success, with some results in place of those that it has written.
+// It keeps the exit code of its last attempt.
 func (p *Part) markedDone(results map[string]string) *Part {
 	return &Part{
 		Item: p.Item, Member: p.Member, N: p.N, outcome: Succeeded,
-		result: Result{Results: merged(p.result.Results, results)},
+		result: Result{Exit: p.result.Exit, Results: merged(p.result.Results, results)},
 	}
 }
 

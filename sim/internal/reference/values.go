@@ -228,7 +228,7 @@ func (r *Run) result(name string) string {
 	parts := slices.Concat(r.carried, r.Parts)
 	if name == "exit_code" {
 		code := 0
-		for _, p := range parts {
+		for _, p := range r.Parts {
 			if p.outcome == r.Outcome {
 				code = cmp.Or(code, p.result.Exit)
 			}
