@@ -3,6 +3,7 @@ package reference
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -83,7 +84,7 @@ func (s *Scheduler) checkTurn(r *Run, names []string) error {
 			continue
 		}
 		lacked := s.lacks(other, before)
-		displaced := lacked == nil && !s.keptFrom(other, before) &&
+		displaced := lacked == nil && !s.keptFrom(other, before) && !s.keptForStarved(other, before) &&
 			(s.choose(c, after) == nil || s.lacks(other, after) != nil)
 		starved := len(lacked) == 1 &&
 			slices.ContainsFunc(lacked, func(name string) bool { return taken[site{"", name}] > 0 })
@@ -112,6 +113,21 @@ func (s *Scheduler) keptFrom(r *Run, used amounts) bool {
 		lacks := s.lacks(o, used)
 		return o.Phase == Ready && o.aheadOf(r) && len(lacks) == 1 && cluster[lacks[0]] > 0 &&
 			s.lacks(o, nil) == nil && s.choose(s.claimOf(o, nil), used) != nil
+	})
+}
+
+// keptForStarved reports whether a run cannot start because its resources are kept for one before it in the line, which
+// has been overtaken for too long.
+func (s *Scheduler) keptForStarved(r *Run, used amounts) bool {
+	return slices.ContainsFunc(s.line(), func(c claim) bool {
+		o := c.Run
+		waits := c.At <= s.Now && !o.holdsResources() && (s.choose(c, used) == nil || s.lacks(o, used) != nil)
+		if !waits || !o.starved || !o.aheadOf(r) || s.lacks(o, nil) != nil {
+			return false
+		}
+		kept := maps.Clone(used)
+		s.take(kept, o, s.choose(c, nil), false)
+		return s.lacks(r, kept) != nil
 	})
 }
 
