@@ -14,6 +14,7 @@ func TestBootJobsRunAfterTheDrainOfTheirMember(t *testing.T) {
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})
+	k.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Tags: map[string]string{"role": "web"}}})
 	k.machine = map[string]string{"m1": "booted"}
 	drain := k.heartbeat("m1")
 	drain.Executors = noExecutor
