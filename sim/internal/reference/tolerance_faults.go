@@ -60,7 +60,8 @@ func (s *Scheduler) beginsToStarve(r *Run) bool {
 	if !waits || r.Def.Uses == nil || r.starved || s.Now < r.overtakenUntil() || s.lacks(r, nil) != nil {
 		return false
 	}
-	used, members := s.inUse(), where(s.Members, func(m *Member) bool { return s.matches(r, m) })
+	used := s.inUse()
+	members := where(s.Members, func(m *Member) bool { return s.matches(r, m) && !s.memberPaused(m, s.Now) })
 	lacks := s.lacks(r, used)
 	hasRoom := slices.ContainsFunc(members, func(m *Member) bool { return s.fits(r, m, used) })
 	return members != nil && (len(lacks) > 1 || (len(lacks) > 0 && !hasRoom))
