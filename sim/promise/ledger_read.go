@@ -636,7 +636,7 @@ func (r *reader) released(x *execution) {
 	x.released = r.point
 	x.pinned = x.backfill == nil
 	if len(x.attempts) == 0 {
-		x.permitted = point{}
+		x.giveUpTurn(r.point)
 	}
 	r.permit(x)
 }
