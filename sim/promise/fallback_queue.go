@@ -45,7 +45,7 @@ func (t *checker) checkQueue(x *execution) {
 		}
 	}
 	switch latest := x.skippedBy.def.QueueKeep == orrery.QueueKeepLatest; {
-	case others < limit:
+	case others+x.openBeforeHistory() < limit:
 		t.violation(x.closed.at,
 			"execution %d of %s was skipped at %s because the queue was full, but only %d waited; its limit is %d",
 			x.id, x.job.name, moment(x.closed.at), others, limit)
@@ -60,4 +60,16 @@ func (t *checker) checkQueue(x *execution) {
 func (x *execution) hadTurnAt(p point) bool {
 	return x.permitted.before(p) ||
 		slices.ContainsFunc(x.formerTurns, func(turn pause) bool { return turn.from.before(p) && p.before(turn.to) })
+}
+
+// openBeforeHistory returns how many executions of the job were open when x was skipped, and are older than the
+// history. Whether they waited is not known.
+func (x *execution) openBeforeHistory() int {
+	n := x.others
+	for _, y := range x.job.executions {
+		if y != x && y.openAt(x.closed) {
+			n--
+		}
+	}
+	return min(max(n, 0), int(x.job.initial.GetOpen()))
 }
