@@ -10,7 +10,7 @@ const reconnectBeats = 4
 
 // missNoticed returns by when a run is reported that has waited too long for a member at a time.
 func (s *Scheduler) missNoticed(r *Run, at time.Duration) time.Duration {
-	if cluster, _ := s.uses(r); len(cluster) > 0 && s.redefined >= r.ready { // it may have had a member until then
+	if cluster, _ := s.uses(r); len(cluster) > 0 && s.redefined > r.ready { // it may have had a member until then
 		return s.redefined + 2*(s.misfireAfter()+s.heartbeat())
 	}
 	return max(at, s.reconfigured, s.Led+reconnectBeats*s.heartbeat()) + s.heartbeat()
