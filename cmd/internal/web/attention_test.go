@@ -105,6 +105,9 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		matches(b, ".job-head", "Succeeded.*stranded.*stopped at enrich")
 	}}, {"a chain is repaired", func(m *member, b *browsertest.Tab) { // 2 clicks
 		visit(b, "")
+		// The overview may be a second old, and still have the failure. Its new rows then wait behind a button.
+		b.Wait(`(document.querySelector(".attention [aria-live] button")?.click(),
+			document.querySelector('` + row("stranded load") + `') !== null)`)
 		b.Press("Retry enrich")
 		b.Press("Retry")
 		m.until("dashboard has run", func() bool {
