@@ -3,6 +3,7 @@ package actors
 import (
 	"maps"
 	"slices"
+	"time"
 
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -26,6 +27,9 @@ type LinkChanged struct {
 	Link Link
 	Up   bool
 	Tags map[string]string // the worker's own; must not be modified
+
+	Address   string    // the IP address from which the worker has connected; "": not known
+	TrustEnds time.Time // when the certificates expire that it needs to connect, by its own word; zero: not known
 }
 
 func (r *Roster) workersChanged(m WorkersChanged) {

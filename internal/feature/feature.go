@@ -160,4 +160,6 @@ const (
 	FormerScopes  // a deleted scope's history is closed to the next scope of that name
 	KeptValues    // an execution keeps its values when its version of the job is dropped
 	LeftNames     // a rename does not reach the ended executions in a scope that the job has left
+	WorkerLives   // remote workers record absences and copies of their key; they can be drained, forgotten, or resign
+	LeftOut       // a run on all members records those that it has left out
 )

@@ -10541,6 +10541,8 @@ type ExecutionRecord struct {
 	Parents        []*Parent              `protobuf:"bytes,10,rep,name=parents,proto3" json:"parents,omitempty"`
 	CreatedNs      int64                  `protobuf:"varint,11,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
 	FirstCreatedNs int64                  `protobuf:"varint,408,opt,name=first_created_ns,json=firstCreatedNs,proto3" json:"first_created_ns,omitempty"` // version 8: created_ns before any step of the time moved it; 0: none has
+	Absent         []string               `protobuf:"bytes,420,rep,name=absent,proto3" json:"absent,omitempty"`                                          // version 8, with targets: all: the first of the matching members that got no slot
+	AbsentCount    uint32                 `protobuf:"varint,421,opt,name=absent_count,json=absentCount,proto3" json:"absent_count,omitempty"`            // all of them
 	State          uint32                 `protobuf:"varint,12,opt,name=state,proto3" json:"state,omitempty"`
 	Outcome        uint32                 `protobuf:"varint,13,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	Reason         string                 `protobuf:"bytes,14,opt,name=reason,proto3" json:"reason,omitempty"`         // of the outcome
@@ -10739,6 +10741,20 @@ func (x *ExecutionRecord) GetCreatedNs() int64 {
 func (x *ExecutionRecord) GetFirstCreatedNs() int64 {
 	if x != nil {
 		return x.FirstCreatedNs
+	}
+	return 0
+}
+
+func (x *ExecutionRecord) GetAbsent() []string {
+	if x != nil {
+		return x.Absent
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetAbsentCount() uint32 {
+	if x != nil {
+		return x.AbsentCount
 	}
 	return 0
 }
@@ -13334,6 +13350,7 @@ type TokenRecord struct {
 	Aliases       []string               `protobuf:"bytes,120,rep,name=aliases,proto3" json:"aliases,omitempty"`                                                                     // version 7: the names under which its author has logged in since
 	Worker        bool                   `protobuf:"varint,260,opt,name=worker,proto3" json:"worker,omitempty"`                                                                      // version 7, as is the following: it admits remote workers, and has no role
 	Tags          map[string]string      `protobuf:"bytes,261,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of those workers
+	ForgetAfterNs int64                  `protobuf:"varint,420,opt,name=forget_after_ns,json=forgetAfterNs,proto3" json:"forget_after_ns,omitempty"`                                 // version 8: how long they may be away before they are removed; 0: forever
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13464,6 +13481,13 @@ func (x *TokenRecord) GetTags() map[string]string {
 		return x.Tags
 	}
 	return nil
+}
+
+func (x *TokenRecord) GetForgetAfterNs() int64 {
+	if x != nil {
+		return x.ForgetAfterNs
+	}
+	return 0
 }
 
 // Booking asks for one run of a job. Version 6.
@@ -24361,7 +24385,15 @@ type WorkerRecord struct {
 	Token         uint64                 `protobuf:"varint,6,opt,name=token,proto3" json:"token,omitempty"`
 	TokenName     string                 `protobuf:"bytes,7,opt,name=token_name,json=tokenName,proto3" json:"token_name,omitempty"`
 	AdmittedNs    int64                  `protobuf:"varint,8,opt,name=admitted_ns,json=admittedNs,proto3" json:"admitted_ns,omitempty"`
-	RemovedNs     int64                  `protobuf:"varint,9,opt,name=removed_ns,json=removedNs,proto3" json:"removed_ns,omitempty"` // 0: it is a member
+	RemovedNs     int64                  `protobuf:"varint,9,opt,name=removed_ns,json=removedNs,proto3" json:"removed_ns,omitempty"`                // 0: it is a member
+	ForgetAfterNs int64                  `protobuf:"varint,10,opt,name=forget_after_ns,json=forgetAfterNs,proto3" json:"forget_after_ns,omitempty"` // version 8, as are the following: of its token
+	AwaySinceNs   int64                  `protobuf:"varint,11,opt,name=away_since_ns,json=awaySinceNs,proto3" json:"away_since_ns,omitempty"`       // 0: a leader has last seen it connected
+	Address       string                 `protobuf:"bytes,12,opt,name=address,proto3" json:"address,omitempty"`                                     // the IP address from which it last connected
+	TrustEndsNs   int64                  `protobuf:"varint,13,opt,name=trust_ends_ns,json=trustEndsNs,proto3" json:"trust_ends_ns,omitempty"`       // when the certificates that it last connected with expire; 0: not known
+	Drained       bool                   `protobuf:"varint,14,opt,name=drained,proto3" json:"drained,omitempty"`                                    // by an admin; the worker itself may drain too
+	AwayUpToNs    int64                  `protobuf:"varint,15,opt,name=away_up_to_ns,json=awayUpToNs,proto3" json:"away_up_to_ns,omitempty"`        // an absence up to this long is expected
+	Released      bool                   `protobuf:"varint,16,opt,name=released,proto3" json:"released,omitempty"`                                  // it was not removed by an admin: it was forgotten, or has given up its key
+	Copy          *WorkerCopy            `protobuf:"bytes,17,opt,name=copy,proto3" json:"copy,omitempty"`                                           // the latest use of its key from two machines
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -24459,12 +24491,149 @@ func (x *WorkerRecord) GetRemovedNs() int64 {
 	return 0
 }
 
+func (x *WorkerRecord) GetForgetAfterNs() int64 {
+	if x != nil {
+		return x.ForgetAfterNs
+	}
+	return 0
+}
+
+func (x *WorkerRecord) GetAwaySinceNs() int64 {
+	if x != nil {
+		return x.AwaySinceNs
+	}
+	return 0
+}
+
+func (x *WorkerRecord) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *WorkerRecord) GetTrustEndsNs() int64 {
+	if x != nil {
+		return x.TrustEndsNs
+	}
+	return 0
+}
+
+func (x *WorkerRecord) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
+}
+
+func (x *WorkerRecord) GetAwayUpToNs() int64 {
+	if x != nil {
+		return x.AwayUpToNs
+	}
+	return 0
+}
+
+func (x *WorkerRecord) GetReleased() bool {
+	if x != nil {
+		return x.Released
+	}
+	return false
+}
+
+func (x *WorkerRecord) GetCopy() *WorkerCopy {
+	if x != nil {
+		return x.Copy
+	}
+	return nil
+}
+
+// WorkerCopy says that two machines have used the key of a remote worker. Version 8.
+type WorkerCopy struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // only in commands, as is the following
+	Admission     uint64                 `protobuf:"varint,2,opt,name=admission,proto3" json:"admission,omitempty"`
+	AtNs          int64                  `protobuf:"varint,3,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // only in records
+	Address       string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`        // of the machine that had the link
+	OtherAddress  string                 `protobuf:"bytes,5,opt,name=other_address,json=otherAddress,proto3" json:"other_address,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerCopy) Reset() {
+	*x = WorkerCopy{}
+	mi := &file_orrery_proto_msgTypes[238]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerCopy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerCopy) ProtoMessage() {}
+
+func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[238]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
+func (*WorkerCopy) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{238}
+}
+
+func (x *WorkerCopy) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WorkerCopy) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
+func (x *WorkerCopy) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
+	}
+	return 0
+}
+
+func (x *WorkerCopy) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *WorkerCopy) GetOtherAddress() string {
+	if x != nil {
+		return x.OtherAddress
+	}
+	return ""
+}
+
 type WriteWorker struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Change:
 	//
 	//	*WriteWorker_Admit
 	//	*WriteWorker_Remove
+	//	*WriteWorker_Seen
+	//	*WriteWorker_Resign
+	//	*WriteWorker_Set
+	//	*WriteWorker_Copied
 	Change        isWriteWorker_Change `protobuf_oneof:"change"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -24472,7 +24641,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24484,7 +24653,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24497,7 +24666,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{238}
+	return file_orrery_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -24525,6 +24694,42 @@ func (x *WriteWorker) GetRemove() string {
 	return ""
 }
 
+func (x *WriteWorker) GetSeen() *SeenWorkers {
+	if x != nil {
+		if x, ok := x.Change.(*WriteWorker_Seen); ok {
+			return x.Seen
+		}
+	}
+	return nil
+}
+
+func (x *WriteWorker) GetResign() *WorkerRef {
+	if x != nil {
+		if x, ok := x.Change.(*WriteWorker_Resign); ok {
+			return x.Resign
+		}
+	}
+	return nil
+}
+
+func (x *WriteWorker) GetSet() *ChangeWorker {
+	if x != nil {
+		if x, ok := x.Change.(*WriteWorker_Set); ok {
+			return x.Set
+		}
+	}
+	return nil
+}
+
+func (x *WriteWorker) GetCopied() *WorkerCopy {
+	if x != nil {
+		if x, ok := x.Change.(*WriteWorker_Copied); ok {
+			return x.Copied
+		}
+	}
+	return nil
+}
+
 type isWriteWorker_Change interface {
 	isWriteWorker_Change()
 }
@@ -24537,9 +24742,275 @@ type WriteWorker_Remove struct {
 	Remove string `protobuf:"bytes,2,opt,name=remove,proto3,oneof"` // a name
 }
 
+type WriteWorker_Seen struct {
+	Seen *SeenWorkers `protobuf:"bytes,3,opt,name=seen,proto3,oneof"` // version 8, as are the following; from the leader
+}
+
+type WriteWorker_Resign struct {
+	Resign *WorkerRef `protobuf:"bytes,4,opt,name=resign,proto3,oneof"` // from a server, for a worker that gives up its key
+}
+
+type WriteWorker_Set struct {
+	Set *ChangeWorker `protobuf:"bytes,5,opt,name=set,proto3,oneof"` // from an admin
+}
+
+type WriteWorker_Copied struct {
+	Copied *WorkerCopy `protobuf:"bytes,6,opt,name=copied,proto3,oneof"` // from a server
+}
+
 func (*WriteWorker_Admit) isWriteWorker_Change() {}
 
 func (*WriteWorker_Remove) isWriteWorker_Change() {}
+
+func (*WriteWorker_Seen) isWriteWorker_Change() {}
+
+func (*WriteWorker_Resign) isWriteWorker_Change() {}
+
+func (*WriteWorker_Set) isWriteWorker_Change() {}
+
+func (*WriteWorker_Copied) isWriteWorker_Change() {}
+
+type WorkerRef struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Admission     uint64                 `protobuf:"varint,2,opt,name=admission,proto3" json:"admission,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerRef) Reset() {
+	*x = WorkerRef{}
+	mi := &file_orrery_proto_msgTypes[240]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerRef) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerRef) ProtoMessage() {}
+
+func (x *WorkerRef) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[240]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerRef.ProtoReflect.Descriptor instead.
+func (*WorkerRef) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{240}
+}
+
+func (x *WorkerRef) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WorkerRef) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
+// SeenWorkers has what the leader knows about remote workers, where their records differ.
+type SeenWorkers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Workers       []*SeenWorker          `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeenWorkers) Reset() {
+	*x = SeenWorkers{}
+	mi := &file_orrery_proto_msgTypes[241]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeenWorkers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeenWorkers) ProtoMessage() {}
+
+func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[241]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeenWorkers.ProtoReflect.Descriptor instead.
+func (*SeenWorkers) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{241}
+}
+
+func (x *SeenWorkers) GetWorkers() []*SeenWorker {
+	if x != nil {
+		return x.Workers
+	}
+	return nil
+}
+
+type SeenWorker struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Admission     uint64                 `protobuf:"varint,2,opt,name=admission,proto3" json:"admission,omitempty"`
+	AwaySinceNs   int64                  `protobuf:"varint,3,opt,name=away_since_ns,json=awaySinceNs,proto3" json:"away_since_ns,omitempty"` // as in WorkerRecord, as are the next two
+	Address       string                 `protobuf:"bytes,4,opt,name=address,proto3" json:"address,omitempty"`
+	TrustEndsNs   int64                  `protobuf:"varint,5,opt,name=trust_ends_ns,json=trustEndsNs,proto3" json:"trust_ends_ns,omitempty"`
+	Forget        bool                   `protobuf:"varint,6,opt,name=forget,proto3" json:"forget,omitempty"` // it has been away for longer than its token allows
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeenWorker) Reset() {
+	*x = SeenWorker{}
+	mi := &file_orrery_proto_msgTypes[242]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeenWorker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeenWorker) ProtoMessage() {}
+
+func (x *SeenWorker) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[242]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeenWorker.ProtoReflect.Descriptor instead.
+func (*SeenWorker) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{242}
+}
+
+func (x *SeenWorker) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SeenWorker) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
+func (x *SeenWorker) GetAwaySinceNs() int64 {
+	if x != nil {
+		return x.AwaySinceNs
+	}
+	return 0
+}
+
+func (x *SeenWorker) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *SeenWorker) GetTrustEndsNs() int64 {
+	if x != nil {
+		return x.TrustEndsNs
+	}
+	return 0
+}
+
+func (x *SeenWorker) GetForget() bool {
+	if x != nil {
+		return x.Forget
+	}
+	return false
+}
+
+// ChangeWorker sets the fields of a WorkerRecord that it has.
+type ChangeWorker struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Drained       *bool                  `protobuf:"varint,2,opt,name=drained,proto3,oneof" json:"drained,omitempty"`
+	AwayUpToNs    *int64                 `protobuf:"varint,3,opt,name=away_up_to_ns,json=awayUpToNs,proto3,oneof" json:"away_up_to_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeWorker) Reset() {
+	*x = ChangeWorker{}
+	mi := &file_orrery_proto_msgTypes[243]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeWorker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeWorker) ProtoMessage() {}
+
+func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[243]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeWorker.ProtoReflect.Descriptor instead.
+func (*ChangeWorker) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{243}
+}
+
+func (x *ChangeWorker) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ChangeWorker) GetDrained() bool {
+	if x != nil && x.Drained != nil {
+		return *x.Drained
+	}
+	return false
+}
+
+func (x *ChangeWorker) GetAwayUpToNs() int64 {
+	if x != nil && x.AwayUpToNs != nil {
+		return *x.AwayUpToNs
+	}
+	return 0
+}
 
 type AdmitWorker struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -24552,7 +25023,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24564,7 +25035,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24577,7 +25048,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{239}
+	return file_orrery_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -24611,7 +25082,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24623,7 +25094,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24636,7 +25107,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{240}
+	return file_orrery_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -25681,7 +26152,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xe4\x19\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xa1\x1a\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -25698,7 +26169,9 @@ const file_orrery_proto_rawDesc = "" +
 	" \x03(\v2\x11.orrery.v1.ParentR\aparents\x12\x1d\n" +
 	"\n" +
 	"created_ns\x18\v \x01(\x03R\tcreatedNs\x12)\n" +
-	"\x10first_created_ns\x18\x98\x03 \x01(\x03R\x0efirstCreatedNs\x12\x14\n" +
+	"\x10first_created_ns\x18\x98\x03 \x01(\x03R\x0efirstCreatedNs\x12\x17\n" +
+	"\x06absent\x18\xa4\x03 \x03(\tR\x06absent\x12\"\n" +
+	"\fabsent_count\x18\xa5\x03 \x01(\rR\vabsentCount\x12\x14\n" +
 	"\x05state\x18\f \x01(\rR\x05state\x12\x18\n" +
 	"\aoutcome\x18\r \x01(\rR\aoutcome\x12\x16\n" +
 	"\x06reason\x18\x0e \x01(\tR\x06reason\x12\x18\n" +
@@ -26015,7 +26488,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05admin\x18\x03 \x01(\bR\x05admin\x12\x15\n" +
 	"\x06set_ns\x18\x04 \x01(\x03R\x05setNs\x12)\n" +
 	"\x06author\x18\x05 \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x14\n" +
-	"\x05scope\x18\x06 \x01(\tR\x05scope\"\xc2\x03\n" +
+	"\x05scope\x18\x06 \x01(\tR\x05scope\"\xeb\x03\n" +
 	"\vTokenRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x12\n" +
@@ -26033,7 +26506,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06author\x18\v \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x18\n" +
 	"\aaliases\x18x \x03(\tR\aaliases\x12\x17\n" +
 	"\x06worker\x18\x84\x02 \x01(\bR\x06worker\x125\n" +
-	"\x04tags\x18\x85\x02 \x03(\v2 .orrery.v1.TokenRecord.TagsEntryR\x04tags\x1a7\n" +
+	"\x04tags\x18\x85\x02 \x03(\v2 .orrery.v1.TokenRecord.TagsEntryR\x04tags\x12'\n" +
+	"\x0fforget_after_ns\x18\xa4\x03 \x01(\x03R\rforgetAfterNs\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x80\x04\n" +
@@ -27090,7 +27564,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05needs\x18\xac\x02 \x01(\x04R\x05needs\"b\n" +
 	"\fNotedAttempt\x12'\n" +
 	"\x03run\x18\x01 \x01(\v2\x15.orrery.v1.RunAttemptR\x03run\x12)\n" +
-	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06result\"\xd6\x02\n" +
+	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06result\"\xe4\x04\n" +
 	"\fWorkerRecord\x12\x1c\n" +
 	"\tadmission\x18\x01 \x01(\x04R\tadmission\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x19\n" +
@@ -27103,14 +27577,56 @@ const file_orrery_proto_rawDesc = "" +
 	"\vadmitted_ns\x18\b \x01(\x03R\n" +
 	"admittedNs\x12\x1d\n" +
 	"\n" +
-	"removed_ns\x18\t \x01(\x03R\tremovedNs\x1a7\n" +
+	"removed_ns\x18\t \x01(\x03R\tremovedNs\x12&\n" +
+	"\x0fforget_after_ns\x18\n" +
+	" \x01(\x03R\rforgetAfterNs\x12\"\n" +
+	"\raway_since_ns\x18\v \x01(\x03R\vawaySinceNs\x12\x18\n" +
+	"\aaddress\x18\f \x01(\tR\aaddress\x12\"\n" +
+	"\rtrust_ends_ns\x18\r \x01(\x03R\vtrustEndsNs\x12\x18\n" +
+	"\adrained\x18\x0e \x01(\bR\adrained\x12!\n" +
+	"\raway_up_to_ns\x18\x0f \x01(\x03R\n" +
+	"awayUpToNs\x12\x1a\n" +
+	"\breleased\x18\x10 \x01(\bR\breleased\x12)\n" +
+	"\x04copy\x18\x11 \x01(\v2\x15.orrery.v1.WorkerCopyR\x04copy\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"a\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x92\x01\n" +
+	"\n" +
+	"WorkerCopy\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
+	"\tadmission\x18\x02 \x01(\x04R\tadmission\x12\x13\n" +
+	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\x12\x18\n" +
+	"\aaddress\x18\x04 \x01(\tR\aaddress\x12#\n" +
+	"\rother_address\x18\x05 \x01(\tR\fotherAddress\"\x9d\x02\n" +
 	"\vWriteWorker\x12.\n" +
 	"\x05admit\x18\x01 \x01(\v2\x16.orrery.v1.AdmitWorkerH\x00R\x05admit\x12\x18\n" +
-	"\x06remove\x18\x02 \x01(\tH\x00R\x06removeB\b\n" +
-	"\x06change\"[\n" +
+	"\x06remove\x18\x02 \x01(\tH\x00R\x06remove\x12,\n" +
+	"\x04seen\x18\x03 \x01(\v2\x16.orrery.v1.SeenWorkersH\x00R\x04seen\x12.\n" +
+	"\x06resign\x18\x04 \x01(\v2\x14.orrery.v1.WorkerRefH\x00R\x06resign\x12+\n" +
+	"\x03set\x18\x05 \x01(\v2\x17.orrery.v1.ChangeWorkerH\x00R\x03set\x12/\n" +
+	"\x06copied\x18\x06 \x01(\v2\x15.orrery.v1.WorkerCopyH\x00R\x06copiedB\b\n" +
+	"\x06change\"=\n" +
+	"\tWorkerRef\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
+	"\tadmission\x18\x02 \x01(\x04R\tadmission\">\n" +
+	"\vSeenWorkers\x12/\n" +
+	"\aworkers\x18\x01 \x03(\v2\x15.orrery.v1.SeenWorkerR\aworkers\"\xb8\x01\n" +
+	"\n" +
+	"SeenWorker\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
+	"\tadmission\x18\x02 \x01(\x04R\tadmission\x12\"\n" +
+	"\raway_since_ns\x18\x03 \x01(\x03R\vawaySinceNs\x12\x18\n" +
+	"\aaddress\x18\x04 \x01(\tR\aaddress\x12\"\n" +
+	"\rtrust_ends_ns\x18\x05 \x01(\x03R\vtrustEndsNs\x12\x16\n" +
+	"\x06forget\x18\x06 \x01(\bR\x06forget\"\x87\x01\n" +
+	"\fChangeWorker\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\adrained\x18\x02 \x01(\bH\x00R\adrained\x88\x01\x01\x12&\n" +
+	"\raway_up_to_ns\x18\x03 \x01(\x03H\x01R\n" +
+	"awayUpToNs\x88\x01\x01B\n" +
+	"\n" +
+	"\b_drainedB\x10\n" +
+	"\x0e_away_up_to_ns\"[\n" +
 	"\vAdmitWorker\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\bkey_hash\x18\x02 \x01(\fR\akeyHash\x12\x1d\n" +
@@ -27134,7 +27650,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 283)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 288)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
@@ -27374,89 +27890,94 @@ var file_orrery_proto_goTypes = []any{
 	(*JobView)(nil),                // 235: orrery.v1.JobView
 	(*NotedAttempt)(nil),           // 236: orrery.v1.NotedAttempt
 	(*WorkerRecord)(nil),           // 237: orrery.v1.WorkerRecord
-	(*WriteWorker)(nil),            // 238: orrery.v1.WriteWorker
-	(*AdmitWorker)(nil),            // 239: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 240: orrery.v1.ListWorkersRequest
-	nil,                            // 241: orrery.v1.Job.TagsEntry
-	nil,                            // 242: orrery.v1.Job.MetadataEntry
-	nil,                            // 243: orrery.v1.Job.LabelsEntry
-	nil,                            // 244: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 245: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 246: orrery.v1.Job.ParamsEntry
-	nil,                            // 247: orrery.v1.Job.UsesEntry
-	nil,                            // 248: orrery.v1.Each.ParamsEntry
-	nil,                            // 249: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 250: orrery.v1.Values.PlainEntry
-	nil,                            // 251: orrery.v1.Values.SealedEntry
-	nil,                            // 252: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 253: orrery.v1.Processor.ConfigEntry
-	nil,                            // 254: orrery.v1.Scope.MembersEntry
-	nil,                            // 255: orrery.v1.Scope.QuotasEntry
-	nil,                            // 256: orrery.v1.Pause.MembersEntry
-	nil,                            // 257: orrery.v1.Result.ResultsEntry
-	nil,                            // 258: orrery.v1.Handed.SealedEntry
-	nil,                            // 259: orrery.v1.Repair.ResultsEntry
-	nil,                            // 260: orrery.v1.Repair.SealedEntry
-	nil,                            // 261: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 262: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 263: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 264: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 265: orrery.v1.Parent.ResultsEntry
-	nil,                            // 266: orrery.v1.Notification.SecretsEntry
-	nil,                            // 267: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 268: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 269: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 270: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 271: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 272: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 273: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 274: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 275: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 276: orrery.v1.Confinement.MembersEntry
-	nil,                            // 277: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 278: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 279: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 280: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 281: orrery.v1.TestHold.UsesEntry
-	nil,                            // 282: orrery.v1.WorkerRecord.TagsEntry
+	(*WorkerCopy)(nil),             // 238: orrery.v1.WorkerCopy
+	(*WriteWorker)(nil),            // 239: orrery.v1.WriteWorker
+	(*WorkerRef)(nil),              // 240: orrery.v1.WorkerRef
+	(*SeenWorkers)(nil),            // 241: orrery.v1.SeenWorkers
+	(*SeenWorker)(nil),             // 242: orrery.v1.SeenWorker
+	(*ChangeWorker)(nil),           // 243: orrery.v1.ChangeWorker
+	(*AdmitWorker)(nil),            // 244: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 245: orrery.v1.ListWorkersRequest
+	nil,                            // 246: orrery.v1.Job.TagsEntry
+	nil,                            // 247: orrery.v1.Job.MetadataEntry
+	nil,                            // 248: orrery.v1.Job.LabelsEntry
+	nil,                            // 249: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 250: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 251: orrery.v1.Job.ParamsEntry
+	nil,                            // 252: orrery.v1.Job.UsesEntry
+	nil,                            // 253: orrery.v1.Each.ParamsEntry
+	nil,                            // 254: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 255: orrery.v1.Values.PlainEntry
+	nil,                            // 256: orrery.v1.Values.SealedEntry
+	nil,                            // 257: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 258: orrery.v1.Processor.ConfigEntry
+	nil,                            // 259: orrery.v1.Scope.MembersEntry
+	nil,                            // 260: orrery.v1.Scope.QuotasEntry
+	nil,                            // 261: orrery.v1.Pause.MembersEntry
+	nil,                            // 262: orrery.v1.Result.ResultsEntry
+	nil,                            // 263: orrery.v1.Handed.SealedEntry
+	nil,                            // 264: orrery.v1.Repair.ResultsEntry
+	nil,                            // 265: orrery.v1.Repair.SealedEntry
+	nil,                            // 266: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 267: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 268: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 269: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 270: orrery.v1.Parent.ResultsEntry
+	nil,                            // 271: orrery.v1.Notification.SecretsEntry
+	nil,                            // 272: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 273: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 274: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 275: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 276: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 277: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 278: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 279: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 280: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 281: orrery.v1.Confinement.MembersEntry
+	nil,                            // 282: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 283: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 284: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 285: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 286: orrery.v1.TestHold.UsesEntry
+	nil,                            // 287: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	241, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	242, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	243, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	246, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	247, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	248, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	9,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	10,  // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	244, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	245, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	249, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	250, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	11,  // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	8,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	10,  // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	246, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	251, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	5,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	247, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	252, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	3,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
 	1,   // 14: orrery.v1.Job.canary:type_name -> orrery.v1.CanaryStep
 	2,   // 15: orrery.v1.Job.approval:type_name -> orrery.v1.ApprovalRule
-	248, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	249, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	250, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	251, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	253, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	254, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	255, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	256, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	12,  // 20: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	12,  // 21: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	252, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	253, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	257, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	258, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	17,  // 24: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	15,  // 25: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	254, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	259, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	16,  // 27: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
 	171, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	255, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	260, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	8,   // 30: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	256, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	261, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	20,  // 32: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	257, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	262, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	23,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	258, // 35: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	263, // 35: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	26,  // 36: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	27,  // 37: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	28,  // 38: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -27503,7 +28024,7 @@ var file_orrery_proto_depIdxs = []int32{
 	230, // 79: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
 	231, // 80: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
 	232, // 81: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	238, // 82: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	239, // 82: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
 	218, // 83: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
 	50,  // 84: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
 	64,  // 85: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
@@ -27537,9 +28058,9 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 113: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
 	42,  // 114: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
 	180, // 115: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	259, // 116: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	264, // 116: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
 	6,   // 117: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	260, // 118: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	265, // 118: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
 	103, // 119: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
 	102, // 120: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
 	201, // 121: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
@@ -27609,15 +28130,15 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 185: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
 	6,   // 186: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
 	28,  // 187: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	261, // 188: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	262, // 189: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	266, // 188: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	267, // 189: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
 	22,  // 190: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	263, // 191: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	268, // 191: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
 	7,   // 192: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
 	114, // 193: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
 	110, // 194: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
 	109, // 195: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	264, // 196: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	269, // 196: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
 	111, // 197: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
 	113, // 198: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
 	6,   // 199: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
@@ -27627,7 +28148,7 @@ var file_orrery_proto_depIdxs = []int32{
 	2,   // 203: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
 	28,  // 204: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
 	28,  // 205: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	265, // 206: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	270, // 206: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
 	6,   // 207: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
 	112, // 208: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
 	118, // 209: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
@@ -27647,12 +28168,12 @@ var file_orrery_proto_depIdxs = []int32{
 	94,  // 223: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
 	12,  // 224: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
 	108, // 225: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	266, // 226: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	271, // 226: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
 	103, // 227: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
 	65,  // 228: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
 	28,  // 229: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
 	28,  // 230: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	267, // 231: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	272, // 231: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
 	6,   // 232: orrery.v1.Booking.values:type_name -> orrery.v1.Values
 	28,  // 233: orrery.v1.Booking.author:type_name -> orrery.v1.Author
 	128, // 234: orrery.v1.Booking.body:type_name -> orrery.v1.Body
@@ -27664,28 +28185,28 @@ var file_orrery_proto_depIdxs = []int32{
 	24,  // 240: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
 	217, // 241: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
 	138, // 242: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	268, // 243: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	269, // 244: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	273, // 243: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	274, // 244: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
 	24,  // 245: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
 	143, // 246: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
 	5,   // 247: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	270, // 248: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	271, // 249: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	275, // 248: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	276, // 249: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
 	144, // 250: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
 	154, // 251: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
 	5,   // 252: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
 	24,  // 253: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	272, // 254: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	273, // 255: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	277, // 254: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	278, // 255: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
 	116, // 256: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	274, // 257: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	279, // 257: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
 	6,   // 258: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
 	154, // 259: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
 	22,  // 260: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
 	153, // 261: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	275, // 262: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	280, // 262: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
 	154, // 263: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	276, // 264: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	281, // 264: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
 	24,  // 265: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
 	24,  // 266: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
 	24,  // 267: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
@@ -27748,8 +28269,8 @@ var file_orrery_proto_depIdxs = []int32{
 	229, // 324: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
 	233, // 325: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
 	192, // 326: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	238, // 327: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	240, // 328: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	239, // 327: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	245, // 328: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
 	218, // 329: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
 	50,  // 330: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
 	64,  // 331: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
@@ -27760,20 +28281,20 @@ var file_orrery_proto_depIdxs = []int32{
 	177, // 336: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
 	183, // 337: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
 	45,  // 338: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	277, // 339: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	282, // 339: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
 	14,  // 340: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
 	32,  // 341: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
 	29,  // 342: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
 	19,  // 343: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	278, // 344: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	283, // 344: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
 	174, // 345: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
 	175, // 346: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
 	0,   // 347: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
 	33,  // 348: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
 	6,   // 349: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
 	6,   // 350: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	279, // 351: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	280, // 352: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	284, // 351: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	285, // 352: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
 	189, // 353: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
 	191, // 354: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
 	191, // 355: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
@@ -27816,7 +28337,7 @@ var file_orrery_proto_depIdxs = []int32{
 	28,  // 392: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
 	216, // 393: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
 	216, // 394: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	281, // 395: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	286, // 395: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
 	217, // 396: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
 	217, // 397: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
 	220, // 398: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
@@ -27839,19 +28360,25 @@ var file_orrery_proto_depIdxs = []int32{
 	97,  // 415: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
 	151, // 416: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
 	21,  // 417: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	282, // 418: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	239, // 419: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	13,  // 420: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 421: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 422: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 423: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 424: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 425: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	426, // [426:426] is the sub-list for method output_type
-	426, // [426:426] is the sub-list for method input_type
-	426, // [426:426] is the sub-list for extension type_name
-	426, // [426:426] is the sub-list for extension extendee
-	0,   // [0:426] is the sub-list for field type_name
+	287, // 418: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	238, // 419: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	244, // 420: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	241, // 421: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	240, // 422: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	243, // 423: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	238, // 424: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	242, // 425: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 426: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 427: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 428: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 429: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 430: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 431: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	432, // [432:432] is the sub-list for method output_type
+	432, // [432:432] is the sub-list for method input_type
+	432, // [432:432] is the sub-list for extension type_name
+	432, // [432:432] is the sub-list for extension extendee
+	0,   // [0:432] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -28010,17 +28537,22 @@ func file_orrery_proto_init() {
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[238].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[239].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
+		(*WriteWorker_Seen)(nil),
+		(*WriteWorker_Resign)(nil),
+		(*WriteWorker_Set)(nil),
+		(*WriteWorker_Copied)(nil),
 	}
+	file_orrery_proto_msgTypes[243].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   283,
+			NumMessages:   288,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

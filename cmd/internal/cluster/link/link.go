@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/orrery-scheduler/orrery"
@@ -77,6 +78,9 @@ type Profile struct {
 	Slots     int               `json:"slots"`
 	Version   string            `json:"version"`
 	Draining  bool              `json:"draining"`
+
+	// TrustEnds is when the first certificate expires that the worker needs to connect. Zero: not known, or no TLS.
+	TrustEnds time.Time `json:"trust_ends,omitzero"`
 }
 
 // maxProfile is the size of a profile as JSON: four times what gossip allows other members.
