@@ -46,7 +46,8 @@ type Config struct {
 	Connect          string `koanf:"connect"`       // see ConnectURL; "": the agent is not a remote worker
 	ConnectToken     string `koanf:"connect-token"` // see WorkerToken
 	ConnectTokenFile string `koanf:"connect-token-file"`
-	ConnectCAFile    string `koanf:"connect-ca-file"` // "": the system's authorities
+	ConnectCAFile    string `koanf:"connect-ca-file"`   // "": the system's authorities
+	ConnectEphemeral bool   `koanf:"connect-ephemeral"` // give up the key when the agent stops
 
 	// base64 of 16, 24 or 32 bytes: the shared secret for gossip and member certificates.
 	Encrypt string `koanf:"encrypt"`

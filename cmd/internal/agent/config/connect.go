@@ -74,7 +74,7 @@ func (c Config) checkConnect(p *checks) {
 	if !c.IsRemote() {
 		refuse("only for remote workers: set connect to the URL of the cluster's API, or remove this",
 			use{"connect-token", c.ConnectToken != ""}, use{"connect-token-file", c.ConnectTokenFile != ""},
-			use{"connect-ca-file", c.ConnectCAFile != ""})
+			use{"connect-ca-file", c.ConnectCAFile != ""}, use{"connect-ephemeral", c.ConnectEphemeral})
 		return
 	}
 	if _, err := c.ConnectURL(); err != nil {
@@ -104,7 +104,7 @@ func (c Config) checkConnect(p *checks) {
 
 // remoteKeys are the keys that have an effect on a remote worker.
 var remoteKeys = []string{
-	"connect", "connect-token", "connect-token-file", "connect-ca-file",
+	"connect", "connect-token", "connect-token-file", "connect-ca-file", "connect-ephemeral",
 	"node-name", "datacenter", "region", "data-dir", "tags",
 	"slots", "resources", "disable-shell", "disable-su", "docker",
 	"run-as", "job-env", "plugin-dir", "stop", "stop-timeout",

@@ -15,6 +15,7 @@ func TestARemoteWorkerNeedsOnlyAnAddress(t *testing.T) {
 		"connect: http://127.0.0.1:8080\n",
 		"connect: http://[::1]/orrery/\nserver: false\n",
 		connect + "connect-token-file: deleted\n",
+		connect + "connect-ephemeral: true\n",
 	} {
 		if cfg, notices, err := load(t, file, nil); err != nil || len(notices) > 0 || !cfg.IsRemote() {
 			t.Errorf("%q: error %v, notices %q", file, err, notices)
@@ -44,6 +45,7 @@ func TestAMistakeAboutConnectIsOneLine(t *testing.T) {
 		connect + "connect-ca-file: missing.pem":            "missing.pem",
 		connect + "connect-token: a\nconnect-token-file: b": "only one of them",
 		"connect-token: hunter2\nencrypt: " + secret:        "only for remote workers",
+		"connect-ephemeral: true\nencrypt: " + secret:       "only for remote workers",
 	} {
 		_, _, err := load(t, file+"\n", nil)
 		if err == nil || !strings.Contains(err.Error(), want) ||

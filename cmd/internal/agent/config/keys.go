@@ -148,6 +148,11 @@ var keys = []key{
 		help:   "that token itself, instead of connect-token-file; meant for the environment",
 	},
 	{name: "connect-ca-file", help: "CA certificates of the URL in connect (default: the system's)"},
+	{
+		name: "connect-ephemeral",
+		kind: kindBool,
+		help: "when this remote worker stops, it drains, waits for its jobs, and gives up its key and its name",
+	},
 
 	{name: "encrypt", secret: true, help: "secret shared by all members, from orrery keygen: 16, 24 or 32 bytes in base64; gossip key and member certificates derive from it"},
 	{
