@@ -50,7 +50,7 @@ func (p mesh) setDrainTag(value string) { p.SetInternal(drainTag, value) }
 func (m *clusterMember) serveMember(w http.ResponseWriter, r *http.Request) {
 	switch path, isServer := r.URL.Path, m.raft != nil; {
 	case path == link.Path && m.isOwnLink(r):
-		m.workers.hub.ServeHTTP(w, r)
+		m.workers.hub.ServeRelayed(w, r)
 	case path == link.Path: // a request is passed on only once
 		m.workers.relay.Pass(w, r, nil)
 	case isServer && strings.HasPrefix(path, workersPath):

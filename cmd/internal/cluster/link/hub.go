@@ -151,10 +151,17 @@ func (h *Hub) drop(s *workerState, why error) {
 	}
 	s.link.close(why)
 	if s.up {
-		h.cfg.Post(actors.RosterName, actors.LinkChanged{Link: s.reported, Tags: s.profile.Tags})
+		s.up = false
+		h.cfg.Post(actors.RosterName, s.change())
 	}
 	s.link = nil
-	s.up = false
+}
+
+// change returns what the Roster should know about the worker. The hub's lock must be held.
+func (s *workerState) change() actors.LinkChanged {
+	return actors.LinkChanged{
+		Link: s.reported, Up: s.up, Tags: s.profile.Tags, Address: s.latest.address, TrustEnds: s.profile.TrustEnds,
+	}
 }
 
 // find returns the link of a worker, or nil if it is not up. known is false if no worker has, or had, the name.
@@ -198,6 +205,7 @@ type Info struct {
 	Up          bool
 	Incarnation uint64  // 0: it has had no link to this hub
 	Profile     Profile // the latest
+	Address     string  // the IP address of its latest link to this hub; "": not known
 }
 
 // Workers returns the workers that were not removed, in no order.
@@ -206,7 +214,7 @@ func (h *Hub) Workers() (all []Info) {
 	defer h.mu.Unlock()
 	for _, s := range h.admitted {
 		if s.record.GetRemovedNs() == 0 {
-			all = append(all, Info{s.record, s.up, s.latest.Incarnation, s.profile})
+			all = append(all, Info{s.record, s.up, s.latest.Incarnation, s.profile, s.latest.address})
 		}
 	}
 	return all

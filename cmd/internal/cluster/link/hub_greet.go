@@ -25,9 +25,17 @@ var errReplaced = errors.New("the worker has dialled again")
 func ServerOf(r *http.Request) string { return r.URL.Query().Get("server") }
 
 // ServeHTTP answers a GET of [Path] that is for this server, from anyone. A link continues after it has returned.
-func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) { h.serve(w, r, addressOf(r)) }
+
+// ServeRelayed is [Hub.ServeHTTP] for a request that a [Relay] has passed on. It believes the relay about the worker's
+// address, so only members may reach it. Release 1.1.0 names none.
+func (h *Hub) ServeRelayed(w http.ResponseWriter, r *http.Request) {
+	h.serve(w, r, r.Header.Get(headerAddress))
+}
+
+func (h *Hub) serve(w http.ResponseWriter, r *http.Request, address string) {
 	w.Header().Set("Cache-Control", "no-store")
-	if refused := h.greet(w, r); refused != nil {
+	if refused := h.greet(w, r, address); refused != nil {
 		h.counts.refused.Add(1)
 		refused.send(w)
 	}
@@ -43,11 +51,12 @@ func credentialsOf(r *http.Request) (who hello, key Key, refused *refusal) {
 	return who, Key(presented), refused
 }
 
-func (h *Hub) greet(w http.ResponseWriter, r *http.Request) *refusal {
+func (h *Hub) greet(w http.ResponseWriter, r *http.Request, address string) *refusal {
 	who, key, refused := credentialsOf(r)
 	if refused != nil {
 		return refused
 	}
+	who.address = address
 	wantsLink := ServerOf(r) != ""
 	s, view, refused := h.authenticate(who, key, wantsLink)
 	if refused != nil {
@@ -156,7 +165,7 @@ func (h *Hub) open(s *workerState, who hello, key Key, ws *websocket.Conn) bool 
 		s.link.close(errReplaced) // for the Roster, the worker stays alive
 	}
 	link := &accepted{
-		hub: h, worker: s, vault: vault,
+		hub: h, worker: s, vault: vault, address: who.address,
 		filter: actors.Link{Worker: who.Name, Admission: s.record.GetAdmission(), Incarnation: who.Incarnation},
 	}
 	link.conn = newConn(h.ctx, ws, link, &h.counts, s.budget)

@@ -22,6 +22,8 @@ type accepted struct {
 	filter actors.Link
 	vault  *vault.Vault // the worker's
 
+	address string // as in hello
+
 	introduced bool // it has brought a profile; only the reader uses this
 }
 
@@ -55,11 +57,12 @@ func (a *accepted) receiveState(state []byte) error {
 		return violation{fmt.Errorf("its profile is malformed, or has more than %d bytes", maxProfile)}
 	}
 	a.budget.spend(a.ctx, costProfile)
-	a.setProfile(p)
+	a.setProfile(p.plausible())
 	if !a.introduced {
 		a.introduced = true
 		a.hub.cfg.Log.Info(
 			"the link of a remote worker is up", "member", a.filter.Worker, "incarnation", a.filter.Incarnation,
+			"address", a.address,
 		)
 	}
 	return nil
@@ -73,7 +76,7 @@ func (a *accepted) setProfile(p Profile) {
 		s.up = true
 		s.reported = a.filter
 		s.profile = p
-		a.hub.cfg.Post(actors.RosterName, actors.LinkChanged{Link: a.filter, Up: true, Tags: p.Tags})
+		a.hub.cfg.Post(actors.RosterName, s.change())
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
 	"strings"
 	"time"
@@ -66,6 +67,8 @@ type hello struct {
 	Admission   Admission `json:"admission"`
 	Incarnation uint64    `json:"incarnation"`
 	Process     string    `json:"process"` // random: clones that start in the same second have the same incarnation
+
+	address string // the IP address that it came from, which the hub adds; "": not known
 }
 
 // maxIncarnation leaves room for later ones. Agents count from the Unix time in seconds.
@@ -81,6 +84,16 @@ type Profile struct {
 
 	// TrustEnds is when the first certificate expires that the worker needs to connect. Zero: not known, or no TLS.
 	TrustEnds time.Time `json:"trust_ends,omitzero"`
+}
+
+// plausible returns the profile without a TrustEnds that the state cannot store as positive nanoseconds. That is a lie,
+// or a certificate that never expires.
+func (p Profile) plausible() Profile {
+	if !p.TrustEnds.After(time.Unix(0, 0)) || p.TrustEnds.After(time.Unix(0, math.MaxInt64)) {
+		p.TrustEnds = time.Time{}
+	}
+	p.TrustEnds = p.TrustEnds.UTC()
+	return p
 }
 
 // maxProfile is the size of a profile as JSON: four times what gossip allows other members.
