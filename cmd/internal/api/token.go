@@ -30,6 +30,8 @@ type Token struct {
 
 	Tags    map[string]string `json:"tags,omitempty" doc:"with the role worker: the tags of the workers that it admits"`
 	Workers []string          `json:"workers,omitempty" doc:"with the role worker: the members that it has admitted"`
+
+	ForgetAfter Duration `json:"forget_after,omitempty" doc:"with the role worker: its workers are removed once they have been away this long"`
 }
 
 // FromToken converts a token to its JSON form.
@@ -48,6 +50,7 @@ func FromToken(w *orrerypb.TokenRecord) Token {
 	case w.GetWorker():
 		t.Role = RoleWorker
 		t.Tags = w.GetTags()
+		t.ForgetAfter = Duration(w.GetForgetAfterNs())
 	case w.GetProxy():
 		t.Role = RoleProxy
 	case w.GetRole() != 0:
@@ -76,6 +79,8 @@ type TokenRequest struct {
 	Hash    string   `json:"hash,omitempty" doc:"SHA-256 of a token that the client has drawn, in hexadecimal; only then can the request be repeated safely. Default: the member draws one"`
 
 	Tags map[string]string `json:"tags,omitempty" doc:"only with the role worker, which needs at least one: its workers have these tags, and run the jobs that name one"`
+
+	ForgetAfter Duration `json:"forget_after,omitempty" doc:"only with the role worker: its workers are removed once they have been away this long, at least 10s. Default: never"`
 }
 
 // Revoked lists the tokens and logins that a request has revoked.
