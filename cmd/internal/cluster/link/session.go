@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/yamux"
@@ -124,20 +123,26 @@ type stream struct {
 	link   *conn
 	ctx    context.Context
 	cancel context.CancelFunc
+
+	allowed int // bytes that it may write before it asks the pacer; package http has one writer at a time
 }
 
 func (s *session) wrap(raw net.Conn) *stream {
 	ctx, cancel := context.WithCancel(s.ctx)
-	return &stream{raw, s.link, ctx, cancel}
+	return &stream{raw, s.link, ctx, cancel, minPiece}
 }
 
 // Write waits while the lane is busy. So streams share a slow link, and yamux, which must not block, never fills it.
 func (s *stream) Write(p []byte) (written int, err error) {
-	for piece := range slices.Chunk(p, maxChunk) {
+	for written < len(p) {
+		if s.allowed == 0 {
+			s.allowed = s.link.streams.pacer.take(s.ctx)
+		}
 		if !s.link.awaitCapacity(s.ctx) {
 			return written, net.ErrClosed
 		}
-		n, err := s.Conn.Write(piece)
+		n, err := s.Conn.Write(p[written:min(len(p), written+s.allowed)])
+		s.allowed -= n
 		written += n
 		if err != nil {
 			return written, err

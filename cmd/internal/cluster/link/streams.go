@@ -35,6 +35,7 @@ type streams struct {
 	handler http.Handler
 	accepts int        // requests that this end serves at once
 	rate    rate.Limit // of the other end's new streams
+	pacer   *pacer     // nil on a server
 
 	// Only the link's reader uses these.
 	incoming     *session // nil: none
