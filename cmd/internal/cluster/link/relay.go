@@ -71,6 +71,7 @@ func (p *Relay) forward(w http.ResponseWriter, r *http.Request, server http.Roun
 	} {
 		out.Header[name] = r.Header[name] // and no others: members trust each other's headers
 	}
+	out.Header.Set(headerAddress, addressOf(r))
 	response, err := server.RoundTrip(out)
 	if err != nil {
 		return false
