@@ -65,6 +65,7 @@ type conn struct {
 	streamsNext bool          // the lanes that share the window alternate
 	moved       chan struct{} // closed when the lane of streams has sent a chunk; nil: nobody waits
 	heard, sent time.Time
+	onHeard     func() // see whenHeard; may be nil
 }
 
 // newConn returns a link that serves the other end's requests with a handler. A server gives it a budget.
@@ -114,6 +115,28 @@ func (c *conn) silence() (unheard, unsent time.Duration) {
 	return time.Since(c.heard), time.Since(c.sent)
 }
 
+// whenHeard calls f once something was received since a time. It replaces an earlier f. f must not block.
+func (c *conn) whenHeard(since time.Time, f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.heard.After(since) {
+		f()
+		return
+	}
+	c.onHeard = f
+}
+
+// hear records that something was received.
+func (c *conn) hear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.heard = time.Now()
+	if c.onHeard != nil {
+		c.onHeard()
+		c.onHeard = nil
+	}
+}
+
 // answers reports whether the other end answers a ping in time.
 func (c *conn) answers(timeout time.Duration) bool {
 	select {
@@ -153,6 +176,7 @@ func laneOf(msg proto.Message) int {
 
 // push queues a frame, and never blocks. Only envelopes may be lost, so if another does not fit, it closes the link.
 func (c *conn) push(lane int, k kind, content []byte) {
+	c.streams.pacer.pushed(k)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -250,17 +274,15 @@ func (c *conn) read(to receiver) error {
 		}
 		chunk := buffer.Bytes()
 		switch {
-		case errors.Is(err, websocket.ErrMessageTooBig), err == nil && (len(chunk) == 0 || chunk[0] >= lanes):
-			return violation{fmt.Errorf("a WebSocket message is not a chunk of at most %d bytes", maxChunk)}
+		case errors.Is(err, websocket.ErrMessageTooBig), err == nil && (len(chunk) <= 1 || chunk[0] >= lanes):
+			return violation{fmt.Errorf("a WebSocket message is not a chunk of 2 to %d bytes", maxChunk)}
 		case errors.Is(err, io.EOF):
 			return errHungUp
 		case err != nil:
 			return err
 		}
-		c.mu.Lock()
-		c.heard = time.Now()
-		c.mu.Unlock()
-		c.budget.spend(c.ctx, costFrame+len(chunk))
+		c.hear()
+		c.budget.spend(c.ctx, len(chunk)) // the socket has charged for its frames
 		if err := in[chunk[0]].add(chunk[1:], func(k kind, content []byte) error {
 			return c.receive(k, content, to)
 		}); err != nil {
@@ -301,6 +323,7 @@ func (c *conn) receive(k kind, content []byte, to receiver) error {
 		c.push(laneUrgent, kindPong, nil)
 	case kindPong:
 		c.ponged.Store(true)
+		c.streams.pacer.ponged()
 		wake(c.pongs)
 	case kindCredit:
 		c.mu.Lock()

@@ -32,10 +32,16 @@ func (r *refusal) isMistake() bool {
 	return r.reason == ReasonDenied || r.reason == reasonProxy || r.reason == reasonTLS || r.reason == reasonNotServed
 }
 
-// request returns the body of a successful response from [Path].
-func (w *Worker) request(method string, header http.Header, body []byte) ([]byte, *refusal) {
-	ctx, cancel := context.WithTimeout(w.ctx, dialTimeout)
-	defer cancel()
+// isTemporary reports whether another try of the same request may succeed.
+func (r *refusal) isTemporary() bool { return r.reason == ReasonLater || r.reason == reasonUnreachable }
+
+// request returns the body of a successful response from [Path]. It may be sent several times.
+func (a *applicant) request(method string, header http.Header, body []byte) ([]byte, *refusal) {
+	try := func(ctx context.Context) ([]byte, *refusal) { return a.requestOnce(ctx, method, header, body) }
+	return race(a.ctx, &a.stagger, try, func([]byte) {})
+}
+
+func (w *Worker) requestOnce(ctx context.Context, method string, header http.Header, body []byte) ([]byte, *refusal) {
 	r, err := http.NewRequestWithContext(ctx, method, w.cfg.URL.JoinPath(Path).String(), bytes.NewReader(body))
 	if err != nil {
 		return nil, refuse(ReasonDenied, "%v", err)
@@ -59,13 +65,28 @@ func (w *Worker) request(method string, header http.Header, body []byte) ([]byte
 type dialled struct {
 	ws      *websocket.Conn
 	relayed bool
+	conn    *conn // nil until the worker uses it
 }
 
-// dial opens a WebSocket to a server.
-func (w *Worker) dial(server string) (*dialled, *refusal) {
+// dial opens a link to the server, and sends on it from now on. That makes the server give up an earlier one.
+func (s *server) dial(ctx context.Context) (*dialled, *refusal) {
+	w := s.worker
+	try := func(ctx context.Context) (*dialled, *refusal) { return w.dialOnce(ctx, s.name) }
+	link, refused := race(ctx, &s.stagger, try, func(late *dialled) { _ = late.ws.CloseNow() })
+	if refused != nil {
+		return nil, refused
+	}
+	link.conn = newConn(w.ctx, link.ws, w.cfg.HTTP, &w.counts, nil)
+	w.counts.opened.Add(1)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s.conn = link.conn
+	s.conn.push(laneUrgent, kindState, marshal(w.profile))
+	return link, nil
+}
+
+func (w *Worker) dialOnce(ctx context.Context, server string) (*dialled, *refusal) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(w.ctx, dialTimeout)
-	defer cancel()
 	address := w.cfg.URL.JoinPath(Path).String() + "?server=" + url.QueryEscape(server)
 	ws, response, err := websocket.Dial(ctx, address, &websocket.DialOptions{
 		HTTPClient:   w.client,
@@ -77,7 +98,7 @@ func (w *Worker) dial(server string) (*dialled, *refusal) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.fastestDial = min(w.fastestDial, time.Since(began))
-		return &dialled{ws, response.Header.Get(headerRelayed) != ""}, nil
+		return &dialled{ws: ws, relayed: response.Header.Get(headerRelayed) != ""}, nil
 	case response == nil:
 		return nil, diagnoseError(err)
 	}

@@ -58,6 +58,7 @@ func (w *Worker) discoverLoop() {
 // applicant finds the cluster, and applies for admission if necessary.
 type applicant struct {
 	*Worker
+	stagger  stagger
 	token    string // the latest that was denied
 	denial   *refusal
 	deniedAt time.Time

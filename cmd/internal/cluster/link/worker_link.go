@@ -34,6 +34,7 @@ type server struct {
 	idleCut bool // the last link was closed while idle, before its first ping
 
 	slowProbes int // in a row, after which a relayed link is replaced
+	stagger    stagger
 
 	// Guarded by the worker's lock.
 	conn *conn // nil: there is no link
@@ -49,7 +50,10 @@ func (s *server) dialLoop() {
 			return
 		}
 		longest := maxPause
-		if link, refused := w.dial(s.name); refused == nil {
+		if !alive {
+			s.stagger.holdBack() // no other member would reach it either
+		}
+		if link, refused := s.dial(w.ctx); refused == nil {
 			began := time.Now()
 			for link != nil {
 				link = s.serve(link)
@@ -85,27 +89,13 @@ func (s *server) standing() (alive, named bool) {
 
 // serve runs one link, and reports its end. It returns the link that has replaced it, or nil.
 func (s *server) serve(link *dialled) (next *dialled) {
-	w := s.worker
-	c := newConn(w.ctx, link.ws, w.cfg.HTTP, &w.counts, nil)
-	w.counts.opened.Add(1)
-	w.mu.Lock()
-	s.conn = c
-	c.push(laneUrgent, kindState, marshal(w.profile))
-	w.mu.Unlock()
-
+	w, c := s.worker, link.conn
 	var rerouting sync.WaitGroup
 	if link.relayed {
 		rerouting.Go(func() { next = s.reroute(c) })
 	}
 	why := c.run(s, s.ping)
-
-	w.mu.Lock()
-	if s.view != nil {
-		s.post(actors.MemberFailed)
-	}
-	s.conn = nil
-	s.view = nil
-	w.mu.Unlock()
+	s.forget(c)
 	rerouting.Wait()
 	if next == nil && w.ctx.Err() == nil {
 		w.cfg.Log.Info("a link is down", "server", s.name, "why", why)
@@ -113,6 +103,20 @@ func (s *server) serve(link *dialled) (next *dialled) {
 		wake(w.cutOff)
 	}
 	return next
+}
+
+// forget reports the server as failed, unless the link that has ended was replaced.
+func (s *server) forget(ended *conn) {
+	s.worker.mu.Lock()
+	defer s.worker.mu.Unlock()
+	if s.conn != ended {
+		return
+	}
+	if s.view != nil {
+		s.post(actors.MemberFailed)
+	}
+	s.conn = nil
+	s.view = nil
 }
 
 // adaptPing halves the interval of pings after two links in a row were closed before their first.
