@@ -14,6 +14,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"net/http"
@@ -138,8 +139,13 @@ const (
 	reasonRemoved      Reason = "removed"
 	reasonClone        Reason = "clone"      // another process has the key, and answers
 	reasonSuperseded   Reason = "superseded" // another process had the key: start a later incarnation
+	reasonElsewhere    Reason = "elsewhere"  // see ErrElsewhere; only for workers that name a home
 	reasonNoUpgrade    Reason = "no-upgrade" // a proxy has dropped the headers of WebSocket
 )
+
+// ErrElsewhere says that the worker's data directory comes from another machine, although the agent could not tell. It
+// must disown its lineage, and start again.
+var ErrElsewhere = errors.New("the servers know it from another machine, or in a later state")
 
 // refusal is why a request has failed.
 type refusal struct {
