@@ -2,7 +2,6 @@ package link
 
 import (
 	"cmp"
-	"context"
 	"crypto/subtle"
 	"encoding/json"
 	"errors"
@@ -77,17 +76,7 @@ func (h *Hub) greet(w http.ResponseWriter, r *http.Request, address string) *ref
 	if !asksForUpgrade(r) {
 		return errNoUpgrade
 	}
-	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{
-		Subprotocols:   []string{protocol},
-		OnPingReceived: func(ctx context.Context, _ []byte) bool { s.budget.spend(ctx, costFrame); return true },
-		OnPongReceived: func(ctx context.Context, _ []byte) { s.budget.spend(ctx, costFrame) },
-	})
-	if err != nil {
-		return nil // Accept has responded
-	}
-	if !h.open(s, who, key, ws) {
-		_ = ws.CloseNow()
-	}
+	h.upgrade(w, r, s, func(ws *websocket.Conn) bool { return h.open(s, who, key, ws) })
 	return nil
 }
 
@@ -153,12 +142,13 @@ func (h *Hub) checkProcess(s *workerState, who hello, wantsLink bool) *refusal {
 	return nil
 }
 
-// open makes a WebSocket the link of a worker, unless that was removed meanwhile.
+// open makes a WebSocket the link of a worker, unless that was removed or has restarted meanwhile.
 func (h *Hub) open(s *workerState, who hello, key Key, ws *websocket.Conn) bool {
 	vault := key.Vault()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.ctx.Err() != nil || h.admitted[who.Name] != s || s.record.GetRemovedNs() != 0 {
+	if h.ctx.Err() != nil || h.admitted[who.Name] != s || s.record.GetRemovedNs() != 0 ||
+		who.Incarnation < s.latest.Incarnation {
 		return false
 	}
 	if s.link != nil {
