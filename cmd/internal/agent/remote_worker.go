@@ -70,7 +70,8 @@ func (m *remoteWorker) openUplink(context.Context) (err error) {
 			Draining:  m.isDraining(),
 		},
 		Admission: link.Admission{Cluster: was.Cluster, ID: was.Admission}, Admitted: m.admitted,
-		Post: m.fromServer, HTTP: httpapi.WorkerHandler(workerBackend{m}, task.Withheld(os.Environ(), m.cfg.JobEnv)),
+		Bandwidth: m.cfg.ConnectBandwidth,
+		Post:      m.fromServer, HTTP: httpapi.WorkerHandler(workerBackend{m}, task.Withheld(os.Environ(), m.cfg.JobEnv)),
 	}
 	cfg.URL, err = m.cfg.ConnectURL()
 	if err != nil {

@@ -335,6 +335,7 @@ func (c Config) checkWork(p *checks) {
 	p.oneOf("stop", c.Stop, "leave", "wait", "end")
 	atLeast(p, "stop-timeout", c.StopTimeout, 0)
 	atLeast(p, "spool-max-bytes", c.SpoolMaxBytes, 1<<20)
+	atLeast(p, "remote-output-per-day", c.RemoteOutputPerDay, 8<<20)
 	atLeast(p, "spool-max-age", c.SpoolMaxAge, time.Minute)
 	atLeast(p, "spool-send-every", c.SpoolSendEvery, time.Second)
 	between(p, "spool-pack-every", c.SpoolPackEvery, 0, 10*time.Minute) // status reports a wait of 15 minutes

@@ -47,6 +47,7 @@ type Config struct {
 	ConnectToken     string `koanf:"connect-token"` // see WorkerToken
 	ConnectTokenFile string `koanf:"connect-token-file"`
 	ConnectCAFile    string `koanf:"connect-ca-file"`   // "": the system's authorities
+	ConnectBandwidth int64  `koanf:"connect-bandwidth"` // bytes a second; 0: no limit
 	ConnectEphemeral bool   `koanf:"connect-ephemeral"` // give up the key when the agent stops
 
 	// base64 of 16, 24 or 32 bytes: the shared secret for gossip and member certificates.
@@ -114,6 +115,8 @@ type Config struct {
 	SpoolSendEvery time.Duration `koanf:"spool-send-every"`
 	SpoolPackEvery time.Duration `koanf:"spool-pack-every"`
 	Recording      int64         `koanf:"recording"` // bytes; 0: nothing is recorded
+
+	RemoteOutputPerDay int64 `koanf:"remote-output-per-day"` // bytes, for each remote worker
 
 	// Default zone of the cluster, set by the leader; "" does not change it.
 	Timezone string `koanf:"timezone"`

@@ -36,7 +36,7 @@ func (c Config) ConnectURL() (*url.URL, error) {
 // WorkerToken returns the token that admits a remote worker, and reads its file. Only a worker that is not admitted yet
 // needs one, so [Config.Check] does not ask for it. Errors name the key.
 func (c Config) WorkerToken() (string, error) {
-	const expected = "expected the token that orrery token create NAME --role worker has printed"
+	const expected = "expected the token that orrery token create NAME --role worker --scope SCOPE has printed"
 	source, token := "connect-token", c.ConnectToken
 	if c.ConnectTokenFile != "" {
 		data, err := text.ReadFile(c.ConnectTokenFile, maxSecret)
@@ -73,6 +73,7 @@ func (c Config) checkConnect(p *checks) {
 	}
 	if !c.IsRemote() {
 		refuse("only for remote workers: set connect to the URL of the cluster's API, or remove this",
+			use{"connect-bandwidth", c.ConnectBandwidth != 0},
 			use{"connect-token", c.ConnectToken != ""}, use{"connect-token-file", c.ConnectTokenFile != ""},
 			use{"connect-ca-file", c.ConnectCAFile != ""}, use{"connect-ephemeral", c.ConnectEphemeral})
 		return
@@ -104,7 +105,7 @@ func (c Config) checkConnect(p *checks) {
 
 // remoteKeys are the keys that have an effect on a remote worker.
 var remoteKeys = []string{
-	"connect", "connect-token", "connect-token-file", "connect-ca-file", "connect-ephemeral",
+	"connect", "connect-token", "connect-token-file", "connect-ca-file", "connect-ephemeral", "connect-bandwidth",
 	"node-name", "datacenter", "region", "data-dir", "tags",
 	"slots", "resources", "disable-shell", "disable-su", "docker",
 	"run-as", "job-env", "plugin-dir", "stop", "stop-timeout",

@@ -12,6 +12,7 @@ const connect = "connect: https://orrery.example.com\n"
 func TestARemoteWorkerNeedsOnlyAnAddress(t *testing.T) {
 	for _, file := range []string{
 		connect,
+		connect + "connect-bandwidth: 256kbit/s\n",
 		"connect: http://127.0.0.1:8080\n",
 		"connect: http://[::1]/orrery/\nserver: false\n",
 		connect + "connect-token-file: deleted\n",

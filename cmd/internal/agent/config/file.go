@@ -209,6 +209,8 @@ func (k key) parse(texts []string) (any, error) {
 			return nil, fmt.Errorf("%q: expected a whole number", text)
 		}
 		return int(n), nil
+	case kindBandwidth:
+		return parseBandwidth(text)
 	case kindBytes:
 		return parseBytes(text)
 	case kindDuration:

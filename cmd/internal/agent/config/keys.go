@@ -19,11 +19,12 @@ const (
 	kindText kind = iota
 	kindBool
 	kindInt
-	kindBytes    // a number of bytes, such as 1024, 64KiB or 10MB
-	kindDuration // a number with a unit, such as 30s
-	kindList     // several; within one text, separated by commas or spaces
-	kindLines    // several; within one text, separated by newlines
-	kindTags     // key=value pairs, written like words; in a file also a map
+	kindBytes     // a number of bytes, such as 1024, 64KiB or 10MB
+	kindBandwidth // bytes a second, from a text such as 256kbit/s
+	kindDuration  // a number with a unit, such as 30s
+	kindList      // several; within one text, separated by commas or spaces
+	kindLines     // several; within one text, separated by newlines
+	kindTags      // key=value pairs, written like words; in a file also a map
 )
 
 // key describes a configuration key.
@@ -152,6 +153,12 @@ var keys = []key{
 		name: "connect-ephemeral",
 		kind: kindBool,
 		help: "when this remote worker stops, it drains, waits for its jobs, and gives up its key and its name",
+	},
+	{
+		name: "connect-bandwidth",
+		kind: kindBandwidth,
+		help: "how much of a remote worker's uplink job output may use, such as 256kbit/s; " +
+			"heartbeats and results are not limited (default: no limit)",
 	},
 
 	{name: "encrypt", secret: true, help: "secret shared by all members, from orrery keygen: 16, 24 or 32 bytes in base64; gossip key and member certificates derive from it"},
@@ -300,6 +307,13 @@ var keys = []key{
 		kind:   kindDuration,
 		preset: 5 * time.Second,
 		help:   "how long outputs of up to 1 KiB may wait to share one write to the archive; longer is cheaper",
+	},
+	{
+		name:   "remote-output-per-day",
+		kind:   kindBytes,
+		preset: int64(32 << 30),
+		help: "how much compressed output this server writes to the archive for one remote worker in a day; " +
+			"more waits on the worker",
 	},
 	{
 		name:   "recording",
@@ -503,14 +517,15 @@ func (f *flagValue) String() string { return strings.Join(f.texts, ",") }
 
 func (f *flagValue) Type() string {
 	return map[kind]string{
-		kindText:     "text",
-		kindBool:     "bool",
-		kindInt:      "number",
-		kindBytes:    "bytes",
-		kindDuration: "duration",
-		kindList:     "list",
-		kindLines:    "line",
-		kindTags:     "key=value",
+		kindText:      "text",
+		kindBool:      "bool",
+		kindInt:       "number",
+		kindBytes:     "bytes",
+		kindBandwidth: "rate",
+		kindDuration:  "duration",
+		kindList:      "list",
+		kindLines:     "line",
+		kindTags:      "key=value",
 	}[f.key.kind]
 }
 

@@ -65,7 +65,7 @@ func sampleValue(k key) string {
 		return "[]"
 	case k.kind == kindBool && k.preset == nil:
 		return "false"
-	case k.kind == kindInt && k.preset == nil:
+	case k.kind == kindInt && k.preset == nil, k.kind == kindBandwidth:
 		return "0"
 	case k.kind == kindText:
 		return fmt.Sprintf("%q", formatDefault(k.preset))

@@ -47,6 +47,8 @@ type WorkerConfig struct {
 	Post func(to string, msg any)
 
 	HTTP http.Handler // for the requests of servers; may be nil
+
+	Bandwidth int64 // that output may use, in bytes a second; 0: no limit
 }
 
 // ErrRemoved says that a worker's key is void forever.
@@ -68,6 +70,7 @@ type Worker struct {
 	client  *http.Client
 	process string
 	counts  counts
+	uplink  *uplink
 	ctx     context.Context // its cause is why Run ends
 	stop    context.CancelCauseFunc
 	wg      sync.WaitGroup // of the servers' loops
@@ -95,6 +98,7 @@ func NewWorker(cfg WorkerConfig) *Worker {
 		process:     rand.Text(),
 		cutOff:      make(chan struct{}, 1),
 		fastestDial: dialTimeout,
+		uplink:      newUplink(cfg.Bandwidth),
 		profile:     cfg.Profile,
 		admission:   cfg.Admission,
 		servers:     map[string]*server{},
