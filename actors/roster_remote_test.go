@@ -22,18 +22,18 @@ func TestRosterFollowsARemoteWorker(t *testing.T) {
 		msg  any
 		want string // "": nothing is published
 	}{
-		{LinkChanged{Link{"w1", 1, 9}, true, nil}, ""},
+		{LinkChanged{Link: Link{"w1", 1, 9}, Up: true}, ""},
 		{record(1, 0), is(MemberFailed, 1, "site:berlin")},
-		{LinkChanged{Link{"w1", 1, 9}, true, own}, is(MemberAlive, 1, "gpu:yes site:berlin")},
+		{LinkChanged{Link: Link{"w1", 1, 9}, Up: true, Tags: own}, is(MemberAlive, 1, "gpu:yes site:berlin")},
 		{record(1, 0), ""},
-		{LinkChanged{Link{"w1", 1, 8}, false, nil}, ""},
+		{LinkChanged{Link: Link{"w1", 1, 8}}, ""},
 		{record(1, 1), is(MemberLeft, 1, "gpu:yes site:berlin")},
-		{LinkChanged{Link{"w1", 1, 10}, true, nil}, ""},
+		{LinkChanged{Link: Link{"w1", 1, 10}, Up: true}, ""},
 		{record(2, 0), is(MemberFailed, 2, "site:berlin")},
-		{LinkChanged{Link{"w1", 1, 11}, true, nil}, ""},
-		{LinkChanged{Link{"w1", 2, 1}, true, nil}, is(MemberAlive, 2, "site:berlin")},
+		{LinkChanged{Link: Link{"w1", 1, 11}, Up: true}, ""},
+		{LinkChanged{Link: Link{"w1", 2, 1}, Up: true}, is(MemberAlive, 2, "site:berlin")},
 		{MemberChanged{Member{Name: "w1", Incarnation: 1}}, is(MemberAlive, 0, "")},
-		{LinkChanged{Link{"w1", 2, 1}, false, nil}, ""},
+		{LinkChanged{Link: Link{"w1", 2, 1}}, ""},
 		{MemberChanged{Member{Name: "w1", Incarnation: 1, Status: MemberLeft}}, is(MemberFailed, 2, "site:berlin")},
 	} {
 		env.give(step.msg)
