@@ -19,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/cronshell"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/usage"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/proxy"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/zones"
 )
 
@@ -50,11 +51,16 @@ func (e exitError) Error() string {
 func (e exitError) Unwrap() error { return e.err }
 
 func main() {
+	proxy.UseEnvironment()
 	if len(os.Args) > 2 && os.Args[1] == "-c" { // as the SHELL of a watched crontab
 		os.Exit(cronshell.Run(os.Args[1:]))
 	}
 	if len(os.Args) > 1 && os.Args[1] == "agent" {
 		hangups(context.Background()) // an early SIGHUP must not kill the agent
+	} else { // an agent logs them
+		for _, line := range proxy.Warnings(os.Getenv) {
+			fmt.Fprintln(os.Stderr, "warning:", line)
+		}
 	}
 	if _, err := zones.UseNewer(zones.Host); err != nil {
 		fmt.Fprintf(os.Stderr, "orrery: %v; using the built-in ones, release %s\n", err, orrery.ZoneRelease())
