@@ -132,6 +132,9 @@ func healthCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if h.Warning != "" {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", h.Warning)
+		}
 		if leader && !h.Leader {
 			return orrery.Errorf(orrery.Unavailable, "this member is not the leader")
 		}

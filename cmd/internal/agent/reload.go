@@ -75,7 +75,7 @@ func (m *clusterMember) afterReload() {
 	m.warnExpiring()
 }
 
-func (m *remoteWorker) afterReload() {}
+func (m *remoteWorker) afterReload() { m.links.CheckNow() }
 
 // reload applies the changes that are possible at run time, and names those that need a
 // restart. If the resulting configuration has any error, nothing changes.

@@ -2,9 +2,9 @@ package agent
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 
@@ -61,7 +61,7 @@ func (m *remoteWorker) openUplink(context.Context) (err error) {
 	m.executors = executor.Kinds(m.executorOptions(m.cfg))
 	was := m.file.get()
 	cfg := link.WorkerConfig{
-		Proxy: http.ProxyFromEnvironment, Network: m.opts.Network, Log: m.logger("link"),
+		Proxy: m.cfg.LinkProxy, Network: m.opts.Network, Log: m.logger("link"),
 		Name: m.name, Incarnation: m.incarnation, Key: m.key, Token: m.cfg.WorkerToken,
 		Profile: link.Profile{
 			Executors: m.executors,
@@ -81,6 +81,7 @@ func (m *remoteWorker) openUplink(context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("connect-ca-file: %w", err)
 	}
+	cfg.ReadRoots = func() (*x509.CertPool, error) { return text.ReadWholeRoots(m.cfg.ConnectCAFile) }
 	cfg.Profile.Tags, err = m.workerTags(m.cfg.Tags)
 	if err != nil {
 		return err
@@ -173,6 +174,7 @@ func (b workerBackend) Ready() error {
 func (b workerBackend) Standing() gateway.Standing {
 	s := gateway.Standing{CaughtUp: true, ClockAhead: b.observer.ClockAhead(), Unsent: b.outputs.unsent()}
 	s.FlushOutput = b.outputs.flush
+	s.LinkWarning, s.LinkAtRisk = b.links.Warning()
 	if err := b.unwritable(); err != nil {
 		s.Unwritable = err.Error()
 	}

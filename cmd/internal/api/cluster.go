@@ -108,6 +108,9 @@ type Health struct {
 
 	Trouble string `json:"trouble,omitempty" enum:"disk,log,certificate" doc:"set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate"`
 
+	Warning    string `json:"warning,omitempty" doc:"what needs attention although the member may be healthy, such as a certificate that expires soon"`
+	LinkAtRisk bool   `json:"link_at_risk,omitempty" doc:"this remote worker may fail to connect after its links break or it restarts; the warning has the cause"`
+
 	ClockAhead Duration `json:"clock_ahead,omitempty" doc:"how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance"`
 
 	Comparison *Comparison `json:"comparison,omitempty" doc:"what this server has found by comparing its state with the others; absent if nothing needs attention"`

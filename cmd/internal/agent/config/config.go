@@ -50,6 +50,9 @@ type Config struct {
 	ConnectBandwidth int64  `koanf:"connect-bandwidth"` // bytes a second; 0: no limit
 	ConnectEphemeral bool   `koanf:"connect-ephemeral"` // give up the key when the agent stops
 
+	ConnectProxy             string `koanf:"connect-proxy"` // see LinkProxy
+	ConnectProxyPasswordFile string `koanf:"connect-proxy-password-file"`
+
 	// base64 of 16, 24 or 32 bytes: the shared secret for gossip and member certificates.
 	Encrypt string `koanf:"encrypt"`
 

@@ -75,7 +75,9 @@ func (c Config) checkConnect(p *checks) {
 		refuse("only for remote workers: set connect to the URL of the cluster's API, or remove this",
 			use{"connect-bandwidth", c.ConnectBandwidth != 0},
 			use{"connect-token", c.ConnectToken != ""}, use{"connect-token-file", c.ConnectTokenFile != ""},
-			use{"connect-ca-file", c.ConnectCAFile != ""}, use{"connect-ephemeral", c.ConnectEphemeral})
+			use{"connect-ca-file", c.ConnectCAFile != ""}, use{"connect-ephemeral", c.ConnectEphemeral},
+			use{"connect-proxy", c.ConnectProxy != ""},
+			use{"connect-proxy-password-file", c.ConnectProxyPasswordFile != ""})
 		return
 	}
 	if _, err := c.ConnectURL(); err != nil {
@@ -84,6 +86,7 @@ func (c Config) checkConnect(p *checks) {
 	if _, err := text.ReadRoots(c.ConnectCAFile); err != nil {
 		p.add("connect-ca-file", "", "%v", ExplainDenied(err))
 	}
+	c.checkConnectProxy(p)
 	refuse("connect-token is also set: expected only one of them", use{
 		"connect-token-file", c.ConnectToken != "" && c.ConnectTokenFile != "",
 	})
@@ -106,6 +109,7 @@ func (c Config) checkConnect(p *checks) {
 // remoteKeys are the keys that have an effect on a remote worker.
 var remoteKeys = []string{
 	"connect", "connect-token", "connect-token-file", "connect-ca-file", "connect-ephemeral", "connect-bandwidth",
+	"connect-proxy", "connect-proxy-password-file",
 	"node-name", "datacenter", "region", "data-dir", "tags",
 	"slots", "resources", "disable-shell", "disable-su", "docker",
 	"run-as", "job-env", "plugin-dir", "stop", "stop-timeout",
@@ -116,7 +120,7 @@ var remoteKeys = []string{
 // Uses reports whether a key applies to this kind of agent.
 func (c Config) Uses(key string) bool { return !c.IsRemote() || slices.Contains(remoteKeys, key) }
 
-// noticeRemote lists the keys that a remote worker ignores, and warns if others can read its token.
+// noticeRemote lists the keys that a remote worker ignores, and warns if others can read its secrets.
 func (l *loader) noticeRemote(cfg Config) {
 	var names []string
 	for _, k := range keys {
@@ -128,4 +132,5 @@ func (l *loader) noticeRemote(cfg Config) {
 		l.notice("without effect: %s (a remote worker opens no port, and only runs jobs)", strings.Join(names, ", "))
 	}
 	l.noticeReaders(cfg.ConnectTokenFile)
+	l.noticeReaders(cfg.ConnectProxyPasswordFile)
 }

@@ -47,6 +47,13 @@ func TestAMistakeAboutConnectIsOneLine(t *testing.T) {
 		connect + "connect-token: a\nconnect-token-file: b": "only one of them",
 		"connect-token: hunter2\nencrypt: " + secret:        "only for remote workers",
 		"connect-ephemeral: true\nencrypt: " + secret:       "only for remote workers",
+
+		"connect-proxy: me:hunter2@proxy\nencrypt: " + secret:                        "only for remote workers",
+		"connect: http://127.0.0.1\nconnect-proxy: proxy":                            "expected https in connect",
+		connect + "connect-proxy: me:hunter2@proxy:port":                             "connect-proxy: invalid address",
+		connect + "connect-proxy-password-file: pw":                                  "there is no user",
+		connect + "connect-proxy-password-file: pw\nconnect-proxy: me@proxy":         "cannot be read",
+		connect + "connect-proxy-password-file: pw\nconnect-proxy: me:hunter2@proxy": "only one of them",
 	} {
 		_, _, err := load(t, file+"\n", nil)
 		if err == nil || !strings.Contains(err.Error(), want) ||
@@ -67,6 +74,35 @@ func TestTheTokenFileMayComeFromAnyEditor(t *testing.T) {
 		if (valid && token != "ab") ||
 			(!valid && (err == nil || !strings.Contains(err.Error(), cfg.ConnectTokenFile))) {
 			t.Errorf("%q: token %q, error %v", content, token, err)
+		}
+	}
+}
+
+func TestThePasswordOfTheProxyIsReadForEachDial(t *testing.T) {
+	cfg := Config{ConnectProxy: `CORP\alice@proxy:3128`, ConnectProxyPasswordFile: filepath.Join(t.TempDir(), "pw")}
+	for content, want := range map[string]string{
+		"a#%41\n": "a%23%2541", "\ufeffab\r\n\r\n": "ab", "\xff\xfea\x00b\x00\n\x00": "ab", `"a" `: "%22a%22%20",
+		"\n": "", "alice\nhunter2": "",
+	} {
+		write(t, cfg.ConnectProxyPasswordFile, content)
+		u, err := cfg.LinkProxy(nil)
+		if (err != nil) != (want == "") || (err == nil && u.String() != "http://CORP%5Calice:"+want+"@proxy:3128") {
+			t.Errorf("%q: %v, %v", content, u, err)
+		}
+	}
+}
+
+func TestAnInvalidProxyVariableIsOnlyANotice(t *testing.T) {
+	_, notices, err := load(t, connect, []string{"HTTPS_PROXY=http://proxy:port"})
+	if err != nil || len(notices) != 1 || !strings.HasPrefix(notices[0], "HTTPS_PROXY: invalid address") {
+		t.Errorf("error %v, notices %q", err, notices)
+	}
+}
+
+func TestAProxyInAFlagIsASecretOnlyWithAPassword(t *testing.T) {
+	for address, want := range map[string]int{"http://me@proxy": 0, "http://me:hunter2@proxy": 1} {
+		if _, notices, err := load(t, connect, nil, "--connect-proxy", address); err != nil || len(notices) != want {
+			t.Errorf("%s: error %v, notices %q", address, err, notices)
 		}
 	}
 }

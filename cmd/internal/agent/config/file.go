@@ -94,7 +94,7 @@ func (l *loader) readFile(path string) {
 		}
 	}
 	if slices.ContainsFunc(keys, func(k key) bool {
-		return k.revealsSecret() && values[k.name] != nil && values[k.name] != ""
+		return values[k.name] != nil && values[k.name] != "" && k.revealsSecret(values[k.name])
 	}) {
 		l.noticeReaders(path)
 	}

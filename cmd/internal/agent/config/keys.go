@@ -41,8 +41,13 @@ type key struct {
 	aliasOf    string // key that this is an alternative name for; "": none
 }
 
-// revealsSecret reports whether the value reveals a secret. Tokens are only configured as hashes.
-func (k key) revealsSecret() bool { return k.secret && k.name != "api-token" }
+// revealsSecret reports whether a value reveals a secret. Tokens are only configured as hashes.
+func (k key) revealsSecret(value any) bool {
+	if k.name == "connect-proxy" {
+		return hasPassword(fmt.Sprint(value))
+	}
+	return k.secret && k.name != "api-token"
+}
 
 // flagName returns the name of the flag.
 func (k key) flagName() string {
@@ -148,7 +153,13 @@ var keys = []key{
 		secret: true,
 		help:   "that token itself, instead of connect-token-file; meant for the environment",
 	},
-	{name: "connect-ca-file", help: "CA certificates of the URL in connect (default: the system's)"},
+	{name: "connect-ca-file", help: "CA certificates of the URL in connect, read for each dial (default: the system's)"},
+	{
+		name:   "connect-proxy",
+		secret: true,
+		help:   "proxy for the URL in connect, not for jobs: http://USER@HOST:PORT (default: HTTPS_PROXY)",
+	},
+	{name: "connect-proxy-password-file", help: "file that contains only the password of that user, read for each dial"},
 	{
 		name: "connect-ephemeral",
 		kind: kindBool,

@@ -16,6 +16,7 @@ import (
 	"github.com/knadh/koanf/v2"
 	"github.com/spf13/pflag"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/proxy"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
@@ -78,6 +79,7 @@ func Load(from Source) (Config, []string, error) {
 	}
 	l.noticeIgnored()
 	l.noticeLoopback(cfg)
+	l.notices = append(l.notices, proxy.Warnings(from.lookup)...)
 	if cfg.IsRemote() {
 		l.noticeRemote(cfg)
 	}
@@ -230,7 +232,7 @@ func (l *loader) readFlags() {
 	l.source.Flags.Visit(func(f *pflag.Flag) {
 		if value, ok := f.Value.(*flagValue); ok {
 			l.set(values, value.key, value.texts, "--"+f.Name)
-			if value.key.revealsSecret() {
+			if value.key.revealsSecret(value.String()) {
 				l.notice(
 					"--%s: visible to all users of this machine in the process list: use a file or ORRERY_%s instead",
 					f.Name, variableName(value.key.name),

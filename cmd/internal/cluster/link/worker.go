@@ -29,6 +29,9 @@ type WorkerConfig struct {
 	Network network.Network
 	Log     *slog.Logger
 
+	// ReadRoots replaces Roots before each dial. After an error, the last ones stay in use. It may be nil.
+	ReadRoots func() (*x509.CertPool, error)
+
 	Name        string
 	Incarnation uint64
 	Key         Key
@@ -66,18 +69,20 @@ func (s Superseded) Error() string {
 
 // Worker is a worker's end of its links to all servers. It is an [actors.Membership], and safe for concurrent use.
 type Worker struct {
-	cfg     WorkerConfig
-	client  *http.Client
-	process string
-	counts  counts
-	uplink  *uplink
-	ctx     context.Context // its cause is why Run ends
-	stop    context.CancelCauseFunc
-	wg      sync.WaitGroup // of the servers' loops
-	cutOff  chan struct{}  // a link has gone down
+	cfg      WorkerConfig
+	client   *http.Client
+	process  string
+	counts   counts
+	uplink   *uplink
+	ctx      context.Context // its cause is why Run ends
+	stop     context.CancelCauseFunc
+	wg       sync.WaitGroup // of the loops
+	cutOff   chan struct{}  // a link has gone down
+	checkNow chan struct{}
 
 	mu        sync.Mutex
 	profile   Profile
+	outlook   outlook
 	admission Admission
 	remote    orrery.Remote
 	named     map[string]bool      // the servers in the latest view
@@ -94,9 +99,10 @@ func NewWorker(cfg WorkerConfig) *Worker {
 	}
 	w := &Worker{
 		cfg:         cfg,
-		client:      newClient(cfg),
 		process:     rand.Text(),
 		cutOff:      make(chan struct{}, 1),
+		checkNow:    make(chan struct{}, 1),
+		outlook:     outlook{roots: cfg.Roots},
 		fastestDial: dialTimeout,
 		uplink:      newUplink(cfg.Bandwidth),
 		profile:     cfg.Profile,
@@ -104,6 +110,7 @@ func NewWorker(cfg WorkerConfig) *Worker {
 		servers:     map[string]*server{},
 		reported:    map[Reason]time.Time{},
 	}
+	w.client = newClient(w)
 	w.ctx, w.stop = context.WithCancelCause(context.Background())
 	return w
 }
@@ -112,6 +119,9 @@ func NewWorker(cfg WorkerConfig) *Worker {
 // final: [ErrRemoved], [ErrClone], a [Superseded], or one line with the cause and the cure. Call it once.
 func (w *Worker) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, w.Leave)()
+	if w.cfg.URL.Scheme == "https" { // otherwise it is on loopback
+		w.wg.Go(w.checkLoop)
+	}
 	w.discoverLoop()
 	w.wg.Wait()
 	if why := context.Cause(w.ctx); !errors.Is(why, errClosed) {
@@ -136,6 +146,11 @@ func (w *Worker) Update(change func(*Profile)) {
 	defer w.mu.Unlock()
 	change(&w.profile)
 	w.postSelf()
+	w.sendProfile()
+}
+
+// sendProfile sends the profile on all links. The lock must be held.
+func (w *Worker) sendProfile() {
 	for _, s := range w.servers {
 		if s.conn != nil {
 			s.conn.push(laneUrgent, kindState, marshal(w.profile))

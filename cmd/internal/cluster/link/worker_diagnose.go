@@ -5,10 +5,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 )
 
 // checkTunnel explains a forward proxy's answer to CONNECT. It does not show the proxy's password.
@@ -18,14 +21,29 @@ func checkTunnel(_ context.Context, proxy *url.URL, r *http.Request, response *h
 	case response.StatusCode == http.StatusOK:
 		return nil
 	case response.StatusCode == http.StatusProxyAuthRequired:
-		return refuse(reasonProxy, "the proxy %s answers %s: set HTTPS_PROXY to %s://USER:PASSWORD@%[1]s",
-			proxy.Host, status, proxy.Scheme)
+		return refuse(reasonProxy, "the proxy %s answers %s: %s", proxy.Host, status, loginAdvice(proxy, response))
 	case isTemporary(response.StatusCode):
 		return refuse(reasonUnreachable, "the proxy %s answers %s: check that it can reach %s",
 			proxy.Host, status, r.Host)
 	default:
-		return refuse(reasonProxy, "the proxy %s refuses CONNECT with %s: allow %s there, or list the host in NO_PROXY",
+		return refuse(reasonProxy, "the proxy %s refuses CONNECT with %s: allow %s there; "+
+			"to dial directly, list the host in NO_PROXY, and set no connect-proxy",
 			proxy.Host, status, r.Host)
+	}
+}
+
+// loginAdvice returns the cure for a proxy's demand to log in.
+func loginAdvice(proxy *url.URL, response *http.Response) string {
+	offered := strings.Join(response.Header.Values("Proxy-Authenticate"), ", ")
+	switch {
+	case offered != "" && !strings.Contains(strings.ToLower(offered), "basic"):
+		return fmt.Sprintf("it asks for %.60q, and the worker has only Basic authentication: "+
+			"allow that there, or exempt this machine from the login", offered)
+	case proxy.User == nil:
+		return fmt.Sprintf("set connect-proxy to %s://USER@%s, and connect-proxy-password-file",
+			proxy.Scheme, proxy.Host)
+	default:
+		return "correct the user and the password, in connect-proxy and connect-proxy-password-file, or in HTTPS_PROXY"
 	}
 }
 
@@ -44,7 +62,11 @@ func diagnoseError(err error) *refusal {
 		err = failed.Err // without the URL
 	}
 	cause := oneLine(err.Error())
+	failed, _ := errors.AsType[*net.OpError](err)
 	switch {
+	case failed != nil && failed.Op == "proxyconnect":
+		return refuse(reasonUnreachable, "cannot connect to the proxy: %s: check connect-proxy, or else HTTPS_PROXY",
+			oneLine(failed.Err.Error()))
 	case errors.As(err, new(x509.UnknownAuthorityError)), errors.As(err, new(x509.SystemRootsError)):
 		return refuse(reasonTLS, "its certificate is signed by an unknown authority: set connect-ca-file to a file with the certificate of that CA")
 	case errors.As(err, new(x509.HostnameError)):
@@ -58,7 +80,7 @@ func diagnoseError(err error) *refusal {
 		)
 	case errors.Is(err, context.DeadlineExceeded):
 		return refuse(
-			reasonUnreachable, "no answer within %v: check the firewall, and whether this network needs HTTPS_PROXY",
+			reasonUnreachable, "no answer within %v: check the firewall, and whether this network needs connect-proxy",
 			dialTimeout,
 		)
 	default:

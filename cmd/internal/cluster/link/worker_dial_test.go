@@ -50,7 +50,7 @@ func TestANewWorkerEndsWithTheCauseAndTheCure(t *testing.T) {
 		"without a login page":              {URL: serve("https", 200, ""), Roots: roots},
 		"make the proxy pass":               {URL: serve("https", 401, ""), Roots: roots},
 		"refuses CONNECT with 403":          {URL: older, Proxy: proxy(403)},
-		"USER:PASSWORD":                     {URL: older, Proxy: proxy(407)},
+		"correct the user and the password": {URL: older, Proxy: proxy(407)},
 	} {
 		cfg.Network, cfg.Log = network.System(), slog.New(slog.DiscardHandler)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -58,6 +58,18 @@ func TestANewWorkerEndsWithTheCauseAndTheCure(t *testing.T) {
 		cancel()
 		if !strings.Contains(text, want) || strings.Contains(text, "\n") || strings.Contains(text, "hunter2") {
 			t.Errorf("%q, want one line with %q", text, want)
+		}
+	}
+}
+
+func TestAProxysDemandToLogInIsExplained(t *testing.T) {
+	for want, offered := range map[string][]string{
+		"set connect-proxy to http://USER@proxy:3128": {"NTLM", `Basic realm="corp"`},
+		`it asks for "Negotiate, NTLM"`:               {"Negotiate", "NTLM"},
+	} {
+		response := &http.Response{Header: http.Header{"Proxy-Authenticate": offered}}
+		if got := loginAdvice(&url.URL{Scheme: "http", Host: "proxy:3128"}, response); !strings.Contains(got, want) {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

@@ -59,6 +59,11 @@ type Standing struct {
 	// FlushOutput has the member begin to send that output, and that of running attempts. It may be nil.
 	FlushOutput func()
 
+	// LinkWarning says, on a remote worker, what may keep it from connecting again. "": nothing. LinkAtRisk reports that
+	// its next dial or start may fail.
+	LinkWarning string
+	LinkAtRisk  bool
+
 	// Cluster is, on a server, the origin of the cluster's id. "": not known yet.
 	Cluster string
 

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -16,6 +17,8 @@ func (r *Reporter) Health() api.Health {
 	h := api.Health{
 		Status:           "healthy",
 		Leader:           r.member.Leader() == r.self,
+		Warning:          cmp.Or(standing.LinkWarning, standing.Certificate),
+		LinkAtRisk:       standing.LinkAtRisk,
 		Comparison:       standing.Comparison,
 		Unsent:           standing.Unsent,
 		ArchiveAway:      standing.ArchiveError != "",
