@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/internal/lineage"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -36,6 +37,9 @@ type WorkerConfig struct {
 	Incarnation uint64
 	Key         Key
 	Profile     Profile
+
+	// Origin describes the data directory, for each request. It may be nil.
+	Origin func() lineage.Origin
 
 	// Token returns the token for an admission. It is called only when one is needed.
 	Token func() (string, error)
