@@ -133,6 +133,7 @@ type UnsentOutput struct {
 	Waiting int      `json:"waiting" doc:"number of attempts whose output waits to be sent"`
 	Waited  Duration `json:"waited" doc:"how long the oldest has waited"`
 	Dropped int      `json:"dropped" doc:"number of attempts whose output was dropped unsent since the agent started; 0 a day after the last"`
+	Sending bool     `json:"sending,omitempty" doc:"output is being sent, and no write has failed lately"`
 }
 
 // Comparison is what a server has found by comparing its state with the others.
