@@ -59,9 +59,10 @@ type Dispatcher struct {
 	inDoubt   map[doubt][]reservation    // of proposals whose fate is unknown
 
 	// Members and their sessions.
-	members    map[string]*member
-	sorted     []*member // by name; nil: they have changed
-	haveRoster bool      // the Roster has been read
+	members          map[string]*member
+	sorted           []*member // by name; nil: they have changed
+	haveRoster       bool      // the Roster has been read
+	recordingWorkers bool      // a SeenWorkers is proposed
 
 	// The previous leader, which has probably failed: its session is awaited only once it was heard.
 	prevLeader string
@@ -446,6 +447,7 @@ func (d *Dispatcher) tick() {
 	d.checkSlots()
 	d.checkUnplaced()
 	d.checkBoots()
+	d.recordWorkers()
 	d.checkLines()
 	d.expireTestHolds()
 	d.checkWatches()

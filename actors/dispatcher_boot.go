@@ -52,7 +52,7 @@ func (d *Dispatcher) startsRead(m StartsRead) {
 			if noted {
 				member.recordedBootID = start
 			}
-		case len(due) > 0 && slices.Equal(member.executors, noExecutor): // the jobs run after the drain
+		case len(due) > 0 && slices.Equal(member.offered(), noExecutor): // the jobs run after the drain
 		case !m.Paused && !d.paused(member, d.memberPauses(time.Time{})): // otherwise the jobs run after the pause
 			d.recordBoot(member, start, due)
 		}

@@ -70,7 +70,7 @@ func (d *Dispatcher) candidatesSince(stamp time.Time) []orrery.Candidate {
 func (m *member) candidate() orrery.Candidate {
 	return orrery.Candidate{
 		Member: m.name, Tags: m.roster.Tags, Running: m.load + m.reserved,
-		Slots: m.capacity, Executors: m.executors, Has: m.resources, Missing: m.missing,
+		Slots: m.capacity, Executors: m.offered(), Has: m.resources, Missing: m.missing,
 		RunAs: m.runAs, TagsLost: m.tagsLost(), Remote: m.roster.Remote,
 	}
 }

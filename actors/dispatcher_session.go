@@ -14,9 +14,10 @@ import (
 // member is what the Dispatcher knows about a member: the Roster's information, and its session
 // with this leader.
 type member struct {
-	name   string
-	known  bool // to the Roster
-	roster Member
+	name    string
+	known   bool // to the Roster
+	roster  Member
+	absence absence // of a remote worker
 
 	appearedAt time.Duration // by Boot; when this leader learned of the incarnation in roster
 
@@ -155,8 +156,12 @@ func (d *Dispatcher) memberChanged(about Member) {
 	if about.Incarnation != m.roster.Incarnation {
 		m.appearedAt = d.env.Boot()
 	}
+	d.trackAbsence(m, about)
 	m.known = true
 	m.roster = about
+	if about.life.drained && d.env.Knob(knobIgnoreWorkerDrain) {
+		m.roster.life.drained = false
+	}
 	d.capacityFreed = true
 }
 

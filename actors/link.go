@@ -34,6 +34,10 @@ const (
 	KnobPlaceOnAnyWorker  = "place-on-any-worker"
 	KnobBrokerToWorker    = "broker-to-worker"
 	KnobKeepRemovedWorker = "keep-removed-worker"
+
+	knobForgetEarly       = "forget-early"
+	knobForgetBusyWorker  = "forget-busy-worker"
+	knobIgnoreWorkerDrain = "ignore-worker-drain"
 )
 
 var linkKnobs = orrery.Knobs{
@@ -57,6 +61,9 @@ var linkKnobs = orrery.Knobs{
 		Component: "Store",
 		Breaks:    "a remote worker keeps its links and gets work after its removal",
 	},
+	{Name: knobForgetEarly, Component: "Dispatcher", Breaks: "a remote worker is forgotten as soon as it is away"},
+	{Name: knobForgetBusyWorker, Component: "Dispatcher", Breaks: "a remote worker with an open attempt is forgotten"},
+	{Name: knobIgnoreWorkerDrain, Component: "Dispatcher", Breaks: "a remote worker gets work although it was drained"},
 }
 
 // Bounds on what a remote worker sends, far above what its agent does.

@@ -188,6 +188,8 @@ type Member struct {
 	Server      bool
 	Tags        map[string]string // must not be modified
 	Remote      orrery.Remote
+
+	life workerLife // of a remote worker, on a server
 }
 
 // MemberChanged is sent by the membership port to the Roster, and by the Roster to the
@@ -642,6 +644,7 @@ func Kinds() []any {
 		startProposed{},
 		clockProposed{},
 		markProposed{},
+		workersProposed{},
 		resumeProposed{},
 	}, append(watcherKinds(), archiverKinds()...)...)
 }

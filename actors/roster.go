@@ -162,7 +162,7 @@ func (r *Roster) older(update, known Member) bool {
 func sameMember(a, b Member) bool {
 	return (a.Tags == nil) == (b.Tags == nil) && // no tags are not the same as unknown ones
 		a.Remote.Admission == b.Remote.Admission && a.Incarnation == b.Incarnation &&
-		a.Status == b.Status && a.Server == b.Server && maps.Equal(a.Tags, b.Tags)
+		a.life == b.life && a.Status == b.Status && a.Server == b.Server && maps.Equal(a.Tags, b.Tags)
 }
 
 func (r *Roster) publish(m Member) {

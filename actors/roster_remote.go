@@ -14,8 +14,8 @@ import (
 //
 //	failed ◀──LinkChanged──▶ alive        either ──removed──▶ left
 
-// WorkersChanged has the records of remote workers that were admitted or removed. The Store sends it to the Roster, and
-// then emits it for the host. The records must not be modified.
+// WorkersChanged has the records of remote workers that were admitted, changed or removed. The Store sends it to the
+// Roster, and then emits it for the host. The records must not be modified.
 type WorkersChanged struct {
 	Workers []*orrerypb.WorkerRecord
 	All     bool // there are no others
@@ -41,6 +41,7 @@ func (r *Roster) workersChanged(m WorkersChanged) {
 			w = Member{Name: record.GetName(), Status: MemberFailed, Tags: remote.WithTags(nil), Remote: remote}
 		}
 		listed[w.Name] = true
+		w.life.adopt(record)
 		if record.GetRemovedNs() != 0 {
 			w.Status = MemberLeft
 		}
@@ -69,6 +70,7 @@ func (r *Roster) linkChanged(m LinkChanged) {
 	w.Status = MemberFailed
 	if m.Up {
 		w.Status, w.Tags = MemberAlive, w.Remote.WithTags(m.Tags)
+		w.life.linked = presence{address: m.Address, trustEndsNs: wire.Nanos(m.TrustEnds)}
 	}
 	r.setWorker(w)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -158,7 +159,7 @@ func (s *Store) apply(m store.Committed) {
 		case store.EventClockSet:
 			s.clock = s.clock.stepped(time.Duration(e.GetForNs()))
 			s.publishClock()
-		case store.EventWorkerAdmitted:
+		case store.EventWorkerAdmitted, placement.EventWorkerChanged:
 			s.publishWorkers(e.GetMember())
 		case store.EventWorkerRemoved:
 			if !s.env.Knob(KnobKeepRemovedWorker) {

@@ -6,6 +6,7 @@ import (
 	protobuf "google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -21,6 +22,7 @@ import (
 // revocations are the actions that may take access away. They reach the archive at once, for a rebuild to find.
 var revocations = []string{
 	ActionRevokeToken, ActionRemoveMember, ActionPutScope, ActionDeleteScope, ActionSetSecret, ActionRemoveSecret,
+	placement.ActionForgetWorker, placement.ActionResignWorker,
 }
 
 // chooseAccess returns whose access the restored state has. If the ids do not tell, a cluster keeps what it has.
@@ -135,8 +137,8 @@ func (c backupTransaction) revokeAgain() {
 			if access.DropToken(c.Tx, row.Scope, row.About) {
 				c.name(restore.Drop, subject{restore.KindToken, row.Scope + "/" + row.About}, restore.Revoked)
 			}
-		case ActionRemoveMember:
-			if access.VoidWorker(c.Tx, row.About, c.At) {
+		case ActionRemoveMember, placement.ActionForgetWorker, placement.ActionResignWorker:
+			if access.VoidWorker(c.Tx, row.About, c.At, row.Action != ActionRemoveMember) {
 				c.name(restore.Drop, subject{restore.KindWorker, row.About}, restore.Revoked)
 			}
 		case ActionPutScope, ActionDeleteScope:

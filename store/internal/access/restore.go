@@ -57,12 +57,14 @@ func DropToken(t *kv.Tx, scope, name string) bool {
 }
 
 // VoidWorker removes a remote worker of a backup at a time, in Unix nanoseconds. It reports whether that was a member.
-func VoidWorker(t *kv.Tx, name string, at int64) bool {
+// A released one may apply again by itself.
+func VoidWorker(t *kv.Tx, name string, at int64, released bool) bool {
 	w := LoadWorker(t, name)
 	if !IsMember(w) {
 		return false
 	}
 	w.RemovedNs = max(at, 1)
+	w.Released = released
 	PutWorker(t, w)
 	return true
 }

@@ -95,6 +95,9 @@ var writeTokenCommand = apply.Declare(apply.Command[Writer, *orrerypb.WriteToken
 		return 0
 	},
 	PassedOn: func(command *orrerypb.WriteToken) feature.Feature {
+		if command.GetCreate().GetForgetAfterNs() != 0 {
+			return feature.WorkerLives
+		}
 		if command.GetCreate().GetWorker() { // an earlier state refuses such a token for its lack of a role
 			return feature.Workers
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -19,6 +20,8 @@ import (
 // A token admits remote workers. Each then has a key of its own, which outlives the token.
 //
 //	unknown ──admit──▶ member ──remove──▶ removed ──admit, with another key──▶ member, under a new admission
+//
+// A worker that is forgotten or resigns is removed too, but as released: it may apply again by itself.
 
 // RemovedKept is how many removed workers are remembered, the latest ones. The key of an earlier one is merely unknown.
 const RemovedKept = orrery.MaxRemoteWorkers
@@ -55,6 +58,13 @@ func IsMember(w *orrerypb.WorkerRecord) bool { return w != nil && w.RemovedNs ==
 
 var writeWorkerCommand = apply.Declare(apply.Command[Writer, *orrerypb.WriteWorker]{
 	Since: feature.Workers,
+	Fields: func(command *orrerypb.WriteWorker) feature.Feature {
+		switch command.GetChange().(type) {
+		case nil, *orrerypb.WriteWorker_Admit, *orrerypb.WriteWorker_Remove:
+			return 0
+		}
+		return feature.WorkerLives
+	},
 	Permit: func(w Writer, command *orrerypb.WriteWorker) error {
 		if command.GetAdmit() != nil {
 			return nil // it needs a token without a role, and checks that itself
@@ -62,8 +72,17 @@ var writeWorkerCommand = apply.Declare(apply.Command[Writer, *orrerypb.WriteWork
 		return w.CheckAdmin()
 	},
 	Apply: func(w Writer, command *orrerypb.WriteWorker) *orrerypb.Answer {
-		if request := command.GetAdmit(); request != nil {
-			return w.admitWorker(request)
+		switch {
+		case command.GetAdmit() != nil:
+			return w.admitWorker(command.GetAdmit())
+		case command.GetSeen() != nil:
+			return w.noteWorkers(command.GetSeen())
+		case command.GetResign() != nil:
+			return w.resignWorker(command.GetResign())
+		case command.GetSet() != nil:
+			return w.changeWorker(command.GetSet())
+		case command.GetCopied() != nil:
+			return w.noteCopy(command.GetCopied())
 		}
 		return w.removeWorker(command.GetRemove())
 	},
@@ -93,7 +112,11 @@ func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 	case owner != nil:
 		return apply.Refuse(orrery.Conflict,
 			"this key belongs to worker %s: use that node-name, or an empty data-dir", owner.Name)
-	case found.nameTaken || request.NameTaken:
+	case found.nameOwner.GetToken() == token.Id && found.nameOwner.ForgetAfterNs != 0:
+		return apply.Refuse(orrery.Conflict, "the name %s is taken until its worker has been away for %v: "+
+			"wait, choose another node-name, or free it with orrery member delete %s",
+			request.Name, time.Duration(found.nameOwner.ForgetAfterNs), found.nameOwner.Name)
+	case found.nameOwner != nil || request.NameTaken:
 		return apply.Refuse(orrery.Conflict,
 			"the name %[1]s is taken: choose another node-name, or free it with orrery member delete %[1]s",
 			request.Name)
@@ -115,6 +138,9 @@ func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 		Token:      token.Id,
 		TokenName:  token.Name,
 	}
+	if w.Has(feature.WorkerLives) {
+		worker.ForgetAfterNs = token.ForgetAfterNs
+	}
 	return w.saveWorker(worker, EventWorkerAdmitted, ActionAdmitWorker)
 }
 
@@ -127,11 +153,11 @@ var (
 // survey is what the admission of a worker depends on.
 type survey struct {
 	keyOwner  *orrerypb.WorkerRecord // nil: the key is new
-	nameTaken bool
-	byScope   map[string]int64 // the number of members
+	nameOwner *orrerypb.WorkerRecord // nil: the name is free
+	byScope   map[string]int64       // the number of members
 }
 
-// surveyWorkers decodes only the owner of the key, as a thousand workers may apply at once.
+// surveyWorkers decodes only the owners of the key and the name, as a thousand workers may apply at once.
 func surveyWorkers(t *kv.Tx, request *orrerypb.AdmitWorker) survey {
 	found := survey{byScope: map[string]int64{}}
 	t.Scan(records.Workers.Prefix, "", func(key, record string) bool {
@@ -143,7 +169,7 @@ func surveyWorkers(t *kv.Tx, request *orrerypb.AdmitWorker) survey {
 			return true
 		}
 		if strings.EqualFold(name, request.Name) { // names become folders of the archive
-			found.nameTaken = true
+			found.nameOwner = LoadWorker(t, name)
 		}
 		found.byScope[peek.Bytes(record, workerScope)]++
 		return true
@@ -156,18 +182,41 @@ func (w Writer) removeWorker(name string) *orrerypb.Answer {
 	if !IsMember(worker) {
 		return apply.Refuse(orrery.NotFound, "no remote worker %q", name)
 	}
-	if removed := slices.DeleteFunc(FindWorkers(w.Tx, ""), IsMember); len(removed) >= RemovedKept {
-		byRemoval := func(a, b *orrerypb.WorkerRecord) int { return cmp.Compare(a.RemovedNs, b.RemovedNs) }
-		w.Tx.Del(records.Workers.Key(slices.MinFunc(removed, byRemoval).Name))
-	}
-	worker.RemovedNs = max(w.At, 1)
-	return w.saveWorker(worker, EventWorkerRemoved, ActionRemoveMember)
+	return w.voidKey(worker, ActionRemoveMember)
 }
 
+// voidKey removes a worker that is a member.
+func (w Writer) voidKey(worker *orrerypb.WorkerRecord, action string) *orrerypb.Answer {
+	if removed := slices.DeleteFunc(FindWorkers(w.Tx, ""), IsMember); len(removed) >= RemovedKept {
+		w.Tx.Del(records.Workers.Key(slices.MinFunc(removed, byWorth).Name))
+	}
+	worker.RemovedNs = max(w.At, 1)
+	return w.saveWorker(worker, EventWorkerRemoved, action)
+}
+
+// byWorth puts first the removed worker that is least worth remembering. Machines that come and go must not push out
+// those that an admin has removed.
+func byWorth(a, b *orrerypb.WorkerRecord) int {
+	switch {
+	case a.Released == b.Released:
+		return cmp.Compare(a.RemovedNs, b.RemovedNs)
+	case a.Released:
+		return -1
+	}
+	return 1
+}
+
+// saveWorker is publishWorker with an audit row.
 func (w Writer) saveWorker(worker *orrerypb.WorkerRecord, event, action string) *orrerypb.Answer {
+	answer := w.publishWorker(worker, event)
+	w.Log.Add(&orrerypb.AuditRecord{Action: action, About: worker.Name, Scope: worker.Scope})
+	return answer
+}
+
+// publishWorker stores a worker, and emits an event about it.
+func (w Writer) publishWorker(worker *orrerypb.WorkerRecord, event string) *orrerypb.Answer {
 	PutWorker(w.Tx, worker)
 	w.Emit(&orrerypb.Event{Kind: event, Member: worker.Name, Admission: worker.Admission, Scope: worker.Scope})
-	w.Log.Add(&orrerypb.AuditRecord{Action: action, About: worker.Name, Scope: worker.Scope})
 	return &orrerypb.Answer{Changed: true, Uid: worker.Admission}
 }
 
