@@ -80,6 +80,9 @@ func statusTable(s api.Status) printer.Table {
 		members += "; one more failure stops scheduling"
 	}
 	t.Add("MEMBERS", members)
+	if len(s.Away) > 0 {
+		t.Add("AWAY", "as expected: "+api.ListNames(namesOf(s.Away, describeAway)))
+	}
 	if s.JobsUnknown {
 		return t
 	}
@@ -221,4 +224,11 @@ func auditTable(rows []api.AuditRow) printer.Table {
 		)
 	}
 	return t.WithoutEmpty("SCOPE")
+}
+
+func describeAway(w api.AwayWorker) string {
+	if w.Since.IsZero() {
+		return w.Name
+	}
+	return w.Name + " since " + printer.Time(w.Since)
 }

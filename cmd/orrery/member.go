@@ -3,12 +3,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +22,7 @@ import (
 func memberCommand() *cobra.Command {
 	return group(
 		"member", "List, drain and delete members", memberListCommand(), memberDrainCommand(),
-		memberLeaveCommand(), memberJoinCommand(), memberDeleteCommand(),
+		memberAwayCommand(), memberLeaveCommand(), memberJoinCommand(), memberDeleteCommand(),
 	)
 }
 
@@ -32,10 +34,17 @@ func memberListCommand() *cobra.Command {
 
 func memberTable(members []api.Member) printer.Table {
 	t := printer.Table{
-		Columns: []string{"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "SCOPE", "TAGS"},
+		Columns: []string{
+			"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "SCOPE", "TAGS",
+			"FROM", "AWAY SINCE", "AWAY UP TO", "FORGET AFTER", "CERTIFICATE EXPIRES",
+		},
 	}
 	for _, m := range members {
+		remote := cmp.Or(m.Remote, &api.RemoteWorker{})
 		status := m.StatusText
+		if remote.Expected {
+			status = "away"
+		}
 		if m.Draining {
 			status += ", draining"
 		}
@@ -45,9 +54,18 @@ func memberTable(members []api.Member) printer.Table {
 		}
 		t.Add(m.Name, address, status, map[bool]string{true: "yes", false: "no"}[m.Server],
 			orDash(m.Slots), orDash(strings.Join(m.Executors, ",")), orDash(m.Version),
-			orDash(m.Remote.ToDomain().Scope), orDash(joinTags(m.Tags)))
+			orDash(m.Remote.ToDomain().Scope), orDash(joinTags(m.Tags)),
+			orDash(remote.Address), remote.AwaySince, spanCell(remote.AwayUpTo), spanCell(remote.ForgetAfter),
+			remote.CertificateExpires)
 	}
-	return t.WithoutEmpty("SCOPE")
+	return t.WithoutEmpty("SCOPE", "FROM", "AWAY SINCE", "AWAY UP TO", "FORGET AFTER", "CERTIFICATE EXPIRES")
+}
+
+func spanCell(d api.Duration) string {
+	if d == 0 {
+		return "-"
+	}
+	return api.FormatDays(time.Duration(d))
 }
 
 func joinTags(m map[string]string) string {
@@ -120,7 +138,8 @@ func memberDrainCommand() *cobra.Command {
 		Use:   "drain NAME",
 		Short: "Stop placing new work on a member",
 		Long: "Stop placing new work on a member. Its running executions continue. The member stays drained across\n" +
-			"restarts until you use --undo; `member list` shows the state.",
+			"restarts until you use --undo; `member list` shows the state.\n\n" +
+			"A remote worker can be drained while it is away. Its absence is then no problem.",
 		Example:           "  orrery member drain web1\n  orrery member drain web1 --undo",
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeNames(memberNames),
@@ -132,6 +151,32 @@ func memberDrainCommand() *cobra.Command {
 		return printOnSuccess(cmd, c.Drain(cmd.Context(), names[0], !undo), names[0]+text)
 	})
 	cmd.Flags().BoolVar(&undo, "undo", false, "place work on the member again")
+	return cmd
+}
+
+func memberAwayCommand() *cobra.Command {
+	var upTo api.Duration
+	var undo bool
+	cmd := withClient(&cobra.Command{
+		Use:   "away NAME",
+		Short: "Expect a remote worker to be away at times",
+		Long: "Expect a remote worker to be away at times, such as each night. `orrery status` then reports only an\n" +
+			"absence that lasts longer. It still reports the jobs that cannot run meanwhile.",
+		Example:           "  orrery member away till --up-to 14h\n  orrery member away till --undo",
+		Args:              checkArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: completeNames(memberNames),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if undo == (upTo != 0) {
+			return usagef("expected either --up-to, such as --up-to 14h, or --undo")
+		}
+		text := " may be away for up to " + spanCell(upTo) + " at a time"
+		if undo {
+			text = " is no longer expected to be away"
+		}
+		return printOnSuccess(cmd, c.ExpectAbsence(cmd.Context(), names[0], upTo), names[0]+text)
+	})
+	cmd.Flags().Var((*daysFlag)(&upTo), "up-to", "the longest absence that is no problem")
+	cmd.Flags().BoolVar(&undo, "undo", false, "report each absence again")
 	return cmd
 }
 

@@ -83,6 +83,8 @@ func tokenCreateCommand() *cobra.Command {
 			)
 		case !worker && len(request.Tags) > 0:
 			return usagef("--tag needs --role worker")
+		case !worker && request.ForgetAfter != 0:
+			return usagef("--forget-after needs --role worker")
 		}
 		token = auth.NewToken()
 		if stdin {
@@ -122,6 +124,8 @@ func tokenCreateCommand() *cobra.Command {
 	)
 	completeFlag(cmd, "role", "read", "run", "write", "admin", "ping", "proxy", "worker")
 	f.Var((*tagsFlag)(&request.Tags), "tag", "with --role worker: a tag of its workers; repeatable")
+	f.Var((*daysFlag)(&request.ForgetAfter), "forget-after",
+		"with --role worker: remove its workers once they have been away for this long")
 	f.StringSliceVar(
 		&scopes, "scope", nil, "a defined `scope`, or '*' for all (default: the only one that you administer)",
 	)
@@ -231,14 +235,16 @@ func tokenListCommand() *cobra.Command {
 		list,
 		func(all []api.Token) printer.Table {
 			t := printer.Table{
-				Columns: []string{"ID", "NAME", "SCOPE", "ROLE", "BY", "EXPIRES", "LAST USED", "TAGS", "WORKERS"},
+				Columns: []string{
+					"ID", "NAME", "SCOPE", "ROLE", "BY", "EXPIRES", "LAST USED", "TAGS", "WORKERS", "FORGET AFTER",
+				},
 			}
 			for _, token := range all {
 				t.Add(token.ID, token.Name, orDash(token.Scope), cmp.Or(token.Role, "login"),
 					token.By, token.ExpiresAt, cmp.Or(token.LastUsed, "never"),
-					orDash(joinTags(token.Tags)), orDash(len(token.Workers)))
+					orDash(joinTags(token.Tags)), orDash(len(token.Workers)), spanCell(token.ForgetAfter))
 			}
-			return t.WithoutEmpty("TAGS", "WORKERS")
+			return t.WithoutEmpty("TAGS", "WORKERS", "FORGET AFTER")
 		},
 	)
 	cmd.Flags().StringVar(&scope, "scope", "", "list only the tokens of this scope")

@@ -73,7 +73,7 @@ var mayImport = map[string][]string{
 	"store/internal/notices":  forSubject("teams"),
 	"store/internal/archive":  append(forSubject("teams"), "internal/restore"),
 	"store/internal/audit":    forSubject("listing", "teams", "archive"),
-	"store/internal/access":   forSubject("teams", "audit"),
+	"store/internal/access":   append(forSubject("teams", "audit"), "internal/placement"),
 	"store/internal/secrets":  forSubject("teams", "access"),
 	"store": append(
 		forSubject(

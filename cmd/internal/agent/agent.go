@@ -73,6 +73,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		err := runOnce(ctx, &o)
 		if !errors.As(err, new(movedError)) &&
 			!errors.As(err, new(link.Superseded)) &&
+			!errors.Is(err, link.ErrReleased) &&
 			!errors.Is(err, gossip.ErrSameIncarnation) {
 			return err
 		}
@@ -151,6 +152,10 @@ func (m *member) stop() {
 	m.log.Info("stopping")
 	m.drain()
 	m.kind.handOver()
+	if m.cfg.ConnectEphemeral {
+		m.stopForGood()
+		return
+	}
 	switch m.cfg.Stop {
 	case "wait":
 		began := time.Now()

@@ -101,6 +101,10 @@ func (m *clusterMember) bestServer() string {
 
 // serveWorker handles all HTTP requests of a remote worker.
 func (m *clusterMember) serveWorker(w http.ResponseWriter, r *http.Request, from actors.Link) {
+	if r.URL.Path == resignPath && r.Method == http.MethodPost {
+		m.serveResign(w, r, from)
+		return
+	}
 	if r.URL.Path != archive.RelayPath {
 		http.NotFound(w, r)
 		return

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -98,7 +99,8 @@ func (m *clusterMember) measureWorkers(set observe.Set) {
 	workers, s := m.workers.hub.Workers(), m.workers.hub.Stats()
 	for _, w := range workers {
 		if name := w.Record.GetName(); !m.isInGossip(name) {
-			set("orrery_member_failed", memberFailedHelp, false, observe.Flag(!w.Up), "member", name)
+			failed := !w.Up && !api.FromWorker(w.Record, false, time.Now()).Expected
+			set("orrery_member_failed", memberFailedHelp, false, observe.Flag(failed), "member", name)
 		}
 	}
 	set("orrery_remote_workers", "Remote workers that are admitted.", false, float64(len(workers)))

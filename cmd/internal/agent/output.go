@@ -160,7 +160,7 @@ func (m *member) discardOutput() {
 	clear(m.outputs.running)
 	clear(m.outputs.early)
 	if n := m.outputs.sender.Discard(); n > 0 {
-		m.log.Warn("output of the old cluster will not reach its archive", "attempts", n)
+		m.log.Warn("output of earlier attempts will not reach the archive", "attempts", n)
 	}
 }
 

@@ -135,11 +135,19 @@ func (m *remoteWorker) apiAddress() string { return "" }
 
 func (m *remoteWorker) handOver() {} // it never leads
 
-func (m *remoteWorker) depart() { m.peers.Leave() }
+func (m *remoteWorker) depart() {
+	if m.cfg.ConnectEphemeral {
+		m.resign()
+	}
+	m.peers.Leave()
+}
 
 func (m *remoteWorker) prepareEnd(failure error) error {
 	if why, is := failure.(link.Superseded); is {
 		return m.overtake(why)
+	}
+	if errors.Is(failure, link.ErrReleased) {
+		return m.startOver()
 	}
 	if errors.Is(failure, link.ErrRemoved) {
 		return m.retire()

@@ -46,14 +46,8 @@ func remoteMemberOf(w link.Info) api.Member {
 	r, p := w.Record, w.Profile
 	m := api.Member{
 		Name: r.GetName(), ID: r.GetName(), Incarnation: w.Incarnation, Tags: wire.ToRemote(r).WithTags(p.Tags),
-		Executors: p.Executors, Slots: p.Slots, Version: p.Version, Draining: p.Draining && w.Up,
-		Remote: &api.RemoteWorker{
-			Admission: r.GetAdmission(),
-			Scope:     r.GetScope(),
-			Token:     r.GetTokenName(),
-			Tags:      r.GetTags(),
-			Admitted:  wire.Time(r.GetAdmittedNs()),
-		},
+		Executors: p.Executors, Slots: p.Slots, Version: p.Version, Draining: r.GetDrained() || (p.Draining && w.Up),
+		Remote: api.FromWorker(r, w.Up, time.Now()),
 	}
 	m.SetStatus(actors.MemberFailed)
 	if w.Up {

@@ -42,24 +42,6 @@ type Member struct {
 	Remote *RemoteWorker `json:"remote,omitempty" doc:"only for a remote worker, which has no address"`
 }
 
-// RemoteWorker is what the cluster recorded when it admitted a remote worker. The worker cannot change any of it.
-type RemoteWorker struct {
-	Admission uint64            `json:"admission" doc:"identifies this admission of the name; never reused"`
-	Scope     string            `json:"scope" doc:"it runs only jobs of this scope; * is any scope or none"`
-	Token     string            `json:"token" doc:"name of the token that admitted it"`
-	Tags      map[string]string `json:"tags" doc:"the token's tags; it runs a job only if the job or its scope names one of them"`
-	Admitted  time.Time         `json:"admitted_at"`
-}
-
-// ToDomain returns what decides which jobs the worker gets. For nil, it is that of an ordinary member.
-func (w *RemoteWorker) ToDomain() orrery.Remote {
-	if w == nil {
-		return orrery.Remote{}
-	}
-	// A rehearsal's file may give only tags.
-	return orrery.Remote{Admission: max(w.Admission, 1), Scope: cmp.Or(w.Scope, orrery.AllScopes), Tags: w.Tags}
-}
-
 // maxListedNames is how many names fit into a sentence.
 const maxListedNames = 5
 

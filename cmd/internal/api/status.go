@@ -24,11 +24,12 @@ type Status struct {
 	Leader string    `json:"leader" doc:"empty if this member knows no leader"`
 	Since  time.Time `json:"since" doc:"when this member learned of the leader"`
 
-	Members int      `json:"members" doc:"number of members, excluding those that left"`
-	Servers int      `json:"servers" doc:"number of servers"`
-	NoSpare bool     `json:"no_spare,omitempty" doc:"one more server failure would lose the quorum"`
-	Failed  []string `json:"failed" doc:"members that do not respond"`
-	Behind  []Lag    `json:"behind" doc:"servers whose log is far behind the leader's; unknown without a leader"`
+	Members int          `json:"members" doc:"number of members, excluding those that left"`
+	Servers int          `json:"servers" doc:"number of servers"`
+	NoSpare bool         `json:"no_spare,omitempty" doc:"one more server failure would lose the quorum"`
+	Failed  []string     `json:"failed" doc:"members that do not respond"`
+	Away    []AwayWorker `json:"away,omitempty" doc:"remote workers that are away as expected; they do not count as members"`
+	Behind  []Lag        `json:"behind" doc:"servers whose log is far behind the leader's; unknown without a leader"`
 
 	JobsUnknown bool `json:"jobs_unknown,omitempty" doc:"the state of jobs is unknown: ignore the fields below"`
 

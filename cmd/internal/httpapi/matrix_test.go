@@ -333,6 +333,8 @@ var cells = map[string]cell{
 	"removeMember":       {path: "/v1/members/gone"},
 	"removePeer":         {path: "/v1/raft/peers/gone"},
 	"drainMember":        {path: "/v1/members/a/drain"},
+	"expectAbsence":      {path: "/v1/members/a/away", body: `{"up_to":"1h"}`},
+	"expectPresence":     {path: "/v1/members/a/away"},
 	"undrainMember":      {path: "/v1/members/a/drain"},
 	"chooseState":        {path: "/v1/members/a/choose-state"},
 	"recording":          {path: "/v1/members/a/recording"},

@@ -82,6 +82,23 @@ var memberRoutes = []operation{{
 	response:    typeOf[string](),
 	handler:     plain(drain),
 }, {
+	method:   "PUT",
+	path:     "/v1/members/{name}/away",
+	id:       "expectAbsence",
+	summary:  "say how long a remote worker may be away at a time before that is a problem",
+	needs:    adminCluster,
+	body:     bodyAbsence,
+	response: typeOf[string](),
+	handler:  plain(expectAbsence),
+}, {
+	method:   "DELETE",
+	path:     "/v1/members/{name}/away",
+	id:       "expectPresence",
+	summary:  "stop expecting absences of a remote worker",
+	needs:    adminCluster,
+	response: typeOf[string](),
+	handler:  plain(expectPresence),
+}, {
 	method:      "DELETE",
 	path:        "/v1/members/{name}",
 	id:          "removeMember",
@@ -184,22 +201,19 @@ func join(c *call) error {
 func drain(c *call) error {
 	name := c.r.PathValue("name")
 	yes := c.r.Method == http.MethodPost
-	self := c.api.self
-	if name != self {
-		m, err := c.api.member(name)
-		if err != nil {
-			return err
-		}
-		if m.Status != api.MemberAlive {
-			return orrery.Errorf(orrery.Conflict, "member %q is not alive: it gets no work anyway", name)
-		}
-		if m.Remote == nil {
-			return forward(c, name, self+" is not "+name)
-		}
-		if err := (peers{c.api.backend}).drainWorker(c.r.Context(), name, c.r.Method); err != nil {
-			return err
-		}
-	} else if err := c.api.backend.Drain(c.r.Context(), yes); err != nil {
+	m, err := c.api.member(name)
+	switch {
+	case name == c.api.self:
+		err = c.api.backend.Drain(c.r.Context(), yes)
+	case err != nil:
+	case m.Remote != nil:
+		err = drainRemote(c, m, yes)
+	case m.Status != api.MemberAlive:
+		err = orrery.Errorf(orrery.Conflict, "member %q is not alive: it gets no work anyway", name)
+	default:
+		return forward(c, name, c.api.self+" is not "+name)
+	}
+	if err != nil {
 		return err
 	}
 	if yes {

@@ -249,6 +249,7 @@ var bodyTypes = map[bodyKind]reflect.Type{
 	bodyToken:        typeOf[api.TokenRequest](),
 	bodyArchive:      typeOf[api.ArchiveLocation](),
 	bodyExchange:     typeOf[api.Exchange](),
+	bodyAbsence:      typeOf[api.Absence](),
 	bodyDismiss:      typeOf[api.Dismiss](),
 	bodyAcknowledge:  typeOf[api.Acknowledge](),
 	bodyItemChoice:   typeOf[api.ItemChoice](),

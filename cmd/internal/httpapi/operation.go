@@ -114,6 +114,7 @@ const (
 	bodyBackfill              // jobs and dates
 	bodyOutput                // of a run elsewhere
 	bodyAcknowledge           // a note, and for how long
+	bodyAbsence               // how long a worker may be away
 	bodyDismiss               // which work, and a note
 	bodyArchive               // where the archive is
 	bodyExchange              // the ID token of a CI system

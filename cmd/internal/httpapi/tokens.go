@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -83,12 +84,13 @@ func createToken(c *call) error {
 		}
 	}
 	token, secret := &orrerypb.TokenRecord{
-		Name:   sent.Name,
-		Scope:  cmp.Or(sent.Scope, orrery.AllScopes),
-		Role:   uint32(role),
-		Proxy:  proxy,
-		Worker: sent.Role == api.RoleWorker,
-		Tags:   sent.Tags,
+		Name:          sent.Name,
+		Scope:         cmp.Or(sent.Scope, orrery.AllScopes),
+		Role:          uint32(role),
+		Proxy:         proxy,
+		Worker:        sent.Role == api.RoleWorker,
+		Tags:          sent.Tags,
+		ForgetAfterNs: int64(sent.ForgetAfter),
 		ExpiresNs: wire.Nanos(
 			time.Now().Add(min(cmp.Or(time.Duration(sent.Expires), defaultTokenLife), 2*orrery.MaxTokenLife)).
 				Truncate(time.Second),
@@ -120,12 +122,15 @@ func createToken(c *call) error {
 // in the API.
 func roleOf(sent api.TokenRequest) (role orrery.Role, proxy bool, err error) {
 	if sent.Role == api.RoleWorker {
-		return orrery.RoleNone, false, orrery.CheckWorkerTags(sent.Tags)
+		err = placement.CheckAbsence("forget_after", time.Duration(sent.ForgetAfter))
+		return orrery.RoleNone, false, cmp.Or(orrery.CheckWorkerTags(sent.Tags), err)
 	}
 	if role, proxy, err = auth.ParseRole(sent.Role); err != nil {
 		err = orrery.Invalidf("%v; or worker", err)
 	} else if len(sent.Tags) > 0 {
 		err = orrery.Invalidf("tags: only for the role worker, not for %s", sent.Role)
+	} else if sent.ForgetAfter != 0 {
+		err = orrery.Invalidf("forget_after: only for the role worker, not for %s", sent.Role)
 	}
 	return role, proxy, err
 }

@@ -23,6 +23,7 @@ func TestARemoteWorkerFromItsTokenToItsRemoval_long(t *testing.T) {
 	b.Press("Create")
 	b.Says("expected name=value")
 	b.Fill("Tags", "site=berlin")
+	b.Fill("Forget after", "1h")
 	inspect(b, "worker-token-new")
 	b.Press("Create")
 	b.Says("connect-token-file")
@@ -38,6 +39,7 @@ func TestARemoteWorkerFromItsTokenToItsRemoval_long(t *testing.T) {
 		return strings.Contains(string(o.ask("GET", "v1/members", "")), `"note"`)
 	})
 	b.Says("admitted till")
+	b.Says("forgets workers after 1h away")
 	b.Press("Revoke berlin of shop")
 	b.Says("on the Cluster page: till.")
 	inspect(b, "worker-token-revoke")
@@ -47,6 +49,7 @@ func TestARemoteWorkerFromItsTokenToItsRemoval_long(t *testing.T) {
 	b.Says("remote worker for shop")
 	b.Says("note=<i>own</i>")
 	b.Says("admitted the remote worker till")
+	b.Says("from 127.")
 	inspect(b, "worker-members")
 	confirm := func(action, says string) {
 		b.Press(action)

@@ -93,7 +93,8 @@ func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 	token := loadToken(w.Tx, w.Author.GetToken())
 	if w.Author.GetWay() != WayToken || !token.GetWorker() {
 		return apply.Refuse(orrery.Forbidden,
-			"this token admits no workers: create one with orrery token create NAME --role worker --tag KEY=VALUE")
+			"this token admits no workers: "+
+				"create one with orrery token create NAME --role worker --scope SCOPE --tag KEY=VALUE")
 	}
 	if err := orrery.CheckMemberName(request.Name); err != nil {
 		return apply.Refuse(orrery.Invalid, "node-name %.130q: %v", request.Name, err)

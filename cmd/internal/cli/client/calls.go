@@ -403,6 +403,15 @@ func (c *Client) Drain(ctx context.Context, member string, yes bool) error {
 	return c.do(ctx, method, "/v1/members/"+url.PathEscape(member)+"/drain", nil, nil)
 }
 
+// ExpectAbsence says how long a remote worker may be away at a time. 0: not at all.
+func (c *Client) ExpectAbsence(ctx context.Context, worker string, upTo api.Duration) error {
+	path := "/v1/members/" + url.PathEscape(worker) + "/away"
+	if upTo == 0 {
+		return c.do(ctx, http.MethodDelete, path, nil, nil)
+	}
+	return c.do(ctx, http.MethodPut, path, api.Absence{UpTo: upTo}, nil)
+}
+
 // Peers returns the raft servers.
 func (c *Client) Peers(ctx context.Context) (peers []api.Peer, err error) {
 	return peers, c.get(ctx, "/v1/raft/peers", nil, &peers)

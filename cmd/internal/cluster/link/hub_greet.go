@@ -103,6 +103,8 @@ func (h *Hub) authenticate(who hello, key Key, wantsLink bool) (*workerState, []
 	switch {
 	case !caughtUp || h.servers == nil:
 		return nil, nil, refuse(ReasonLater, "the server has no leader yet, or is catching up with the cluster")
+	case known && s.record.GetReleased(): // a worker of release 1.1.0 logs this, and keeps trying
+		return nil, nil, refuse(reasonReleased, "%v: empty its data-dir, and start it with a valid token", ErrReleased)
 	case known && s.record.GetRemovedNs() != 0, !known && succeeded:
 		return nil, nil, refuse(reasonRemoved, "%v", ErrRemoved)
 	case !sameCluster && (!known || wantsLink):

@@ -137,6 +137,7 @@ const (
 	reasonUnknown      Reason = "unknown"       // the key is not known, or not yet
 	reasonOtherCluster Reason = "other-cluster" // this is not the cluster that admitted the worker
 	reasonRemoved      Reason = "removed"
+	reasonReleased     Reason = "released"   // the key is void, and the worker may apply with another
 	reasonClone        Reason = "clone"      // another process has the key, and answers
 	reasonSuperseded   Reason = "superseded" // another process had the key: start a later incarnation
 	reasonElsewhere    Reason = "elsewhere"  // see ErrElsewhere; only for workers that name a home
@@ -166,7 +167,7 @@ func (r *refusal) Is(target error) bool { return target == ErrClone && r.reason 
 func (r *refusal) send(w http.ResponseWriter) {
 	status := http.StatusConflict
 	switch r.reason {
-	case reasonUnknown, reasonOtherCluster, reasonRemoved:
+	case reasonUnknown, reasonOtherCluster, reasonRemoved, reasonReleased:
 		status = http.StatusForbidden
 	case ReasonDenied, reasonNoUpgrade:
 		status = http.StatusBadRequest

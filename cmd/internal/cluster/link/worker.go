@@ -61,6 +61,10 @@ type WorkerConfig struct {
 // ErrRemoved says that a worker's key is void forever.
 var ErrRemoved = errors.New("this worker was removed from the cluster")
 
+// ErrReleased says that a worker's key is void because it has given it up, or was away for too long. It may apply again
+// with a new key.
+var ErrReleased = errors.New("the cluster has forgotten this worker")
+
 // ErrClone says that another process has the worker's key, and answers.
 var ErrClone = errors.New("another agent is connected with the same key")
 
@@ -120,7 +124,8 @@ func NewWorker(cfg WorkerConfig) *Worker {
 }
 
 // Run gets the worker admitted and keeps its links up. It returns nil when ctx ends or the worker leaves. An error is
-// final: [ErrRemoved], [ErrClone], a [Superseded], or one line with the cause and the cure. Call it once.
+// final: [ErrRemoved], [ErrReleased], [ErrClone], a [Superseded], or one line with the cause and the cure.
+// Call it once.
 func (w *Worker) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, w.Leave)()
 	if w.cfg.URL.Scheme == "https" { // otherwise it is on loopback

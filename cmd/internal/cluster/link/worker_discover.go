@@ -154,6 +154,8 @@ func (w *Worker) failed(refused *refusal, matters bool) {
 	switch refused.reason {
 	case reasonRemoved:
 		w.stop(ErrRemoved)
+	case reasonReleased:
+		w.stop(ErrReleased)
 	case reasonSuperseded:
 		w.stop(Superseded{refused.latest})
 	case reasonClone:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -124,6 +125,7 @@ func (c *changes) event(e *orrerypb.Event) {
 		store.EventScopeDeleted,
 		store.EventTokensRevoked,
 		store.EventWorkerAdmitted,
+		placement.EventWorkerChanged,
 		store.EventWorkerRemoved:
 		c.cluster = true
 	case store.EventExecutionCreated:

@@ -71,6 +71,11 @@ func tokenRequest(w *orrerypb.WriteToken) *orrerypb.Request {
 
 // CreateToken stores a token, and returns it as it is stored.
 func (c *Client) CreateToken(token *orrerypb.TokenRecord) (api.Token, error) {
+	if token.GetForgetAfterNs() != 0 {
+		if err := c.checkWorkerLives("forget_after"); err != nil {
+			return api.Token{}, err
+		}
+	}
 	if token.GetWorker() {
 		if err := c.checkWorkers(); err != nil {
 			return api.Token{}, err

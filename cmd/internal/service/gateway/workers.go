@@ -6,7 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -52,4 +55,47 @@ func (c *Client) RemoveWorker(w *orrerypb.WorkerRecord) error {
 		}
 	}
 	return nil
+}
+
+// checkWorkerLives fails with Conflict while a server may run a release that keeps no absences or drains.
+func (c *Client) checkWorkerLives(what string) error {
+	knows := func(s Settings) bool { return s.Has(feature.WorkerLives) }
+	s, err := c.Settings()
+	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
+		return orrery.Errorf(orrery.Conflict,
+			"%s needs this release on all servers: upgrade them first; orrery member list shows their versions", what)
+	}
+	return err
+}
+
+// DrainWorker records whether a remote worker gets new work. It need not be connected. The error has code Conflict
+// until all servers are upgraded.
+func (c *Client) DrainWorker(name string, drained bool) error {
+	if err := c.checkWorkerLives("draining a worker that is away"); err != nil {
+		return err
+	}
+	action := store.ActionUndrainMember
+	if drained {
+		action = store.ActionDrainMember
+	}
+	return c.changeWorker(action, &orrerypb.ChangeWorker{Name: name, Drained: &drained})
+}
+
+// ExpectAbsence records how long a remote worker may be away at a time before that is a problem. 0: not at all.
+func (c *Client) ExpectAbsence(name string, upTo time.Duration) error {
+	if err := c.checkWorkerLives("an expected absence"); err != nil {
+		return err
+	}
+	set := &orrerypb.ChangeWorker{Name: name, AwayUpToNs: new(int64(upTo))}
+	return c.changeWorker(placement.ActionExpectAbsence, set)
+}
+
+func (c *Client) changeWorker(action string, set *orrerypb.ChangeWorker) error {
+	write := &orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Set{Set: set}}
+	_, err := c.write(change{
+		action: action,
+		target: set.Name,
+		body:   &orrerypb.Request{Body: &orrerypb.Request_WriteWorker{WriteWorker: write}},
+	})
+	return err
 }

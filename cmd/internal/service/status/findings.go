@@ -48,6 +48,7 @@ var (
 
 	silentMember  = declare(topic{name: "member"})
 	absentWorker  = declare(topic{name: "worker", kind: api.KindWorker})
+	copiedKey     = declare(topic{name: "copied-key", kind: api.KindWorker, more: "more workers have a copied key"})
 	foreignServer = declare(topic{name: "foreign"})
 	oldServer     = declare(topic{name: "too-old"})
 	memberTrouble = declare(topic{name: "trouble"})

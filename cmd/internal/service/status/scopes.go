@@ -65,9 +65,11 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 		for _, t := range tokens {
 			left := time.Until(t.ExpiresAt)
 			if t.Scope != "" && 0 < left && left < min(tokenNotice, t.ExpiresAt.Sub(t.CreatedAt)/2) {
-				cure := "create its successor"
-				if t.Role == api.RoleWorker {
-					cure = "its workers stay, and only new ones need a successor"
+				cure := "create its successor with " + t.SuccessorCommand(time.Now())
+				if t.ForgetAfter != 0 {
+					cure = "after that, no worker that it forgets can return or be replaced; " + cure
+				} else if t.Role == api.RoleWorker {
+					cure = "its workers stay, and only new ones need a successor: " + t.SuccessorCommand(time.Now())
 				}
 				ending = append(ending, fmt.Sprintf("token %s of scope %s expires on %s: %s",
 					t.Name, t.Scope, t.ExpiresAt.Format(time.DateOnly), cure))

@@ -75,19 +75,23 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
 		if m.Remote == nil || m.Status == api.MemberLeft {
 			continue
 		}
-		s.Members++
-		if m.Status == api.MemberFailed {
+		switch {
+		case m.Remote.Expected:
+			s.Away = append(s.Away, api.AwayWorker{Name: m.Name, Since: m.Remote.AwaySince})
+		case m.Status == api.MemberFailed:
+			s.Members++
 			s.Failed = append(s.Failed, m.Name)
-			absentWorker.report(s, subject{name: m.Name, scope: m.Remote.Scope},
-				"remote worker %s is not connected: check its agent, whose log has the cause; "+
-					"if it is gone for good, run orrery member delete %[1]s", m.Name)
-		} else {
+			reportAbsence(s, m, time.Now())
+		default:
+			s.Members++
 			connected[m.Remote.Admission] = m.Name
-			if m.Draining {
-				drained = append(drained, m.Name)
-			}
 		}
+		if m.Draining {
+			drained = append(drained, m.Name)
+		}
+		reportCopy(s, m, time.Now())
 	}
+	warnOfCertificates(s, members, time.Now())
 	warn := func(format string, names []string) {
 		if len(names) > 0 {
 			s.Warnings = append(s.Warnings, fmt.Sprintf(format, api.ListNames(names)))
@@ -110,5 +114,5 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
 func describeAbsent(names []string) string {
 	return "remote workers " + api.ListNames(names) + " are not connected: check their agents, " +
 		"whose logs have the cause, and the address in their connect; " +
-		"if one is gone for good, run orrery member delete NAME"
+		"orrery member list shows since when; if one is gone for good, run orrery member delete NAME"
 }

@@ -8,6 +8,8 @@ import {action, badge, scopeName, time, undoable} from "../parts.js";
 import {cluster} from "../state.js";
 import {plural} from "../time.js";
 
+import {absence, origin, wayIn} from "./remote.js";
+
 /** @typedef {import("../../api").Member} Member */
 /** @typedef {import("../../api").Peer} Peer */
 
@@ -80,6 +82,13 @@ const states = /** @type {Record<string, [string, string]>} */ ({
   failed: ["failed", "does not answer"]
 });
 
+/** state returns the badge of a member. */
+function state(/** @type {Member} */ m) {
+  if (m.remote?.away_as_expected) return badge("cancelled", "away");
+  if (m.remote && m.statusText === "failed") return badge("failed", "not connected");
+  return badge(...(states[m.statusText] ?? ["", m.statusText]));
+}
+
 /** own are the tags that a member sets for internal use. */
 const own = ["bootstrap", "expect", "port", "rpc_addr", "server", "version"];
 
@@ -96,7 +105,7 @@ const isGranted = (/** @type {Member} */ m, /** @type {string} */ name) => Objec
 
 /** rank puts failed members first. Remote workers come after the servers, so that hundreds of them hide none. */
 function rank(/** @type {Member} */ m) {
-  if (m.statusText === "left") return 5;
+  if (m.statusText === "left" || m.remote?.away_as_expected) return 5;
   if (m.statusText === "failed") return m.remote ? 2 : 0;
   return m.server ? 1 : m.remote ? 4 : 3;
 }
@@ -125,12 +134,11 @@ export function table(known, {filter, limit, showAll}, done) {
         members.slice(0, limit).map(
           (m) => h("tr", { "data-key": m.Name, "data-row": true },
             h("td", { class: "name" }, h("b", { title: m.Name }, m.Name),
-              h("span", { class: "soft" }, m.remote ? `token ${m.remote.token}` : m.Addr)),
+              m.remote ? origin(m.remote) : h("span", { class: "soft" }, m.Addr)),
             h("td", { class: "state" },
-              m.remote && m.statusText === "failed"
-                ? badge("failed", "not connected")
-                : badge(...(states[m.statusText] ?? ["", m.statusText])),
-              m.draining && m.statusText === "alive" && [" ", badge("disabled", "drained")]),
+              state(m),
+              m.draining && (m.remote || m.statusText === "alive") && [" ", badge("disabled", "drained")],
+              m.remote && absence(m.remote)),
             h("td", { class: "part" }, role(known, m)),
             h("td", { class: m.version !== newest && m.statusText === "alive" ? "version other" : "version" },
               m.version ?? ""),
@@ -176,7 +184,7 @@ export function versions(members) {
  * @param {Member} m
  */
 function role(known, m) {
-  if (m.remote) return `remote worker for ${scopeName(m.remote.scope)}`;
+  if (m.remote) return [`remote worker for ${scopeName(m.remote.scope)}`, wayIn(m.remote)];
   if (!m.server) return "worker";
   if (leads(known, m.Name)) {
     return [h("b", null, "leads"), cluster.overview?.since && [" since ", time(cluster.overview.since)]];
@@ -208,9 +216,7 @@ function runs({ running, more }, name) {
  * @param {() => unknown} done
  */
 function buttons(known, m, done) {
-  if (m.statusText === "failed" || m.statusText === "left") {
-    return m.remote ? removeWorker(known, m, done) : remove(known, m.Name, m.server, done);
-  }
+  if (!m.remote && ["failed", "left"].includes(m.statusText)) return remove(known, m.Name, m.server, done);
   return [
     leads(known, m.Name) && action({
       label: "Transfer",

@@ -10,7 +10,7 @@ import {warnings} from "../executions/cut.js";
 import {ask, choice, labelled, mistakes} from "../form.js";
 import {action, scopeName, time} from "../parts.js";
 import {may, me} from "../state.js";
-import {plural} from "../time.js";
+import {plural, shortDuration} from "../time.js";
 
 /** @typedef {import("../../api").Token} Token */
 /** @typedef {() => Promise<void>} Refresh */
@@ -81,7 +81,8 @@ function row(token, refresh) {
   const words = scope ? [`${role} in ${scopeName(scope)}`, ...tagWords(token.tags)] : groups ?? [];
   const ofToken = scope && [
     used ? ` · last used ${used} (UTC)` : " · never used", ` · created by ${by}`,
-    token.workers && ` · admitted ${someOf(token.workers)}`
+    token.workers && ` · admitted ${someOf(token.workers)}`,
+    token.forget_after && ` · forgets workers after ${shortDuration(token.forget_after)} away`
   ];
   const origin = ofToken || [" · logged in ", time(token.created_at, { seconds: false })];
   return h("li", { "data-key": id, "data-row": true },
@@ -119,8 +120,11 @@ async function create(refresh) {
   const chosen = () => buttons.find((one) => one.checked)?.value;
   const tags =
     h("input", { placeholder: "site=berlin", autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
+  const forgetAfter = h("input", { placeholder: "never", autocomplete: "off", autocapitalize: "off" });
   const forWorkers = h("div", { class: "access-form", hidden: true }, labelled("Tags", tags),
-    h("p", { class: "soft" }, "Its workers get only the jobs that name one of these."));
+    h("p", { class: "soft" }, "Its workers get only the jobs that name one of these."),
+ labelled("Forget after", forgetAfter),
+ h("p", { class: "soft" }, "For machines that come and go: remove a worker that is away this long, such as 10m."));
   const answer = /** @type {{data: Token, headers: Headers} | undefined} */ (await ask("New token",
     h("div", { class: "access-form" }, labelled("Name", name), scope.node,
       h("fieldset", {
@@ -140,7 +144,8 @@ async function create(refresh) {
           scope: scope.select.value,
           role: chosen(),
           expires: life.value,
-          tags: forWorkers.hidden ? undefined : parseTags(tags.value)
+          tags: forWorkers.hidden ? undefined : parseTags(tags.value),
+ forget_after: forWorkers.hidden ? undefined : forgetAfter.value.trim() || undefined
         },
       }),
     }));
