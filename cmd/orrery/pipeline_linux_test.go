@@ -67,6 +67,8 @@ func TestPipelinesAsDocumented_long(t *testing.T) {
 	env["ORRERY_ID_TOKEN"] = "github"
 	step(apply, true, "shop-sitemap")
 	g.do("audit --scope shop", `shop/deploy \(acme/shop@refs/heads/main\)`)
+	const noWarning = `! orrery status 2>&1 | grep "pipeline shop/"`
+	step(noWarning, true, "")
 	step(`ORRERY_TOKEN=$(orrery token exchange) ORRERY_ID_TOKEN= orrery whoami`, true, "write in shop")
 
 	env = map[string]string{"ORRERY_ID_TOKEN": ci.Sign(g.url, idtokentest.GitHub("acme/shop", "feature"))}
@@ -84,7 +86,12 @@ func TestPipelinesAsDocumented_long(t *testing.T) {
 	g.apply(others[0][1])
 	g.apply(others[2][1])
 	step(apply, false, "none names its repository")
+	tag := idtokentest.GitLab("acme/shop", "main")
+	tag["ref_type"], tag["ref_path"] = "tag", "refs/tags/main"
+	env["ORRERY_ID_TOKEN"] = ci.Sign(g.url, tag)
+	step(apply, false, `expects another ref_type than "tag"`)
 	env["ORRERY_ID_TOKEN"] = ci.Sign(g.url, idtokentest.GitLab("acme/shop", "main"))
+	step(noWarning, true, "")
 	step(apply, true, "shop-more")
 	g.apply("{scope: billing, run_as: [billing]}")
 	step(plan, true, "")

@@ -75,23 +75,6 @@ func (p Pipeline) restricts(claims ...string) bool {
 	})
 }
 
-// Warning says how a valid pipeline admits more or less than is probably meant, or returns "".
-func (p Pipeline) Warning() string {
-	ref, atGitLab := p.Claims["ref"], p.restricts("project_path", "project_id")
-	switch {
-	case ref != "" && ref != "*" && !atGitLab && !strings.HasPrefix(ref, "refs/"):
-		return fmt.Sprintf("GitHub's ref begins with refs/, so no run matches: did you mean refs/heads/%s?", ref)
-	case p.Role == RoleRead:
-	case atGitLab && p.Claims["ref_protected"] != "true" && p.Claims["environment_protected"] != "true":
-		return fmt.Sprintf("unprotected branches and tags can get the role %s: add the claim ref_protected: true",
-			p.Role)
-	case !atGitLab && !p.restricts("environment", "sub", "workflow_ref") &&
-		slices.Contains([]string{"", "*", "refs/*", "refs/heads/*"}, ref):
-		return fmt.Sprintf("anyone who can push a branch gets the role %s: add the claim ref or environment", p.Role)
-	}
-	return ""
-}
-
 // IDToken is what a CI system says about a run.
 type IDToken struct {
 	Issuer    string

@@ -189,7 +189,7 @@ func TestWhoMayTrustWhom(t *testing.T) {
 	put("heads/main", "*/main").want(400, "only be at the end")
 	put("refs/heads/main", "main").want(200, "did you mean refs/heads/main")
 	put("ref_protected: true", "ref: main").want(200, "ref_protected: true")
-	put(", ref: refs/heads/main", "").want(200, "anyone who can push a branch gets the role write")
+	put(", ref: refs/heads/main", "").want(200, "or open a pull request, may get the role write")
 	w.a.ask("GET", "/v1/status", "", admin).want(200, "pipeline shop/deploy: anyone who can push")
 }
 
