@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 )
@@ -197,7 +198,7 @@ func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err er
 	case r.seeds < 1 || r.seeds > maxSeeds:
 		return day, usagef("--seeds %d: expected 1 to %d", r.seeds, maxSeeds)
 	case r.length < time.Minute || r.length > maxRehearsed:
-		return day, usagef("--for %s: expected 1m to 366d", shortDuration(r.length))
+		return day, usagef("--for %s: expected 1m to 366d", api.FormatDays(r.length))
 	case r.late < time.Second:
 		return day, usagef("--late %s: expected at least 1s", r.late)
 	}
@@ -329,7 +330,7 @@ func writeAnswer(w io.Writer, a *rehearse.Answer) error {
 	}
 	if a.Assumed > 0 {
 		fmt.Fprintf(w, "Durations are assumed for %d of %d jobs, marked ~: %s, unless --takes says otherwise.\n",
-			a.Assumed, cmp.Or(a.AllJobs, len(a.Jobs)), shortDuration(rehearse.DefaultDuration))
+			a.Assumed, cmp.Or(a.AllJobs, len(a.Jobs)), api.FormatDays(rehearse.DefaultDuration))
 	}
 	for _, t := range []printer.Table{troubledTable(a), densityTable(a), busiestTable(a)} {
 		if len(t.Rows) == 0 {
@@ -381,7 +382,7 @@ func durationCell(d time.Duration) string {
 	if d < time.Second {
 		return "-"
 	}
-	return shortDuration(d.Round(time.Second))
+	return api.FormatDays(d.Round(time.Second))
 }
 
 // densityTable has a row for each part of the day, and a column for each group of members with the

@@ -161,7 +161,7 @@ func (r *rehearseFlags) compareWithPast(cmd *cobra.Command, format string, day r
 	out := cmd.OutOrStdout()
 	if r.source.check {
 		score.Sentence = fmt.Sprintf("%s of %s runs in the history matched the forecast: they started within %s of the predicted time, or did not start in either.",
-			rehearse.Count(score.Agree), rehearse.Count(score.Runs), shortDuration(score.Late))
+			rehearse.Count(score.Agree), rehearse.Count(score.Runs), api.FormatDays(score.Late))
 	}
 	switch {
 	case format != "table":
@@ -221,7 +221,7 @@ func tenths(d time.Duration) string {
 	if d < time.Minute {
 		return fmt.Sprintf("%.1fs", d.Seconds())
 	}
-	return shortDuration(d.Round(time.Second))
+	return api.FormatDays(d.Round(time.Second))
 }
 
 // writeChecked lists the runs that differed from the forecast.

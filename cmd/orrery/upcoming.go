@@ -15,7 +15,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
 func upcomingCommand() *cobra.Command {
@@ -34,7 +33,7 @@ func upcomingCommand() *cobra.Command {
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		q := client.UpcomingQuery{Step: step, Job: job}
 		if length < time.Minute || length > maxAhead {
-			return usagef("--for %s: expected 1m to 35d", shortDuration(length))
+			return usagef("--for %s: expected 1m to 35d", api.FormatDays(length))
 		}
 		if step == 0 {
 			q.Step = stepOf(length)
@@ -44,7 +43,7 @@ func upcomingCommand() *cobra.Command {
 		}
 		if length/q.Step > maxRows {
 			return usagef("--step %s: gives %d rows for %s: expected at most %d",
-				shortDuration(q.Step), length/q.Step, shortDuration(length), maxRows)
+				api.FormatDays(q.Step), length/q.Step, api.FormatDays(length), maxRows)
 		}
 		q.From = time.Now().Truncate(q.Step)
 		if from != "" {
@@ -82,7 +81,7 @@ const (
 // daysFlag is a duration flag that also accepts days.
 type daysFlag time.Duration
 
-func (d *daysFlag) String() string { return shortDuration(time.Duration(*d)) }
+func (d *daysFlag) String() string { return api.FormatDays(time.Duration(*d)) }
 func (d *daysFlag) Type() string   { return "duration" }
 func (d *daysFlag) Set(text string) error {
 	length, err := orrery.ParseDuration(text)
@@ -91,15 +90,6 @@ func (d *daysFlag) Set(text string) error {
 		return errors.New("expected a duration such as 90m, 8h or 7d")
 	}
 	return nil
-}
-
-// shortDuration formats a duration without zero units: 7d, 1h, 90m.
-func shortDuration(d time.Duration) string {
-	const day = 24 * time.Hour
-	if d >= day && d%day == 0 {
-		return fmt.Sprintf("%dd", d/day)
-	}
-	return text.FormatDuration(d)
 }
 
 // stepOf returns a step that divides length into about as many rows as fit on a screen.

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"crypto/sha256"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -71,7 +70,8 @@ func admitWorker(c *call) error {
 	return err
 }
 
-const newWorkerToken = "create one with orrery token create NAME --role worker --tag KEY=VALUE, and put it in connect-token-file"
+const newWorkerToken = "create one with orrery token create NAME --role worker --scope SCOPE --tag KEY=VALUE, " +
+	"and put it in connect-token-file"
 
 func tryAdmission(c *call) (err error) {
 	c.who, err = findWorkerToken(c)
@@ -113,8 +113,7 @@ func findWorkerToken(c *call) (caller, error) {
 		return who, orrery.Errorf(orrery.Forbidden, "the token %q does not have the role worker: %s",
 			who.Name, newWorkerToken)
 	case !time.Now().Before(who.expires):
-		return who, c.challenge(fmt.Sprintf("the token %q expired at %s: %s",
-			who.Name, who.expires.UTC().Format(time.RFC3339), newWorkerToken))
+		return who, c.challenge(who.describeExpiry())
 	}
 	return who, nil
 }

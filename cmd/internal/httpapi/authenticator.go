@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -186,8 +185,7 @@ func (a *Authenticator) findAnyToken(c *call, presented string) (caller, error) 
 	case who.Name == "":
 		return who, c.challenge("this member does not know the token")
 	case who.ID != 0 && !time.Now().Before(who.expires):
-		return caller{}, c.challenge(fmt.Sprintf("the %s %q expired at %s",
-			who.Way, who.Name, who.expires.UTC().Format(time.RFC3339)))
+		return caller{}, c.challenge(who.describeExpiry())
 	}
 	return who, nil
 }

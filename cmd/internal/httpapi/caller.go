@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -16,14 +17,28 @@ import (
 // caller is a client that the Authenticator has identified.
 type caller struct {
 	gateway.Caller
-	grants []*orrerypb.Grant // what the rights of a person come from
-	proxy  bool              // it may vouch for people
-	worker bool              // its token admits remote workers, and has no rights
+	record *orrerypb.TokenRecord // of a token or login of the state
+	grants []*orrerypb.Grant     // what the rights of a person come from
+	proxy  bool                  // it may vouch for people
+	worker bool                  // its token admits remote workers, and has no rights
 
 	token      auth.Hash // zero if it presented none
 	proxyToken auth.Hash // the token of its proxy, if that is one of the configuration
 	expires    time.Time // of a token or login of the state
 	until      time.Time // expiry of the session cookie; zero: authenticated otherwise
+}
+
+// describeExpiry says when the caller's token or login has expired, and how to replace a token.
+func (who caller) describeExpiry() string {
+	expired := fmt.Sprintf("the %s %q expired at %s", who.Way, who.Name, who.expires.UTC().Format(time.RFC3339))
+	if who.Way != store.WayToken {
+		return expired
+	}
+	cure := "an admin can replace it with"
+	if who.worker {
+		cure = "put a new one in connect-token-file, from"
+	}
+	return fmt.Sprintf("%s: %s %s", expired, cure, api.FromToken(who.record).SuccessorCommand(time.Now()))
 }
 
 // withRole returns a caller that has a role in the whole cluster.

@@ -87,6 +87,7 @@ func (a *Authenticator) lookUp(ctx context.Context, hash auth.Hash, latest bool)
 			ID:     token.GetId(),
 			Rights: wire.ToRights(grants),
 		},
+		record:  token,
 		grants:  grants,
 		proxy:   token.GetProxy(),
 		worker:  token.GetWorker(),

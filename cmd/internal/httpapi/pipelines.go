@@ -117,7 +117,7 @@ func admitRun(c *call, raw string) (p pass, err error) {
 	case n > maxMatches:
 		return p, orrery.Errorf(
 			orrery.Conflict,
-			"%d pipelines match %s: expected at most %d; give them different audiences, or use one of the scope *",
+			"%d pipelines match %s: expected at most %d; give them different audiences",
 			n,
 			token.Run(),
 			maxMatches,
