@@ -66,7 +66,7 @@ func TestPipelinesAsDocumented_long(t *testing.T) {
 	env = ci.Runner(idtokentest.GitHub("acme/shop", "main"))
 	env["ORRERY_ID_TOKEN"] = "github"
 	step(apply, true, "shop-sitemap")
-	g.do("audit --scope shop", `shop/deploy \(acme/shop@refs/heads/main\)`)
+	g.do("audit --scope shop", `shop/deploy \(acme/shop@refs/heads/main\).* anna +4711 +0123456789ab`)
 	const noWarning = `! orrery status 2>&1 | grep "pipeline shop/"`
 	step(noWarning, true, "")
 	step(`ORRERY_TOKEN=$(orrery token exchange) ORRERY_ID_TOKEN= orrery whoami`, true, "write in shop")

@@ -21,6 +21,8 @@ type AuditRow struct {
 	Execution string `json:"execution,omitempty" doc:"execution that was started or cancelled"`
 	About     string `json:"about,omitempty" doc:"affected calendar, pause, resource, booking, secret, member or server"`
 	Index     uint64 `json:"index" doc:"log index of the change, as in the response to the write"`
+
+	Run PipelineRun `json:"run,omitzero" doc:"with the way pipeline: the run of the CI system"`
 }
 
 // FromAudit converts an audit record.
@@ -40,5 +42,6 @@ func FromAudit(r *orrerypb.AuditRecord) AuditRow {
 		Execution: FormatID(r.GetExecution()),
 		About:     r.GetAbout(),
 		Index:     r.GetIndex(),
+		Run:       fromPipelineRun(r.GetAuthor().GetRun()),
 	}
 }

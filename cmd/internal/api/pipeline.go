@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Pipeline gives a role in a scope to the runs of a CI system.
@@ -39,6 +40,25 @@ func fromPipelines(all []orrery.Pipeline) (converted []Pipeline) {
 		converted = append(converted, Pipeline{p.Name, p.Issuer, p.Audience, p.Claims, p.Role.String()})
 	}
 	return converted
+}
+
+// PipelineRun is what the ID token of a CI system says about its run. A field is "" if the token lacks that claim.
+type PipelineRun struct {
+	Actor  string `json:"actor,omitempty" doc:"the account that started it: actor at GitHub, user_login at GitLab"`
+	ID     string `json:"id,omitempty" doc:"run_id at GitHub, pipeline_id at GitLab"`
+	Commit string `json:"commit,omitempty" doc:"the claim sha"`
+}
+
+// ToWire converts a run to its stored form, which is nil for the zero value.
+func (r PipelineRun) ToWire() *orrerypb.PipelineRun {
+	if r == (PipelineRun{}) {
+		return nil
+	}
+	return &orrerypb.PipelineRun{Actor: r.Actor, Id: r.ID, Commit: r.Commit}
+}
+
+func fromPipelineRun(r *orrerypb.PipelineRun) PipelineRun {
+	return PipelineRun{Actor: r.GetActor(), ID: r.GetId(), Commit: r.GetCommit()}
 }
 
 // Exchange is the request body with which a run of a CI system asks for a token.

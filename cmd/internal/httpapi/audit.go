@@ -161,6 +161,10 @@ func (c *call) logAuditIn(scope, when string, more ...slog.Attr) {
 	if c.who.Person != "" {
 		attrs = append(attrs, slog.String("person", c.who.Person))
 	}
+	if run := c.who.Run; run != (api.PipelineRun{}) {
+		attrs = append(attrs,
+			slog.String("actor", run.Actor), slog.String("run", run.ID), slog.String("commit", run.Commit))
+	}
 	line.AddAttrs(slog.Attr{Key: "audit", Value: slog.GroupValue(attrs...)})
 	// There is nowhere to report a logging error.
 	_ = c.api.log.Handler().Handle(context.WithoutCancel(c.r.Context()), line)

@@ -74,6 +74,7 @@ type callerHeader struct {
 	Proxy  uint64
 
 	Pipelines []string
+	Run       api.PipelineRun `json:",omitzero"`
 }
 
 type callerKey struct{}
@@ -82,7 +83,7 @@ type callerKey struct{}
 func describeCaller(h http.Header, who gateway.Caller) {
 	// Strings and numbers never fail.
 	text, _ := json.Marshal(callerHeader{
-		who.Way, who.ID, who.Groups, who.Rights, who.Within, who.Person, who.Proxy, who.Pipelines,
+		who.Way, who.ID, who.Groups, who.Rights, who.Within, who.Person, who.Proxy, who.Pipelines, who.Run,
 	})
 	h.Set(headerCaller, string(text))
 	h.Set(headerWho, who.Name)
@@ -98,6 +99,6 @@ func forwardedCaller(h http.Header) caller {
 	}
 	return caller{Caller: gateway.Caller{
 		Name: h.Get(headerWho), Way: sent.Way, ID: sent.ID, Person: sent.Person, Groups: sent.Groups, Proxy: sent.Proxy,
-		Rights: sent.Rights, Within: sent.Within, Pipelines: sent.Pipelines, Forwarded: true,
+		Rights: sent.Rights, Within: sent.Within, Pipelines: sent.Pipelines, Run: sent.Run, Forwarded: true,
 	}}
 }

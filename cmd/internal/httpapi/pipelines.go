@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -49,9 +50,10 @@ const (
 
 // pass is the content of an exchanged token.
 type pass struct {
-	Name      string    `json:"name"`
-	Pipelines []string  `json:"pipelines"` // see [orrery.Pipeline.Reference]
-	Expires   time.Time `json:"expires"`
+	Name      string          `json:"name"`
+	Pipelines []string        `json:"pipelines"` // see [orrery.Pipeline.Reference]
+	Expires   time.Time       `json:"expires"`
+	Run       api.PipelineRun `json:"run,omitzero"`
 }
 
 // exchangeToken responds with a pass for all pipelines that an ID token matches. It is recorded in the
@@ -67,6 +69,7 @@ func exchangeToken(c *call) error {
 	}
 	p, err := admitRun(c, sent.IDToken)
 	c.who.Name = p.Name
+	c.who.Run = p.Run
 	c.who.Way = store.WayPipeline
 	if err != nil {
 		c.errorText = err.Error()
@@ -100,6 +103,11 @@ func admitRun(c *call, raw string) (p pass, err error) {
 		return p, err
 	}
 	p.Name, p.Expires = token.Run(), time.Now().Add(passLasts).UTC().Truncate(time.Second)
+	p.Run = api.PipelineRun{
+		Actor:  cmp.Or(token.Show("actor"), token.Show("user_login")),
+		ID:     cmp.Or(token.Show("run_id"), token.Show("pipeline_id")),
+		Commit: token.Show("sha"),
+	}
 	var highest orrery.Role
 	for _, pipeline := range expecting {
 		if pipeline.Mismatch(token.IDToken) != "" {
@@ -173,7 +181,7 @@ func (a *Authenticator) holderOf(c *call, p pass) (caller, error) {
 	ctx, cancel := context.WithTimeout(c.r.Context(), gateway.ElectionWait)
 	defer cancel()
 	who := caller{
-		Caller:  gateway.Caller{Name: p.Name, Way: store.WayPipeline, Pipelines: p.Pipelines},
+		Caller:  gateway.Caller{Name: p.Name, Way: store.WayPipeline, Pipelines: p.Pipelines, Run: p.Run},
 		expires: p.Expires,
 	}
 	grants, err := a.gateway.AsMember(ctx).GrantsOf(who.Caller)

@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +17,8 @@ const audience = "https://orrery.example.com"
 // pipelines are teams whose shop trusts a CI system.
 type pipelines struct {
 	*teams
-	ci *idtokentest.Issuer
+	ci  *idtokentest.Issuer
+	log *logLines
 }
 
 const shopPipelines = `
@@ -32,9 +34,11 @@ pipelines:
 var onMain = idtokentest.GitHub("acme/shop", "main")
 
 func newPipelines(t *testing.T) pipelines {
-	w := pipelines{
-		newTeams(t, func(o *httpapi.Options) { o.Key = []byte("the cluster's secret") }), idtokentest.Start(t),
-	}
+	w := pipelines{ci: idtokentest.Start(t), log: &logLines{}}
+	w.teams = newTeams(t, func(o *httpapi.Options) {
+		o.Key = []byte("the cluster's secret")
+		o.Log = slog.New(slog.NewJSONHandler(w.log, nil))
+	})
 	w.apply(w.fill(shopPipelines))
 	return w
 }
@@ -75,6 +79,26 @@ func TestAPipelineHasItsRoleInItsScope(t *testing.T) {
 	w.a.ask("POST", "/v1/tokens", `{"name":"forever","role":"write"}`, lab).want(403, "cannot create others")
 	if now := w.a.ask("GET", "/v1/tokens", "", boss).body; now != tokens {
 		t.Errorf("the table of tokens has changed: %s", now)
+	}
+}
+
+func TestAPipelinesAuditRowNamesItsRun(t *testing.T) {
+	w := newPipelines(t)
+	for want, claims := range map[api.PipelineRun]idtokentest.Claims{
+		{Actor: "anna", ID: "4711", Commit: idtokentest.Commit}: onMain,
+		{Actor: "ben", ID: "815", Commit: idtokentest.Commit}:   idtokentest.GitLab("acme/lab", "main"),
+	} {
+		w.a.ask("POST", "/v1/jobs:apply", "["+job(want.Actor, "true")+"]", w.runOf(claims)).want(200, "")
+		rows := as[[]api.AuditRow](w.a.ask("GET", "/v1/audit?job="+want.Actor, "", boss))
+		if len(rows) != 1 || rows[0].Run != want {
+			t.Errorf("got %+v, want one row with %+v", rows, want)
+		}
+		logged := fmt.Sprintf(`"actor":%q,"run":%q,"commit":%q`, want.Actor, want.ID, want.Commit)
+		for _, path := range []string{"/v1/tokens:exchange", "/v1/jobs:apply"} {
+			eventually(t, path+" is logged with "+logged, func() bool {
+				return strings.Contains(w.log.last(path), logged)
+			})
+		}
 	}
 }
 

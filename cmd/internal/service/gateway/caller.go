@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -24,7 +25,8 @@ type Caller struct {
 	Proxy  uint64   // the id of that proxy's token, if it is one of the state
 	Rights orrery.Rights
 
-	Pipelines []string // the references of those whose ID token it has exchanged
+	Pipelines []string        // the references of those whose ID token it has exchanged
+	Run       api.PipelineRun // what that token says; it is recorded, and gives no rights
 
 	Within    string // the only scope that it asks about; "": all
 	Forwarded bool   // by another member, which has authenticated the caller
@@ -76,6 +78,7 @@ func (who Caller) author() *orrerypb.Author {
 		Groups:    who.Groups,
 		Proxy:     who.Proxy,
 		Pipelines: who.Pipelines,
+		Run:       who.Run.ToWire(),
 		Admin:     who.IsAdmin(),
 	}
 	if !who.FromState() {

@@ -89,6 +89,9 @@ func (i *Issuer) Runner(claims Claims) map[string]string {
 	}
 }
 
+// Commit is the claim sha of all runs.
+const Commit = "0123456789abcdef0123456789abcdef01234567"
+
 // GitHub returns the claims of a push to a branch.
 func GitHub(repository, branch string) Claims {
 	ref := "refs/heads/" + branch
@@ -99,6 +102,9 @@ func GitHub(repository, branch string) Claims {
 		"ref":           ref,
 		"ref_type":      "branch",
 		"event_name":    "push",
+		"actor":         "anna",
+		"run_id":        "4711",
+		"sha":           Commit,
 	}
 }
 
@@ -114,5 +120,8 @@ func GitLab(project, branch string) Claims {
 		"ref_type":      "branch",
 		"ref_protected": protected,
 		"runner_id":     1,
+		"user_login":    "ben",
+		"pipeline_id":   "815",
+		"sha":           Commit,
 	}
 }

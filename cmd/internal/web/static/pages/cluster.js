@@ -322,7 +322,8 @@ export function audit(page, who) {
                 h("a",
                   { href: `#/cluster?${new URLSearchParams({ who: row.who })}`, title: `Everything ${row.who} did` },
                   row.who),
-                " ", words[row.action] ?? row.action.replaceAll("_", " "), " ", subject(row), remark(row)),
+                " ", words[row.action] ?? row.action.replaceAll("_", " "), " ", subject(row), remark(row),
+                pipelineRun(row)),
               h("span", { class: "end soft" }, row.from && h("span", { class: "from" }, row.from), time(row.at))))),
         warningNotes(answer.warned),
         answer.more
@@ -351,6 +352,13 @@ const remarked = [
  * @param {Row} row
  */
 const remark = ({ job, about, action }) => job && about && remarked.includes(action) && ` (${about})`;
+
+/** @param {Row} row */
+function pipelineRun({ run }) {
+  if (!run) return null;
+  const parts = [run.actor, run.id && `run ${run.id}`, run.commit && `commit ${run.commit.slice(0, 12)}`];
+  return h("span", { class: "soft" }, ` (${parts.filter(Boolean).join(", ")})`);
+}
 
 /** @param {Row} row */
 function subject(row) {
