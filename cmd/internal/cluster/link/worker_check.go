@@ -1,6 +1,7 @@
 package link
 
 import (
+	"context"
 	"crypto/x509"
 	"fmt"
 	"math/rand/v2"
@@ -125,12 +126,14 @@ func sameWords(a, b string) bool {
 	return slices.Equal(strings.FieldsFunc(a, isDigit), strings.FieldsFunc(b, isDigit))
 }
 
-// check tries whether a new connection reaches a member, whatever that answers. It passes while the worker has no link:
-// then that dials anyway, and logs why it fails.
+// check tries whether a new connection reaches a member. It passes while the worker has no link: then that
+// dials anyway, and logs why it fails.
 func (w *Worker) check() (passed bool) {
 	var refused *refusal
 	if len(w.Servers()) > 0 {
-		_, refused = w.request(http.MethodGet, w.credentials(), nil)
+		ctx, cancel := context.WithTimeout(w.ctx, dialTimeout)
+		defer cancel()
+		_, refused = w.requestOnce(ctx, http.MethodGet, w.credentials(), nil)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
