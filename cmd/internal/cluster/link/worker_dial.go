@@ -77,6 +77,7 @@ func (s *server) dial(ctx context.Context) (*dialled, *refusal) {
 		return nil, refused
 	}
 	link.conn = newConn(w.ctx, link.ws, w.cfg.HTTP, &w.counts, nil)
+	w.uplink.pace(link.conn)
 	w.counts.opened.Add(1)
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -158,6 +158,8 @@ func (w *Worker) failed(refused *refusal, matters bool) {
 		w.stop(ErrReleased)
 	case reasonSuperseded:
 		w.stop(Superseded{refused.latest})
+	case reasonElsewhere:
+		w.stop(ErrElsewhere)
 	case reasonClone:
 		w.stop(w.explain(refused))
 	}
