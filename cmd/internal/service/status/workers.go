@@ -29,6 +29,10 @@ var troubles = []struct {
 	{cannotWrite, "remote workers that cannot write to their disk: %s; their logs have the cause"},
 	{func(h api.Health) bool { return h.ClockAhead != 0 }, "remote workers whose clock is wrong: %s; synchronize it"},
 	{
+		func(h api.Health) bool { return h.LinkAtRisk },
+		"remote workers that may be unable to connect again: %s; orrery health there has the cause",
+	},
+	{
 		func(h api.Health) bool { return h.Unsent != nil && time.Duration(h.Unsent.Waited) >= outputPatience },
 		"remote workers whose output waits to be archived: %s; their logs have the cause",
 	},

@@ -10,7 +10,7 @@ import {hour, shortDuration} from "../time.js";
 const notice = 30 * 24 * hour;
 
 /** origin says who has admitted a worker, and from where it last connected. */
-export function origin(/** @type {RemoteWorker} */ { token, address }) {
+export function origin(/** @type {RemoteWorker} */ {token, address}) {
   return [h("span", { class: "soft" }, `token ${token}`), address && h("span", { class: "soft" }, `from ${address}`)];
 }
 
@@ -24,11 +24,12 @@ export function absence(/** @type {RemoteWorker} */ w) {
 }
 
 /** wayIn says when the certificates expire that a worker needs, and whether its key was copied. */
-export function wayIn(/** @type {RemoteWorker} */ { certificate_expires_at: expires, copy }) {
+export function wayIn(/** @type {RemoteWorker} */ {certificate_expires_at: expires, copy}) {
   const left = Date.parse(expires ?? "") - Date.now();
   const verb = left > 0 ? "expires" : "expired";
   return [
-    expires && h("div", { class: left < notice ? "amber" : "soft" }, `certificate ${verb} `, time(expires, { ago: true })),
+    expires
+      && h("div", { class: left < notice ? "amber" : "soft" }, `certificate ${verb} `, time(expires, { ago: true })),
     copy && h("div", { class: "amber" }, "key used on two machines ", time(copy.at, { ago: true })),
   ];
 }

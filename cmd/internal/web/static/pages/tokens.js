@@ -123,8 +123,8 @@ async function create(refresh) {
   const forgetAfter = h("input", { placeholder: "never", autocomplete: "off", autocapitalize: "off" });
   const forWorkers = h("div", { class: "access-form", hidden: true }, labelled("Tags", tags),
     h("p", { class: "soft" }, "Its workers get only the jobs that name one of these."),
- labelled("Forget after", forgetAfter),
- h("p", { class: "soft" }, "For machines that come and go: remove a worker that is away this long, such as 10m."));
+    labelled("Forget after", forgetAfter),
+    h("p", { class: "soft" }, "For machines that come and go: remove a worker that is away this long, such as 10m."));
   const answer = /** @type {{data: Token, headers: Headers} | undefined} */ (await ask("New token",
     h("div", { class: "access-form" }, labelled("Name", name), scope.node,
       h("fieldset", {
@@ -145,7 +145,7 @@ async function create(refresh) {
           role: chosen(),
           expires: life.value,
           tags: forWorkers.hidden ? undefined : parseTags(tags.value),
- forget_after: forWorkers.hidden ? undefined : forgetAfter.value.trim() || undefined
+          forget_after: forWorkers.hidden ? undefined : forgetAfter.value.trim() || undefined
         },
       }),
     }));
