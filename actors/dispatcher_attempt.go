@@ -170,17 +170,6 @@ func (d *Dispatcher) tooOld(m *member, a *attempt) bool {
 	return placement.Unmet(p, m.candidate()) != 0
 }
 
-// secretsRead sends an attempt that needs secrets. Each repetition uses their current values.
-func (d *Dispatcher) secretsRead(read SecretsRead) {
-	a := d.attempts[orrery.Fence(read.Ref)]
-	if a == nil || !a.sent || a.held || a.cancelling != "" {
-		return
-	}
-	if m := d.member(a.member); m.session != 0 {
-		d.sendRun(a, m, read.Sealed)
-	}
-}
-
 func (d *Dispatcher) sendRun(a *attempt, m *member, secrets map[string][]byte) {
 	if !d.takes(m, a.job) {
 		d.askAbout(a, m)

@@ -315,7 +315,7 @@ var Knobs = append(orrery.Knobs{
 		Component: "Scheduler",
 		Breaks:    "a scheduler that loses its leadership and regains it fires nothing",
 	},
-}, slices.Concat(watcherKnobs, comparerKnobs, linkKnobs)...)
+}, slices.Concat(watcherKnobs, comparerKnobs, linkKnobs, secretKnobs)...)
 
 // Probes and a knob of the first release, which recorded attempts on the member's disk. They remain
 // for compatibility; no actor uses them.
