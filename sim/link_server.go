@@ -2,6 +2,9 @@ package sim
 
 import (
 	"bytes"
+	"maps"
+	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -125,7 +128,7 @@ func (ls *serverLinks) deliver(to actors.Address, msg proto.Message) {
 // record adds to the history what a message tells a worker about jobs. Secrets travel only in attempts and triggers.
 func (ls *serverLinks) record(l *link, msg proto.Message) {
 	w := ls.agent.member.world
-	add := func(kind promise.DisclosureKind, uid uint64) {
+	add := func(kind promise.DisclosureKind, uid, fence uint64, secrets map[string][]byte) {
 		w.history.Disclosures = append(w.history.Disclosures, promise.Disclosure{
 			At:        w.now,
 			Server:    ls.agent.member.name,
@@ -133,22 +136,30 @@ func (ls *serverLinks) record(l *link, msg proto.Message) {
 			Admission: l.admission,
 			Kind:      kind,
 			Job:       orrery.UID(uid),
+			Fence:     orrery.Fence(fence),
+			Secrets:   namesWithValues(secrets),
 		})
 	}
 	switch m := msg.(type) {
 	case *orrerypb.RunAttempt:
-		add(promise.AnAttempt, m.GetUid())
+		add(promise.AnAttempt, m.GetUid(), m.GetAttempt().GetFence(), m.GetSecrets())
 	case *orrerypb.Watches:
 		for _, watch := range m.GetWatches() {
 			if watch.GetTrigger().GetKind() == orrery.TriggerFile {
-				add(promise.AFileTrigger, watch.GetUid())
+				add(promise.AFileTrigger, watch.GetUid(), 0, watch.GetSecrets())
 			} else {
-				add(promise.ABrokerTrigger, watch.GetUid())
+				add(promise.ABrokerTrigger, watch.GetUid(), 0, watch.GetSecrets())
 			}
 		}
 	case *orrerypb.ClientReply:
 		for _, job := range m.GetResponse().GetJobs() {
-			add(promise.ADefinition, job.GetRecord().GetUid())
+			add(promise.ADefinition, job.GetRecord().GetUid(), 0, nil)
 		}
 	}
+}
+
+// namesWithValues lists secrets for the history. One that a job may not use is sent without its value.
+func namesWithValues(secrets map[string][]byte) string {
+	names := slices.Sorted(maps.Keys(secrets))
+	return strings.Join(slices.DeleteFunc(names, func(name string) bool { return len(secrets[name]) == 0 }), " ")
 }

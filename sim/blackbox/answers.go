@@ -129,7 +129,8 @@ func (j *judge) answerAboutCluster(r *orrerypb.Request) answer {
 	case *orrerypb.Request_Config:
 		return answer{asked: "write the settings"}
 	case *orrerypb.Request_PutSecret:
-		return answer{asked: "write secret " + body.PutSecret.Name}
+		w := body.PutSecret
+		return answer{asked: "write secret " + w.Name, refusal: j.ref.CheckPutSecret(w.Name, w.Scope)}
 	case *orrerypb.Request_RemoveSecret:
 		name := body.RemoveSecret.Name
 		return answer{asked: "delete secret " + name, refusal: j.ref.CheckDeleteSecret(name)}

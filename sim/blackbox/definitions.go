@@ -104,6 +104,14 @@ func (ns *numberedScheduler) jobOf(w *orrerypb.Job) scenario.Job {
 			notify.GetOn(), scenario.NotifyAlways, scenario.NotifyAlways, scenario.NotifyFailure, scenario.NotifyNever,
 		)
 	}
+	if name, isSecret := strings.CutPrefix(notify.GetBefore().GetUrl(), "secret://"); isSecret {
+		j.NotifySecret = name
+	}
+	for variable := range strings.SplitSeq(w.GetExecutorConfig()["env"], ",") {
+		if _, name, isSecret := strings.Cut(variable, "=secret://"); isSecret {
+			j.Secrets = append(j.Secrets, name)
+		}
+	}
 	for _, batch := range w.GetCanary() {
 		j.Canary = append(j.Canary, scenario.Parallel{N: int(batch.GetN()), Percent: batch.GetPercent()})
 	}

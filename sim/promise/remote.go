@@ -22,12 +22,14 @@ type Disclosure struct {
 	Admission      uint64 // of the worker
 	Kind           DisclosureKind
 	Job            orrery.UID
+	Fence          orrery.Fence // of an attempt
+	Secrets        string       // the names of those whose values came with it: sorted, and separated by spaces
 }
 
 // DisclosureKind says what was sent, in the words of the evidence.
 type DisclosureKind string
 
-// The kinds of disclosures. Attempts and triggers carry the secrets of their job.
+// The kinds of disclosures.
 const (
 	AnAttempt      DisclosureKind = "an attempt"
 	AFileTrigger   DisclosureKind = "a file trigger"
@@ -74,7 +76,7 @@ func (c *catalog) names(v *version, m Member) bool {
 // checkDisclosures checks that remote workers are sent only the attempts and file triggers of jobs that name them, and
 // nothing once they are removed.
 func (t *checker) checkDisclosures() {
-	removed := t.Removals()
+	removed, secrets := t.Removals(), t.secretChanges()
 	for _, d := range t.Disclosures {
 		j := t.ledger().byUID[d.Job]
 		if j == nil || !t.covers(j.name) {
@@ -93,7 +95,9 @@ func (t *checker) checkDisclosures() {
 		if why != "" {
 			t.violation(d.At, "at %s, %s sent %s of %s to %s, which %s",
 				moment(d.At), d.Server, d.Kind, j.name, d.Worker, why)
+			continue
 		}
+		t.checkSecrets(d, secrets)
 	}
 }
 

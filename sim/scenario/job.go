@@ -84,6 +84,9 @@ type Job struct {
 	MemberOf         string     // a job that it needs; not validated here
 	Approval         Approval
 
+	Secrets      []string // that its command takes in variables
+	NotifySecret string   // it is the address of the job's own webhook for starts
+
 	Line int
 }
 

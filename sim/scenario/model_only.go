@@ -21,6 +21,9 @@ func (s *Scenario) NeedsModel(engine string) error {
 	refuse(s.UsesArchive(), 0, "have an archive")
 	refuse(s.UsesRestores(), 0, "save or restore snapshots")
 	refuse(s.UsesTriggers(), 0, "have files or messages")
+	for _, j := range s.AllJobs() {
+		refuse(len(j.AllSecrets()) > 0, j.Line, "give secrets to a job")
+	}
 	for _, st := range s.Steps {
 		refuse(st.Verb.Administers(), st.Line, string(st.Verb))
 	}

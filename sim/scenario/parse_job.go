@@ -277,6 +277,9 @@ var jobOptions = []option[Job]{
 	plain("broker", "an address (such as typo:9092)", func(j *Job) *string { return &j.Broker }),
 	bare("elsewhere", func(j *Job) *bool { return &j.Elsewhere }),
 	plain("su", "a user", func(j *Job) *string { return &j.Su }),
+	several("secrets", func(j *Job) *[]string { return &j.Secrets }, readSecrets, showEntries),
+	scalar("notify-secret", func(j *Job) *string { return &j.NotifySecret }, (*line).secretName,
+		func(name string) string { return name }),
 	scalar("times", func(j *Job) *int { return &j.Times }, readTimes, strconv.Itoa),
 }
 

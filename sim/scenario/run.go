@@ -25,7 +25,7 @@ const Settle = 2 * time.Second
 func (j Job) NeedsUpgrade() bool {
 	return j.ForDate != "" || j.FinishBy != "" || j.PauseAfter > 0 || j.Rules > 0 || j.HasTriggers() || j.Elsewhere ||
 		j.Each.Given() || j.Parallel.N > 0 || j.StopAfter > 0 || j.Lists.Name != "" ||
-		j.StopAfterPercent > 0 || j.MemberOf != "" || j.Approval.Required ||
+		j.StopAfterPercent > 0 || j.MemberOf != "" || j.Approval.Required || len(j.AllSecrets()) > 0 ||
 		len(j.Days.Only)+len(j.Days.Except)+len(j.WaitsFor)+len(j.Params)+len(j.Results)+len(j.Uses) > 0
 }
 

@@ -145,6 +145,12 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 	if j.NotifyBefore {
 		w.Notify.Before = webhook
 	}
+	if j.NotifySecret != "" {
+		w.Notify.Before = orrery.Webhook{URL: "secret://" + j.NotifySecret}
+	}
+	if len(j.Secrets) > 0 {
+		w.ExecutorConfig["env"] = secretVariables(j.Secrets)
+	}
 	if j.Su != "" {
 		w.ExecutorConfig["su"] = j.Su
 	}
@@ -162,6 +168,15 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 		w.Join = orrery.JoinAny
 	}
 	return w.WithParams(w.Params)
+}
+
+// secretVariables returns the option env with one variable for each secret.
+func secretVariables(names []string) string {
+	variables := make([]string, len(names))
+	for i, name := range names {
+		variables[i] = fmt.Sprintf("SECRET_%d=secret://%s", i+1, name)
+	}
+	return strings.Join(variables, ",")
 }
 
 // timeOf returns the time d after the start, or the zero time if d is 0.
@@ -326,8 +341,8 @@ func (b *Jobs) Params(s *scenario.Scenario, name string) (params promise.Params)
 }
 
 // JobLike converts a job of a cluster to a job of a scenario that starts at the given time. The behavior of its
-// processes is up to the caller. Parameters, triggers and approvals are left out. Items become shards: one, if each
-// run has its own list.
+// processes is up to the caller. Parameters, triggers, secrets and approvals are left out. Items become shards: one, if
+// each run has its own list.
 func JobLike(def orrery.Job, cfg orrery.ClusterConfig, starts time.Time) scenario.Job {
 	full, where := def.WithDefaults(cfg), def.Placement(cfg)
 	j := scenario.Job{

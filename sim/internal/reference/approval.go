@@ -34,7 +34,7 @@ func (r *Run) proposal() string {
 	}
 	slices.Sort(parents)
 	memberOf := mapped(r.parentsNamed(v.MemberOf), func(parent *Run) int { return parent.number })
-	return fmt.Sprintln(v.Su, v.Scope, v.On, v.Everywhere, memberOf, v.Canary, v.Parallel, v.StopAfter,
+	return fmt.Sprintln(v.Su, v.Secrets, v.Scope, v.On, v.Everywhere, memberOf, v.Canary, v.Parallel, v.StopAfter,
 		v.StopAfterPercent, values, v.Each.Name, items, parents, r.Job.Approval.SecondPerson)
 }
 

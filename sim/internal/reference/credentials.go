@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,8 +20,48 @@ type APIToken struct {
 	Expires time.Duration
 }
 
-// PutSecret stores a secret, or moves it to another scope.
-func (s *Scheduler) PutSecret(name, scope string) { s.secrets[name] = scope }
+// PutSecret stores a secret. It keeps its scope unless another one is given; "*" is none.
+func (s *Scheduler) PutSecret(name, scope string) { s.secrets[name] = s.scopeOfSecret(name, scope) }
+
+func (s *Scheduler) scopeOfSecret(name, given string) string {
+	if given == "*" {
+		return ""
+	}
+	return cmp.Or(given, s.secrets[name])
+}
+
+// CheckPutSecret returns why [Scheduler.PutSecret] must be refused, or nil.
+func (s *Scheduler) CheckPutSecret(name, scope string) error {
+	for _, j := range s.jobsWithSecret(name) {
+		if !mayUseSecret(j.Job, s.scopes[j.Scope], s.scopeOfSecret(name, scope)) {
+			return fmt.Errorf("%s refers to it, and could not use it", j.Name)
+		}
+	}
+	return nil
+}
+
+// checkSecrets refuses a job that refers to a secret which is set, but not for it.
+func (s *Scheduler) checkSecrets(def scenario.Job, scope scenario.Definition) error {
+	for _, name := range def.AllSecrets() {
+		if owner, isSet := s.secrets[name]; isSet && !mayUseSecret(def, scope, owner) {
+			return fmt.Errorf("secret %s is not for %s", name, def.Name)
+		}
+	}
+	return nil
+}
+
+// mayUseSecret reports whether a secret of the scope owner is for a job. One without a scope is for the jobs outside
+// defined scopes, whose scope is zero.
+func mayUseSecret(def scenario.Job, scope scenario.Definition, owner string) bool {
+	if owner == "" {
+		return scope.Name == ""
+	}
+	return owner == def.Scope
+}
+
+func (s *Scheduler) jobsWithSecret(name string) []*Job {
+	return where(s.jobs, func(j *Job) bool { return slices.Contains(j.AllSecrets(), name) })
+}
 
 // DeleteSecret removes a secret.
 func (s *Scheduler) DeleteSecret(name string) { delete(s.secrets, name) }
@@ -29,6 +70,9 @@ func (s *Scheduler) DeleteSecret(name string) { delete(s.secrets, name) }
 func (s *Scheduler) CheckDeleteSecret(name string) error {
 	if _, ok := s.secrets[name]; !ok {
 		return errors.New("there is no such secret")
+	}
+	if len(s.jobsWithSecret(name)) > 0 {
+		return errors.New("jobs refer to it")
 	}
 	return nil
 }

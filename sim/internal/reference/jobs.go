@@ -136,7 +136,7 @@ func sameDuty(a, b scenario.Job) bool {
 
 // sameTask reports whether an ephemeral job is still the same task.
 func sameTask(a, b scenario.Job) bool {
-	return a.Su == b.Su && a.Elsewhere == b.Elsewhere
+	return a.Su == b.Su && slices.Equal(a.Secrets, b.Secrets) && a.Elsewhere == b.Elsewhere
 }
 
 // Delete removes a job. What waits is cancelled. Running attempts finish, and nothing follows them.

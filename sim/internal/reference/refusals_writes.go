@@ -30,7 +30,7 @@ func (s *Scheduler) CheckWrite(puts []scenario.Job, deletes []string) error {
 	err := s.checkMoves(after.changed)
 	for _, def := range puts {
 		err = cmp.Or(err, s.checkWritable(), after.checkUpstream(def.Name), s.checkDays(def.Days), s.checkUses(def),
-			checkConfined(def, s.scopes[def.Scope]))
+			s.checkConfined(def, s.scopes[def.Scope]))
 	}
 	for _, j := range s.dependents {
 		err = cmp.Or(err, after.checkUpstream(j.Name))
@@ -138,8 +138,9 @@ func amountOf(def scenario.Job, resource string) (n int) {
 	return n
 }
 
-// checkConfined refuses a job that asks for members or a user outside its scope, which is zero if it is not defined.
-func checkConfined(def scenario.Job, scope scenario.Definition) error {
+// checkConfined refuses a job that asks for members, a user or a secret outside its scope, which is zero if it is not
+// defined.
+func (s *Scheduler) checkConfined(def scenario.Job, scope scenario.Definition) error {
 	for _, tag := range scope.Members {
 		if slices.ContainsFunc(def.On, func(p scenario.Place) bool {
 			return strings.EqualFold(p.Key, tag.Key) && !strings.EqualFold(p.Value, tag.Value)
@@ -150,7 +151,7 @@ func checkConfined(def scenario.Job, scope scenario.Definition) error {
 	if def.Su != "" && scope.RunAs != nil && !overlap(scope.RunAs, []string{def.Su, "any"}) {
 		return fmt.Errorf("%s asks for a user outside scope %s", def.Name, scope.Name)
 	}
-	return nil
+	return s.checkSecrets(def, scope)
 }
 
 // quota counts the jobs of a scope, and their bookings that wait.
@@ -205,7 +206,7 @@ func (s *Scheduler) CheckDefine(d scenario.Definition) (err error) {
 		return s.checkDays(d.Days)
 	}
 	for _, j := range s.jobsIn(d.Name) {
-		err = cmp.Or(err, checkConfined(j.Job, d))
+		err = cmp.Or(err, s.checkConfined(j.Job, d))
 	}
 	return err
 }
