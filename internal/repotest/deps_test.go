@@ -102,7 +102,8 @@ var mayImport = map[string][]string{
 	"sim/internal/reference": {"sim/scenario", "sim/internal/oracle"},
 	"sim/blackbox":           {"proto/orrerypb", "sim/scenario", "sim/promise", "sim/internal/reference"},
 	"sim/script": {
-		".", "internal/attention", "proto", "proto/orrerypb", "store", "netsim", "sim/scenario", "sim/promise", "sim/blackbox",
+		".", "internal/attention", "internal/placement", "proto", "proto/orrerypb", "store", "netsim",
+		"sim/scenario", "sim/promise", "sim/blackbox",
 	},
 	"sim/disk":    {"netsim"},
 	"sim/files":   {"netsim", "sim/disk"},
@@ -115,6 +116,7 @@ var mayImport = map[string][]string{
 		"internal/instrument",
 		"internal/lineage",
 		"internal/message",
+		"internal/placement",
 		"proto",
 		"proto/orrerypb",
 		"store",
