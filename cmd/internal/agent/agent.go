@@ -74,6 +74,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		if !errors.As(err, new(movedError)) &&
 			!errors.As(err, new(link.Superseded)) &&
 			!errors.Is(err, link.ErrReleased) &&
+			!errors.Is(err, link.ErrElsewhere) &&
 			!errors.Is(err, gossip.ErrSameIncarnation) {
 			return err
 		}
@@ -124,6 +125,9 @@ func (m *member) serve(ctx context.Context) error {
 		case err := <-m.failures:
 			if moved, is := err.(movedError); is {
 				m.leaveFormerCluster(moved.cluster)
+			}
+			if errors.Is(err, link.ErrElsewhere) {
+				return m.rehome(err)
 			}
 			return m.kind.prepareEnd(err)
 		case order := <-m.opts.Orders:

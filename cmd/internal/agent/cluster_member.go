@@ -140,6 +140,7 @@ func (m *clusterMember) connect(ctx context.Context) {
 		m.loops.Go(func() { m.archiveSnapshots(ctx) })
 		m.loops.Go(func() { m.watchArchive(ctx) })
 		m.loops.Go(func() { m.auditViolations(ctx) })
+		m.loops.Go(func() { m.recordCopies(ctx) })
 	}
 	if m.file.get().FirstRelease {
 		m.loops.Go(func() { m.awaitUpgrade(ctx) })

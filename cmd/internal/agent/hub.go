@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
@@ -22,9 +23,10 @@ import (
 // remoteWorkers is what a [clusterMember] has for remote workers.
 type remoteWorkers struct {
 	relay      link.Relay
-	hub        *link.Hub      // servers only, as are violations
-	violations chan violation // that wait for the audit log
-	list       workerList     // other members only
+	hub        *link.Hub                 // servers only, as are the next two
+	violations chan violation            // that wait for the audit log
+	copies     chan *orrerypb.WorkerCopy // likewise
+	list       workerList                // other members only
 }
 
 func (m *clusterMember) openHub(context.Context) error {
@@ -33,7 +35,7 @@ func (m *clusterMember) openHub(context.Context) error {
 	}
 	cfg := link.HubConfig{
 		Self: m.name, Incarnation: m.incarnation, Vault: m.vault, Log: m.logger("link"),
-		Post: m.host.Post, IsMember: m.isInGossip, HTTP: m.serveWorker, Violated: m.violated,
+		Post: m.host.Post, IsMember: m.isInGossip, HTTP: m.serveWorker, Violated: m.violated, Copied: m.copied,
 		CaughtUp: func() bool { return m.raft.CaughtUp() && !m.replica.hasDiverged() },
 	}
 	if s := m.opts.Simulation; s != nil {
@@ -41,6 +43,7 @@ func (m *clusterMember) openHub(context.Context) error {
 	}
 	m.workers.hub = link.NewHub(cfg)
 	m.workers.violations = make(chan violation, auditBurst)
+	m.workers.copies = make(chan *orrerypb.WorkerCopy, orrery.MaxRemoteWorkers)
 	m.onClose(m.workers.hub.Close)
 	return nil
 }

@@ -173,11 +173,6 @@ func (m *member) openDisk(context.Context) (err error) {
 	return err
 }
 
-func (m *member) openIncarnation(context.Context) (err error) {
-	m.incarnation, err = m.dir.Incarnation(time.Now())
-	return err
-}
-
 func (m *member) openHost(context.Context) error {
 	alarm := host.NewAlarm()
 	m.onClose(alarm.Close)
@@ -218,6 +213,7 @@ func (m *member) openExecutor(ctx context.Context) (err error) {
 	m.executor, m.found, err = executor.Open(ctx, m.executorConfig())
 	if err == nil {
 		m.former = m.executor.Former()
+		m.dropForeign()
 		m.onClose(m.executor.Close)
 		return nil
 	}
@@ -263,7 +259,8 @@ func (m *member) commonPorts() actors.Ports {
 	return actors.Ports{
 		Server: m.cfg.Server,
 		Supervisor: latenessSupervisor{
-			tracingSupervisor{archivingSupervisor{m.executor, &m.outputs}, m}, m.observer.Metrics,
+			tracingSupervisor{archivingSupervisor{settlingSupervisor{m.executor, m}, &m.outputs}, m},
+			m.observer.Metrics,
 		},
 		Membership: m.peers,
 		Sources:    m.sources,

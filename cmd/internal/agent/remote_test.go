@@ -29,6 +29,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
@@ -452,7 +453,8 @@ func TestAWorkerThatBreaksTheProtocolIsAuditedOnce(t *testing.T) {
 	}
 }
 
-func TestAWorkerReturnsAfterItsCloneHasGone(t *testing.T) {
+func TestAWorkerReturnsAfterItsCloneHasGone_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	s := startGuarded(t, guarded(t, devConfig(t)))[0]
 	cfg := workerConfig(t, s.api, s.workerToken("berlin", "1h"))

@@ -69,7 +69,7 @@ func (m *remoteWorker) openUplink(context.Context) (err error) {
 			Version:   m.opts.Version,
 			Draining:  m.isDraining(),
 		},
-		Admission: link.Admission{Cluster: was.Cluster, ID: was.Admission}, Admitted: m.admitted,
+		Admission: link.Admission{Cluster: was.Cluster, ID: was.Admission}, Admitted: m.admitted, Origin: m.origin(),
 		Bandwidth: m.cfg.ConnectBandwidth,
 		Post:      m.fromServer, HTTP: httpapi.WorkerHandler(workerBackend{m}, task.Withheld(os.Environ(), m.cfg.JobEnv)),
 	}

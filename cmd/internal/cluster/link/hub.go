@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/time/rate"
 	"google.golang.org/protobuf/proto"
@@ -34,6 +35,9 @@ type HubConfig struct {
 
 	// Violated is called when a link was closed because its worker broke the protocol. why is one line.
 	Violated func(worker *orrerypb.WorkerRecord, why string)
+
+	// Copied is called when two machines have used a worker's key, at most every ten minutes for each. It may be nil.
+	Copied func(*orrerypb.WorkerCopy)
 
 	Knob func(name string) bool // see [actors.Env]; may be nil
 }
@@ -65,6 +69,8 @@ type workerState struct {
 	reported actors.Link // to the Roster
 	latest   hello       // of the latest link
 	profile  Profile
+	heard    time.Time // last, on a link that has ended; before the first, when the hub learned of the worker
+	copied   time.Time // when a copy was last reported
 }
 
 // An agent makes a request every few seconds, or a few at once.
@@ -100,6 +106,7 @@ func (h *Hub) SetWorkers(change actors.WorkersChanged) {
 		}
 		if !same {
 			s = &workerState{budget: newBudget(&h.counts), requests: rate.NewLimiter(requestsPerSecond, requestBurst)}
+			s.heard = time.Now()
 		}
 		h.admitted[record.GetName()] = s
 		s.record = record
@@ -151,6 +158,8 @@ func (h *Hub) drop(s *workerState, why error) {
 	}
 	s.link.close(why)
 	if s.up {
+		unheard, _ := s.link.silence()
+		s.heard = time.Now().Add(-unheard)
 		s.up = false
 		h.cfg.Post(actors.RosterName, s.change())
 	}

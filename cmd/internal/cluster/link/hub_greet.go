@@ -7,16 +7,11 @@ import (
 	"errors"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/coder/websocket"
 
 	"github.com/orrery-scheduler/orrery/actors"
 )
-
-// probeTimeout is how long a link may take to answer when another process presents its key. A worker whose machine
-// has lost power waits that long after its restart.
-const probeTimeout = 2 * time.Second
 
 var errReplaced = errors.New("the worker has dialled again")
 
@@ -43,7 +38,8 @@ func (h *Hub) serve(w http.ResponseWriter, r *http.Request, address string) {
 // credentialsOf returns who a request claims to be from.
 func credentialsOf(r *http.Request) (who hello, key Key, refused *refusal) {
 	presented, hasKey := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	if !hasKey || json.Unmarshal([]byte(r.Header.Get(headerHello)), &who) != nil ||
+	header := r.Header.Get(headerHello)
+	if !hasKey || len(header) > maxHello || json.Unmarshal([]byte(header), &who) != nil ||
 		who.Incarnation == 0 || who.Incarnation >= maxIncarnation {
 		refused = refuse(ReasonDenied, "%s is for agents with the key connect: expected their headers Authorization and %s, which proxies must pass on", Path, headerHello)
 	}
@@ -115,33 +111,6 @@ func (h *Hub) authenticate(who hello, key Key, wantsLink bool) (*workerState, []
 		return nil, nil, refuse(ReasonDenied, "another member has the name %s: make that one leave, or give this worker another node-name and an empty data-dir", who.Name)
 	}
 	return s, h.viewFor(s), nil
-}
-
-// checkProcess refuses a process while another one with the same key answers, and one that the actors would ignore
-// because they have seen a later incarnation.
-func (h *Hub) checkProcess(s *workerState, who hello, wantsLink bool) *refusal {
-	h.mu.Lock()
-	old, latest := s.link, s.latest
-	h.mu.Unlock()
-	if who.Process == latest.Process && who.Incarnation == latest.Incarnation {
-		return nil
-	}
-	if old != nil {
-		answers := old.answers(probeTimeout)
-		// Another server has let it in, and will refuse the clone.
-		isOriginal := wantsLink && who.Incarnation < latest.Incarnation
-		switch unheard, _ := old.silence(); {
-		case answers && !isOriginal:
-			return refuse(reasonClone, "another agent is connected as %s with the same key: if this machine is a copy, empty its data-dir and give it another node-name", who.Name)
-		case old.ctx.Err() == nil && unheard < probeTimeout:
-			return refuse(ReasonLater, "another agent is still connected as %s", who.Name)
-		}
-		old.close(errReplaced)
-	}
-	if who.Incarnation <= latest.Incarnation {
-		return &refusal{reasonSuperseded, Superseded{latest.Incarnation}.Error(), latest.Incarnation}
-	}
-	return nil
 }
 
 // open makes a WebSocket the link of a worker, unless that was removed or has restarted meanwhile.

@@ -24,6 +24,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/lineage"
 )
 
 // Path is the only route that a remote worker uses.
@@ -69,8 +70,13 @@ type hello struct {
 	Incarnation uint64    `json:"incarnation"`
 	Process     string    `json:"process"` // random: clones that start in the same second have the same incarnation
 
+	Origin lineage.Origin `json:"origin,omitzero"`
+
 	address string // the IP address that it came from, which the hub adds; "": not known
 }
+
+// maxHello bounds a hello as JSON, which a hub keeps. That of an agent has under 1,000 bytes.
+const maxHello = 4 << 10
 
 // maxIncarnation leaves room for later ones. Agents count from the Unix time in seconds.
 const maxIncarnation = 1 << 40

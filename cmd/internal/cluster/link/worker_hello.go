@@ -9,5 +9,9 @@ func (w *Worker) hello() hello {
 }
 
 func (w *Worker) credentials() http.Header {
-	return http.Header{"Authorization": {"Bearer " + string(w.cfg.Key)}, headerHello: {string(marshal(w.hello()))}}
+	who := w.hello()
+	if w.cfg.Origin != nil {
+		who.Origin = w.cfg.Origin()
+	}
+	return http.Header{"Authorization": {"Bearer " + string(w.cfg.Key)}, headerHello: {string(marshal(who))}}
 }

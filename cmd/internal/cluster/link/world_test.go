@@ -33,6 +33,7 @@ type world struct {
 	between    path    // s1 and s2
 	posted     mailbox // by s2
 	violations atomic.Int64
+	copies     atomic.Int64
 	applied    atomic.Int64
 	lags       atomic.Bool
 	nameTaken  atomic.Bool
@@ -52,7 +53,7 @@ func inWorld(t *testing.T, test func(*world)) {
 				return w.between.Dial(ctx, "127.0.0.1:2")
 			},
 		}
-		w.listen("127.0.0.1:2", w.s2.ServeHTTP)
+		w.listen("127.0.0.1:2", w.s2.ServeRelayed)
 		w.listen(w.address, func(out http.ResponseWriter, r *http.Request) {
 			switch {
 			case r.Method == http.MethodPost:
@@ -72,6 +73,7 @@ func (w *world) hub(name string, post func(string, any)) *Hub {
 		Self: name, Incarnation: 1, Vault: vault.New([]byte("cluster")), Log: slog.New(slog.DiscardHandler), Post: post,
 		CaughtUp: func() bool { return !w.lags.Load() }, IsMember: func(string) bool { return w.nameTaken.Load() },
 		Violated: func(*orrerypb.WorkerRecord, string) { w.violations.Add(1) },
+		Copied:   func(*orrerypb.WorkerCopy) { w.copies.Add(1) },
 		HTTP:     func(_ http.ResponseWriter, r *http.Request, _ actors.Link) { _, _ = io.Copy(io.Discard, r.Body) },
 	})
 	h.SetCluster("c1", map[string]bool{"s1": true, "s2": true})
@@ -114,10 +116,10 @@ type agent struct {
 func (a *agent) linked() bool { return len(a.Servers()) == 2 }
 
 // start runs w1 behind a path. It answers each request with endless small writes.
-func (w *world) start(incarnation uint64, p *path) *agent {
+func (w *world) start(incarnation uint64, p *path, changes ...func(*WorkerConfig)) *agent {
 	a := &agent{ended: make(chan error, 1)}
 	p.Memory = w.net
-	a.Worker = NewWorker(WorkerConfig{
+	cfg := WorkerConfig{
 		URL: &url.URL{Scheme: "http", Host: w.address}, Network: p, Log: slog.New(slog.NewTextHandler(&a.log, nil)),
 		Name: "w1", Incarnation: incarnation, Key: testKey, Admission: Admission{"c1", 7},
 		Token: func() (string, error) { return "valid", nil }, Post: func(string, any) {},
@@ -126,7 +128,11 @@ func (w *world) start(incarnation uint64, p *path) *agent {
 				_, _ = w.Write(make([]byte, 100))
 			}
 		}),
-	})
+	}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	a.Worker = NewWorker(cfg)
 	go func() { a.ended <- a.Run(w.Context()) }()
 	return a
 }

@@ -1,14 +1,17 @@
-// Package disk gives a member's data directory to one agent at a time, and numbers its agents.
+// Package disk gives a member's data directory to one agent at a time, numbers its agents, and notices when it was
+// copied or moved.
 package disk
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -16,14 +19,21 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
+	"github.com/orrery-scheduler/orrery/internal/lineage"
 )
 
-// Dir is the data directory of a member, locked for this agent.
+// Dir is the data directory of a member, locked for this agent. Once it has an incarnation, it is safe for concurrent
+// use.
 type Dir struct {
-	unlock  func() error
-	db      *bbolt.DB
-	lineage []uint64    // the latest incarnations, ascending
-	file    os.FileInfo // of db, when it was opened
+	unlock func() error
+	db     *bbolt.DB
+	file   os.FileInfo   // of db, when it was opened
+	place  lineage.Place // likewise
+	spread bool          // see Spread
+
+	mu      sync.Mutex
+	home    home
+	lineage []uint64 // the latest incarnations in that home, ascending
 }
 
 // Open locks a data directory, creating it if needed. The error says which process uses the directory, what is
@@ -40,7 +50,7 @@ func Open(dir string) (*Dir, error) {
 	db, lineage, err := openFile(path)
 	if err == nil {
 		file, _ := os.Stat(path) // if nil, Intact only detects a deletion
-		return &Dir{unlock: unlock, db: db, lineage: lineage, file: file}, nil
+		return &Dir{unlock: unlock, db: db, file: file, place: placeOf(path), home: readHome(db), lineage: lineage}, nil
 	}
 	_ = unlock()
 	if errors.Is(err, os.ErrPermission) {
@@ -65,31 +75,54 @@ func withoutPath(err error) error {
 
 // Incarnation durably starts a new incarnation of the agent and returns its number. It is higher than all
 // previous ones and at least now in Unix seconds, so it increases even if the directory was lost.
-func (d *Dir) Incarnation(now time.Time) (uint64, error) { return d.follow(d.lineage, now) }
+func (d *Dir) Incarnation(now time.Time) (uint64, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.follow(d.home, d.lineage, now)
+}
 
 // Disown durably replaces the current incarnation in the lineage by a higher one, because another machine has the same
 // number. Call it after [Dir.Incarnation].
 func (d *Dir) Disown(now time.Time) error {
-	_, err := d.follow(d.lineage[:len(d.lineage)-1], now)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, err := d.follow(d.home, d.lineage[:len(d.lineage)-1], now)
 	return err
 }
 
-// follow stores a lineage of the kept incarnations and a new one, which it returns.
-func (d *Dir) follow(kept []uint64, now time.Time) (uint64, error) {
+// follow stores a home, with a lineage of the kept incarnations and a new one, which it returns.
+func (d *Dir) follow(h home, kept []uint64, now time.Time) (uint64, error) {
 	next := uint64(max(now.Unix(), 1))
 	if d.Used() {
 		next = max(next, slices.Max(d.lineage)+1)
 	}
-	lineage := append(slices.Clone(kept[max(0, len(kept)-actors.MaxLineage+1):]), next)
-	if err := writeLineage(d.db, lineage); err != nil {
+	if d.spread {
+		next = lineage.Incarnation(h.ID+d.place.Boot(), next) // an image of the disk has the same home
+	}
+	h.Place = d.place
+	if h.Moved {
+		h.Foreign = latest(slices.Concat(h.Foreign, kept))
+		kept = nil
+	}
+	lineage := latest(append(slices.Clone(kept), next))
+	if err := writeLineage(d.db, h, lineage); err != nil {
 		return 0, fmt.Errorf("store incarnation %d: %w", next, err)
 	}
+	d.home = h
 	d.lineage = lineage
 	return next, nil
 }
 
-// Lineage returns the latest incarnations that ran in the directory, ascending. The slice must not be modified.
-func (d *Dir) Lineage() []uint64 { return d.lineage }
+// latest returns as many incarnations as a member remembers.
+func latest(all []uint64) []uint64 { return all[max(0, len(all)-actors.MaxLineage):] }
+
+// Lineage returns the latest incarnations that ran in the directory since it came here, ascending. The slice must not
+// be modified.
+func (d *Dir) Lineage() []uint64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.lineage
+}
 
 // Upgraded returns since when agents of release 1.1.0 or later have run in the directory, in whole seconds. After 1.1.0
 // itself, it may be earlier. Call it after [Dir.Incarnation].
@@ -139,6 +172,7 @@ const (
 	notesBucket    = "records"     // the bucket of the first release
 	incarnationKey = "incarnation" // the latest one; older releases write only this key
 	lineageKey     = "lineage"     // the ones before it; written since release 1.1.0
+	homeKey        = "home"        // see home; release 1.1.0 ignores it
 	upgradedKey    = "upgraded"    // see Upgraded; an incarnation is the second of its start
 )
 
@@ -195,8 +229,9 @@ func makeFile(path string) error {
 	return durable.SyncFolder(filepath.Dir(path))
 }
 
-// writeLineage durably writes the latest incarnations, at least one.
-func writeLineage(db *bbolt.DB, lineage []uint64) error {
+// writeLineage durably writes a home and its latest incarnations, at least one.
+func writeLineage(db *bbolt.DB, h home, lineage []uint64) error {
+	encoded, _ := json.Marshal(h) // cannot fail for this type
 	var value []byte
 	for _, incarnation := range lineage {
 		value = binary.BigEndian.AppendUint64(value, incarnation)
@@ -217,7 +252,11 @@ func writeLineage(db *bbolt.DB, lineage []uint64) error {
 				return err
 			}
 		}
-		return errors.Join(b.Put([]byte(lineageKey), value[:last]), b.Put([]byte(incarnationKey), value[last:]))
+		return errors.Join(
+			b.Put([]byte(homeKey), encoded),
+			b.Put([]byte(lineageKey), value[:last]),
+			b.Put([]byte(incarnationKey), value[last:]),
+		)
 	})
 }
 

@@ -1,0 +1,67 @@
+package link
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/internal/lineage"
+)
+
+// startIn runs w1 with a data directory. The last incarnation is its own.
+func (w *world) startIn(home string, incarnations ...uint64) *agent {
+	last := len(incarnations) - 1
+	return w.start(incarnations[last], &path{}, func(cfg *WorkerConfig) {
+		cfg.Origin = func() lineage.Origin { return lineage.Origin{Home: home, Earlier: incarnations[:last]} }
+	})
+}
+
+func TestTheOriginalKeepsItsPlaceDuringARestart(t *testing.T) {
+	inWorld(t, func(w *world) {
+		original := w.startIn("a", 1)
+		time.Sleep(time.Minute)
+		original.Leave()
+		time.Sleep(time.Second)
+		copied := w.startIn("b", 1, 2)
+		time.Sleep(lineage.Hold - 2*pingEvery)
+		w.within(2*maxPause, "links of the original", w.startIn("a", 1, 3).linked)
+		if err := w.end(copied); !errors.Is(err, ErrClone) || copied.Stats().Opened > 0 {
+			w.Errorf("the copy ended with %v, after %+v", err, copied.Stats())
+		}
+		if err := w.end(w.startIn("a", 1, 3, 4)); !errors.Is(err, ErrElsewhere) {
+			w.Errorf("an image of the disk ended with %v", err)
+		}
+		if n := w.copies.Load(); n != 1 {
+			w.Errorf("%d reports, want one for both", n)
+		}
+	})
+}
+
+func TestAMoveIsNoCopyUntilTheOldDirectoryReturns(t *testing.T) {
+	inWorld(t, func(w *world) {
+		before := w.startIn("a", 1, 2)
+		time.Sleep(time.Minute)
+		before.Leave()
+		time.Sleep(time.Second)
+		after := w.startIn("b", 1, 2, 3)
+		w.within(lineage.Hold+2*maxPause, "links after a move", after.linked)
+		if w.copies.Load() > 0 {
+			w.Error("the move was reported")
+		}
+		after.Leave()
+		time.Sleep(time.Hour)
+		w.within(time.Second, "links of the old directory", w.startIn("a", 1, 2, 4).linked)
+		if w.copies.Load() == 0 {
+			w.Error("the fork was not reported")
+		}
+	})
+}
+
+func TestAnExpiryThatCannotBeStoredIsUnknown(t *testing.T) {
+	for year, known := range map[int]bool{1969: false, 2040: true, 9999: false} {
+		p := Profile{TrustEnds: time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)}.plausible()
+		if p.TrustEnds.IsZero() == known {
+			t.Errorf("%d has become %v", year, p.TrustEnds)
+		}
+	}
+}

@@ -1,0 +1,21 @@
+package offload
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// Disown deletes the notes of attempts that another machine may still run. The next sender in dir would otherwise end
+// their output in the archive.
+func Disown(dir string, attempts map[orrery.AttemptID]orrery.Fence) error {
+	notes, err := readNotes(dir)
+	for _, n := range notes {
+		if _, foreign := attempts[n.id]; foreign {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, n.name())))
+		}
+	}
+	return err
+}

@@ -1,0 +1,6 @@
+//go:build !unix
+
+package supervisor
+
+// Disown returns true: on this system, a data directory has no journals.
+func Disown(string) (bool, error) { return true, nil }

@@ -1,0 +1,39 @@
+//go:build unix
+
+package supervisor
+
+import (
+	"path/filepath"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+)
+
+// Disown removes all processes, containers and sockets from the journals in a copy of a data directory. They are the
+// original's, and the next supervisor would end them. Results stay.
+//
+// It does nothing and returns false if a supervisor runs in the directory, which is no copy then.
+func Disown(dataDir string) (bool, error) {
+	dirs := Dirs(dataDir)
+	if slices.ContainsFunc(dirs, IsRunning) {
+		return false, nil
+	}
+	for _, dir := range dirs {
+		if err := disownJournal(filepath.Join(dir, journalFile)); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+func disownJournal(path string) error {
+	j, err := openJournal(path, &supervisorpb.Life{})
+	if err != nil || j.previous == nil { // the latter: there is no journal
+		return err
+	}
+	defer j.close()
+	for fence, r := range j.records {
+		j.records[fence] = fenceRecords{ended: r.ended}
+	}
+	return j.reset()
+}
