@@ -208,7 +208,10 @@ func auditCommand() *cobra.Command {
 
 func auditTable(rows []api.AuditRow) printer.Table {
 	t := printer.Table{
-		Columns: []string{"AT", "WHO", "FROM", "MEMBER", "ACTION", "TARGET", "SCOPE", "VERSION", "EXECUTION"},
+		Columns: []string{
+			"AT", "WHO", "FROM", "MEMBER", "ACTION", "TARGET", "SCOPE", "VERSION", "EXECUTION",
+			"ACTOR", "RUN", "COMMIT",
+		},
 	}
 	for _, r := range rows {
 		t.Add(
@@ -221,9 +224,12 @@ func auditTable(rows []api.AuditRow) printer.Table {
 			orDash(r.Scope),
 			orDash(r.Version),
 			orDash(r.Execution),
+			orDash(r.Run.Actor),
+			orDash(r.Run.ID),
+			orDash(fmt.Sprintf("%.12s", r.Run.Commit)),
 		)
 	}
-	return t.WithoutEmpty("SCOPE")
+	return t.WithoutEmpty("SCOPE", "ACTOR", "RUN", "COMMIT")
 }
 
 func describeAway(w api.AwayWorker) string {
