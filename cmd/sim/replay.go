@@ -168,7 +168,11 @@ func (f *replayFlags) lives(files []string) (lives []*recording.Life, err error)
 
 // lifeName returns a member and the start time of its agent.
 func lifeName(l *recording.Life) string {
-	return fmt.Sprintf("%s, started %s", l.Member, formatTime(time.Unix(int64(l.Incarnation), 0)))
+	started := time.Unix(int64(l.Incarnation), 0)
+	if first := l.Parts[0].Header.At; first.Before(started) { // the incarnations of remote workers run ahead
+		started = first
+	}
+	return fmt.Sprintf("%s, started %s", l.Member, formatTime(started))
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000Z") }
