@@ -17,7 +17,8 @@ remote:
   connect: "" # such as https://orrery.example.com
   workers: 1
   privateCA: false # trust the CA in the secret's key ca.crt
-  proxy: "" # HTTPS_PROXY
+  linkProxy: "" # connect-proxy, only for the links to the cluster
+  proxy: "" # HTTPS_PROXY, which jobs use too
   noProxy: "" # NO_PROXY, for the requests of jobs
 
 # Keys of orrery.yml for all members, such as timezone: Europe/Berlin. A change restarts the pods one at a time.

@@ -6,7 +6,7 @@
 {{- $hosts := concat (list $release "*.svc.cluster.local" .Values.ingress.host) (get $config "http-hosts" | join "," | splitList ",") | compact }}
 {{- $remote := not (empty (include "orrery.connect" .)) }}
 {{- $replicas := dict "server" .Values.servers "agent" .Values.agents "worker" (and $remote .Values.remote.workers) }}
-{{- $proxy := and $remote (print .Values.remote.proxy .Values.remote.noProxy) | default "" }}
+{{- $proxy := and $remote (print .Values.remote.proxy .Values.remote.noProxy (get .Values.remote "linkProxy")) | default "" }}
 {{- range $kind := $remote | ternary (list "worker") (list "server" "agent") }}
 {{- $server := eq $kind "server" }}
 {{- $name := $server | ternary $release (print $release "-" $kind) }}
@@ -64,7 +64,7 @@ spec:
             - {name: ORRERY_CONNECT_CA_FILE, value: /etc/orrery/ca.crt}
             {{- end }}
             - {name: ORRERY_STOP_TIMEOUT, value: {{ quote $stopTimeout }}}
-          {{- if .remote.proxy }}
+          {{- if or .remote.proxy (get .remote "linkProxy") }}
           envFrom: [{secretRef: {name: {{ $release }}-proxy}}]
           {{- end }}
           livenessProbe:

@@ -13,10 +13,10 @@
 {{- fail (printf "%s: with remote.connect, the release has only remote.workers, which open no port: remove it" $key) }}
 {{- end }}
 {{- end }}
-{{- else if or .privateCA .proxy .noProxy (ne (int .workers) 1) }}
+{{- else if or .privateCA (get . "linkProxy") .proxy .noProxy (ne (int .workers) 1) }}
 {{- fail "remote.connect: missing: set it to the cluster's HTTPS address, or remove the other values of remote" }}
 {{- end }}
-{{- if .proxy }}
+{{- if or .proxy (get . "linkProxy") }}
 # A secret, because the address may have a password.
 apiVersion: v1
 kind: Secret
@@ -24,7 +24,12 @@ metadata:
   name: {{ $.Release.Name }}-proxy
   labels: {app.kubernetes.io/name: {{ $.Release.Name }}}
 data:
+  {{- with get . "linkProxy" }}
+  ORRERY_CONNECT_PROXY: {{ b64enc . | quote }}
+  {{- end }}
+  {{- if .proxy }}
   HTTPS_PROXY: {{ b64enc .proxy | quote }}
   NO_PROXY: {{ b64enc .noProxy | quote }}
+  {{- end }}
 {{- end }}
 {{- end }}

@@ -18,7 +18,7 @@ type workers struct {
 	Files    []string // in /etc/orrery
 }
 
-// remoteReleases has the fewest and the most values of a release of remote workers.
+// remoteReleases has releases of remote workers, which together use all values.
 var remoteReleases = map[string]workers{
 	"remote: {connect: 'https://lb'}": {
 		Replicas: 1,
@@ -26,6 +26,16 @@ var remoteReleases = map[string]workers{
 			"ORRERY_CONNECT":            "https://lb",
 			"ORRERY_CONNECT_TOKEN_FILE": "/etc/orrery/connect-token",
 			"ORRERY_STOP_TIMEOUT":       "110s",
+		},
+		Files: []string{"connect-token"},
+	},
+	"remote: {connect: 'https://lb', linkProxy: 'http://me:pa#ss@proxy:3128'}": {
+		Replicas: 1,
+		Env: map[string]string{
+			"ORRERY_CONNECT":            "https://lb",
+			"ORRERY_CONNECT_TOKEN_FILE": "/etc/orrery/connect-token",
+			"ORRERY_STOP_TIMEOUT":       "110s",
+			"ORRERY_CONNECT_PROXY":      "http://me:pa#ss@proxy:3128",
 		},
 		Files: []string{"connect-token"},
 	},
