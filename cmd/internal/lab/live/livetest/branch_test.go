@@ -27,6 +27,7 @@ const (
 	withoutWebSockets = "https://203.0.113.1:8443"
 	squid             = "http://192.168.1.1:3128"
 	squidThatRefuses  = "http://192.168.1.1:3129"
+	squidWithLogin    = `http://CORP\alice:pa#ss@192.168.1.1:3130`
 
 	// idleTimeout is the balancer's, and shorter than what the docs ask for.
 	idleTimeout = 5 * time.Second
@@ -51,9 +52,12 @@ const routerRules = `table ip router {
 
 const squidConfig = `http_port 3128
 http_port 3129
+http_port 3130
+acl alice req_header Proxy-Authorization ^Basic.Q09SUFxhbGljZTpwYSNzcw==$
 acl open localport 3128
 acl https port 443
 http_access allow open CONNECT https
+http_access allow alice CONNECT https
 http_access deny all
 visible_hostname router
 dns_nameservers 127.0.0.1
@@ -89,7 +93,7 @@ func newBranch(t *testing.T, servers int) *branch {
 	b.router.do("nft -f rules; echo 1 >/proc/sys/net/ipv4/ip_forward")
 	b.router.write("squid.conf", squidConfig)
 	b.router.start("squid -N -d 1 -f $PWD/squid.conf")
-	b.router.until("ss -Hltn", ":3128", ":3129")
+	b.router.until("ss -Hltn", ":3128", ":3129", ":3130")
 
 	for n := 1; n <= servers; n++ { // nginx would avoid them for a while if they refused it
 		b.lb.until(fmt.Sprintf("orrery health --addr http://10.0.0.%d:8080", n))
@@ -124,6 +128,9 @@ func (b *branch) startNginx() {
 	b.lb.must(err)
 	_, recipe, _ := strings.Cut(string(page), "```nginx\n")
 	recipe, _, _ = strings.Cut(strings.ReplaceAll(recipe, "/etc/nginx/", ""), "```")
+	recipe = strings.NewReplacer( // these servers have no certificates, and the balancer's is self-signed
+		"https://orrery", "http://orrery", "lb.pem", "orrery.crt", "ca.pem", "orrery.crt", "lb-key.pem", "orrery.key",
+	).Replace(recipe)
 	broken := strings.NewReplacer("listen 443", "listen 8443", "$http_upgrade", `""`, "$http_connection", "close").
 		Replace(recipe[strings.Index(recipe, "server {"):])
 	b.lb.write("nginx.conf", fmt.Sprintf(`daemon off; master_process off; pid nginx.pid; events {}
