@@ -51,7 +51,6 @@ func (e exitError) Error() string {
 func (e exitError) Unwrap() error { return e.err }
 
 func main() {
-	proxy.UseEnvironment()
 	if len(os.Args) > 2 && os.Args[1] == "-c" { // as the SHELL of a watched crontab
 		os.Exit(cronshell.Run(os.Args[1:]))
 	}

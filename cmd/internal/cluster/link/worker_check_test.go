@@ -199,7 +199,8 @@ func TestWhichExpiryCounts(t *testing.T) {
 		return &x509.Certificate{NotBefore: now.Add((left - life) * day), NotAfter: now.Add(left * day)}
 	}
 	type chains = [][]*x509.Certificate
-	leaf, root, oldRoot := cert(365, 200), cert(3650, 3000), cert(3650, 20)
+	leaf := cert(365, 200)
+	root, oldRoot := cert(3650, 3000), cert(3650, 20)
 	for name, c := range map[string]struct {
 		chains chains
 		days   time.Duration // 0: none

@@ -1,11 +1,15 @@
 package proxy
 
 import (
+	"flag"
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
+
+	_ "github.com/modelcontextprotocol/go-sdk/oauthex" // reads the variables before main
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
@@ -56,8 +60,13 @@ func TestAnInvalidVariableIsReportedWithoutItsValue(t *testing.T) {
 
 func TestAllClientsUseTheVariableAndChildrenGetItUnchanged(t *testing.T) {
 	const address = `http://CORP\alice:pa#ss@proxy:3128`
-	t.Setenv("HTTPS_PROXY", address)
-	UseEnvironment()
+	if flag.Arg(0) != "child" {
+		t.Setenv("HTTPS_PROXY", address)
+		if out, err := exec.Command(os.Args[0], "-test.run", t.Name(), "child").CombinedOutput(); err != nil {
+			t.Errorf("%v: %s", err, out)
+		}
+		return
+	}
 	u, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: "example.com"}})
 	if u == nil || describe(u) != `http|CORP\alice|pa#ss|proxy:3128` {
 		t.Errorf("the proxy is %v, %v", u, err)
