@@ -115,6 +115,10 @@ func sample(k key) [2]string {
 		return [2]string{"true", "false"}
 	case kindInt:
 		return [2]string{"7", "8"}
+	case kindBytes:
+		return [2]string{"16MiB", "1GB"}
+	case kindBandwidth:
+		return [2]string{"256kbit/s", "1MB/s"}
 	case kindDuration:
 		return [2]string{"90s", "2m"}
 	}
