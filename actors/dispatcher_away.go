@@ -8,23 +8,30 @@ import (
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 )
 
-// isRoll reports whether a job fans out over members. Its runs get them by an Assign, which can say who is away.
+// isRoll reports whether a job fans out over members. Its runs get them by an Assign.
 func isRoll(job *orrery.Job) bool { return jobs.FansOutOver(job, true) }
 
-// noteAway names, in the first place of a roll through all members, those that match and get no place. One that has
-// left is not missed, nor is one that is known to lack the executor, a resource or the user.
+// noteAway is nameAway for a run that has waited for members. One for a file is only for those that have seen it.
 func (d *Dispatcher) noteAway(job *orrery.Job, home fileHome, places []reservation) {
-	if !isRoll(job) || len(home.members) > 0 || !feature.Has(d.version, feature.ItemRows) {
+	if len(home.members) == 0 {
+		d.nameAway(d.placement(job), places)
+	}
+}
+
+// nameAway names, in the first place of a run on all members, those that match and get no place. One that has
+// left is not missed, nor is one that is known to lack the executor, a resource or the user. A remote worker matches
+// only jobs of its scope, so no team learns of another's.
+func (d *Dispatcher) nameAway(p orrery.Placement, places []reservation) {
+	if p.Targets != orrery.TargetsAll || !feature.Has(d.version, feature.LeftOut) {
 		return
 	}
-	p := d.placement(job)
-	if p.Targets != orrery.TargetsAll {
-		return
+	placed := make(map[string]bool, len(places))
+	for _, r := range places {
+		placed[r.place.GetMember()] = true
 	}
 	first := places[0].place
 	for _, m := range d.membersByName() {
-		placed := slices.ContainsFunc(places, func(r reservation) bool { return r.place.GetMember() == m.name })
-		if !placed && m.known && m.roster.Status != MemberLeft && m.mayEverSuit(p) {
+		if !placed[m.name] && m.known && m.roster.Status != MemberLeft && m.mayEverSuit(p) {
 			first.Away = append(first.Away, m.name)
 		}
 	}

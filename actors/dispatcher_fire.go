@@ -81,6 +81,7 @@ func (d *Dispatcher) fire(f *firing) {
 	candidates := d.candidatesSince(m.At)
 	command, round := &orrerypb.Fire{}, d.newRound(candidates)
 	var places []reservation
+	var named int                   // members in the command, with those that are away
 	var unloaded []orrery.Candidate // nil: nothing waits for room
 	if !f.overdue && d.finishes.perSecond >= busyResults {
 		unloaded = idle(candidates)
@@ -95,10 +96,12 @@ func (d *Dispatcher) fire(f *firing) {
 			f.waited = true
 			continue
 		}
-		if due.Start && !d.queue.Backlog.Blocked() && len(places) < maxPlaces && !d.awaitsMember(due.Placement) {
+		if due.Start && !d.queue.Backlog.Blocked() && named < maxPlaces && !d.awaitsMember(due.Placement) {
 			rank := store.LastTurn(due.Priority).Rank()
 			round.Serve(queue.Back(rank))
 			if chosen := d.choose(round, due.Placement, round.Members(rank), due.Key); chosen != nil {
+				d.nameAway(due.Placement, chosen)
+				named += len(chosen) + len(chosen[0].place.Away)
 				item = &orrerypb.FireItem{
 					Uid:      item.GetUid(),
 					Version:  item.GetVersion(),

@@ -150,6 +150,7 @@ func (c *transaction) createSlots(x *execution, places []*orrerypb.Place) {
 	if x.fansOut() {
 		c.startFanOut(x, places)
 	} else {
+		c.recordAbsent(x, places[0].Away)
 		for i, place := range places {
 			x.Slots = append(x.Slots, &orrerypb.SlotRecord{})
 			c.beginAttempt(x, i, place)

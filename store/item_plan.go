@@ -138,5 +138,8 @@ func losesChoice(x *execution, next *Definition) bool {
 	if x.FollowUp {
 		return jobs.Followed(now) == ""
 	}
+	if x.Chosen && !was.FansOut() { // it is pinned to its members
+		return !now.Each.IsZero()
+	}
 	return (x.Chosen || x.Completes) && !jobs.FansOutOver(now, was.Each.IsZero())
 }

@@ -81,7 +81,8 @@ func (c *transaction) chooseRows(x *execution, command *orrerypb.Repair) ([]*orr
 
 func refuseWithoutItems(x *execution) *orrerypb.Answer {
 	return apply.Refuse(orrery.Conflict,
-		"execution %d has no items: it has not started, or its job has none of each, parallel and stop_after", x.Id)
+		"execution %d has no items: it has not started, or its job has none of each, parallel and stop_after%s",
+		x.Id, adviseOnAbsent(x))
 }
 
 // refuseAwaiting refuses the retry of a closed execution that could run none of its items yet.

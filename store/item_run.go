@@ -6,18 +6,21 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // planChosen returns the plan of a manual run for some items or members. Those of a list in the job's definition keep
 // their positions. Any other list consists of the names. Without names, the plan is empty.
-func planChosen(job *orrery.Job, names []string) (itemPlan, error) {
+func (c *transaction) planChosen(job *orrery.Job, names []string) (itemPlan, error) {
 	if len(names) == 0 {
 		return itemPlan{}, nil
 	}
-	if !job.FansOut() {
-		return itemPlan{}, orrery.Invalidf("it has no items, as it has none of each, parallel and stop_after")
+	onAll := job.Placement(c.s.Config()).Targets == orrery.TargetsAll && c.Has(feature.LeftOut)
+	if !job.FansOut() && !onAll {
+		return itemPlan{}, orrery.Invalidf(
+			"it has no items, as it has none of each, parallel and stop_after, and does not run on all members")
 	}
 	each := job.Each
 	if each.IsZero() || each.From != "" {

@@ -142,8 +142,8 @@ func (c *transaction) toRepair(x *execution, command *orrerypb.Repair) ([]*execu
 		return nil, apply.Refuse(orrery.Conflict,
 			"execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
 	case len(broken) == 0:
-		return nil, apply.Refuse(orrery.Conflict, "execution %d has succeeded, and nothing after it is left to repair",
-			x.Id)
+		return nil, apply.Refuse(orrery.Conflict,
+			"execution %d has succeeded, and nothing after it is left to repair%s", x.Id, adviseOnAbsent(x))
 	}
 	return broken, nil
 }

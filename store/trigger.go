@@ -74,7 +74,7 @@ func (c *transaction) runManually(command *orrerypb.Manual) *orrerypb.Answer {
 	if refused := cmp.Or(refuseElsewhere(j), refuseDisabled(j)); refused != nil {
 		return refused
 	}
-	plan, err := planChosen(&j.def.Job, command.Items)
+	plan, err := c.planChosen(&j.def.Job, command.Items)
 	if err != nil {
 		return apply.Refuse(orrery.Invalid, "job %q: %v", j.Name, err)
 	}

@@ -196,7 +196,7 @@ func executionTable(all []api.Execution) printer.Table {
 	t := printer.Table{
 		Columns: []string{
 			"ID", "JOB", "ITEM", "STATE", "ITEMS", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER",
-			"ATTEMPT", "EXIT", "DATE", "REPAIRED BY", "STARTED BY", "VALUES",
+			"ATTEMPT", "EXIT", "DATE", "REPAIRED BY", "STARTED BY", "VALUES", "LEFT OUT",
 		},
 		Optional: []string{"ATTEMPT", "CAUSE", "DUE", "DATE"},
 	}
@@ -207,9 +207,10 @@ func executionTable(all []api.Execution) printer.Table {
 		}
 		t.Add(x.ID, x.JobName, orDash(api.ShortItem(x.Item)), x.State, itemsCell(x), orDash(x.Reason), x.Cause, x.Due,
 			x.StartedAt, tookCell(x), orDash(x.NodeName), x.Attempt, exit, orDash(x.Date), orDash(x.RepairedBy),
-			orDash(x.StartedBy()), orDash(api.DescribeValues(x.Values)))
+			orDash(x.StartedBy()), orDash(api.DescribeValues(x.Values)),
+			orDash(api.ListLeftOut(x.LeftOut, x.LeftOutCount)))
 	}
-	return t.WithoutEmpty("ITEM", "ITEMS", "DATE", "REPAIRED BY", "STARTED BY", "VALUES")
+	return t.WithoutEmpty("ITEM", "ITEMS", "DATE", "REPAIRED BY", "STARTED BY", "VALUES", "LEFT OUT")
 }
 
 func tookCell(x api.Execution) string {
@@ -309,6 +310,7 @@ func executionWaitCommand() *cobra.Command {
 		if err != nil {
 			return explainWaitError(cmd, c, job, id, err)
 		}
+		printRunWarnings(cmd.ErrOrStderr(), x, map[string]bool{})
 		return reportOutcome(cmd, x)
 	})
 }
@@ -428,11 +430,23 @@ func reportOutcome(cmd *cobra.Command, x public.Execution) error {
 	return exitError{exitFailed, errors.New(text)}
 }
 
+// printRunWarnings prints the warnings of a part, except those in printed, to which it adds them: all parts repeat
+// those about their run.
+func printRunWarnings(w io.Writer, x public.Execution, printed map[string]bool) {
+	for _, warning := range x.Warnings {
+		if !printed[warning] {
+			fmt.Fprintf(w, "warning: %s; see orrery execution why %d\n", printer.Plain(warning), x.Group)
+		}
+		printed[warning] = true
+	}
+}
+
 // followExecution shows the output of an execution until it ends: of its first part, or of all, one after the other.
 // Of items it shows the output of all or, with allParts, the progress. It returns an error if one failed.
 // Since output is kept, nothing is lost while another part is shown.
 func followExecution(cmd *cobra.Command, c *client.Client, job, id string, allParts bool) (failed error) {
 	stderr, shown := cmd.ErrOrStderr(), ""
+	warned := map[string]bool{}
 	for u, err := range c.Watch(cmd.Context(), job, id) {
 		if err != nil {
 			return errors.Join(failed, explainWaitError(cmd, c, job, id, err))
@@ -461,6 +475,7 @@ func followExecution(cmd *cobra.Command, c *client.Client, job, id string, allPa
 			fmt.Fprintf(stderr, "%s\n", u.Data)
 		case u.Kind == public.PartEnded:
 			failed = errors.Join(failed, reportOutcome(cmd, u.Part))
+			printRunWarnings(stderr, u.Part, warned)
 			if !allParts {
 				return failed
 			}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -28,8 +29,8 @@ func (s *outputFlags) writeCSV(w io.Writer, all []api.Execution) error {
 	return printer.WriteCSV(w, executionCSV(all, printer.CSVText))
 }
 
-// executionCSV returns a header and a row for each part. Fixed columns are followed by the item, if any, and one for
-// each parameter. text makes a cell of a text.
+// executionCSV returns a header and a row for each part. Fixed columns are followed by the item, if any, one for
+// each parameter, and the members that were left out, if any. text makes a cell of a text.
 func executionCSV(all []api.Execution, text func(string) string) [][]string {
 	names := map[string]bool{}
 	for _, x := range all {
@@ -49,6 +50,10 @@ func executionCSV(all []api.Execution, text func(string) string) [][]string {
 	}
 	for _, name := range params {
 		header = append(header, printer.CSVText("param."+name))
+	}
+	withLeftOut := slices.ContainsFunc(all, func(x api.Execution) bool { return x.LeftOutCount > 0 })
+	if withLeftOut {
+		header = append(header, "left_out", "left_out_count")
 	}
 	rows := [][]string{header}
 	for _, x := range all {
@@ -73,7 +78,11 @@ func executionCSV(all []api.Execution, text func(string) string) [][]string {
 			i, _ := slices.BinarySearch(params, v.Name)
 			values[i] = text(v.Text)
 		}
-		rows = append(rows, append(row, values...))
+		row = append(row, values...)
+		if withLeftOut {
+			row = append(row, text(strings.Join(x.LeftOut, " ")), strconv.Itoa(x.LeftOutCount))
+		}
+		rows = append(rows, row)
 	}
 	return rows
 }

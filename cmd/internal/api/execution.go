@@ -49,6 +49,9 @@ type Execution struct {
 	Attempts  []Attempt `json:"attempts,omitempty"`
 	Warnings  []string  `json:"warnings,omitempty"`
 
+	LeftOut      []string `json:"left_out,omitempty" doc:"with targets: all, the first 100 matching members that were not available when it started. A roll lists them as items instead"`
+	LeftOutCount int      `json:"left_out_count,omitempty" doc:"number of all such members"`
+
 	OutputHasReason bool `json:"output_has_reason,omitempty" doc:"the first line of output says why it failed, and the job's own output follows"`
 
 	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job that it runs; it follows edits until it has members"`
@@ -285,6 +288,7 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	if HasItems(r) {
 		x.setStanding(items.RowOf(r, slot, s))
 	}
+	x.setLeftOut(r)
 	x.NodeName = s.GetMember()
 	x.Fence = s.GetFence()
 	x.Attempt = int(s.GetN())

@@ -67,7 +67,7 @@ func noticeOf(n *orrerypb.Notification, record *orrerypb.ExecutionRecord, self s
 	case outcome == orrery.OutcomeNone:
 	case api.HasItems(record):
 		e.Members, e.Output = outcomesOfItems(record), outputOf(record, outcome)
-	case len(record.GetSlots()) > 1:
+	case len(record.GetSlots()) > 1, record.GetAbsentCount() > 0:
 		e.Members, e.Output = outcomesByMember(record), outputOf(record, outcome)
 	case record.GetProblem() != "":
 		e.Output = record.GetProblem()
@@ -178,9 +178,9 @@ var outcomePhrases = []struct {
 }
 
 // outcomesByMember says how an execution ended on each of its members, such as "failed on m2 (exit
-// code 3); succeeded on m1, m3". It returns "" if it ran on only one.
+// code 3); succeeded on m1, m3". It returns "" if it was meant for only one.
 func outcomesByMember(record *orrerypb.ExecutionRecord) string {
-	if len(record.GetSlots()) < 2 {
+	if len(record.GetSlots()) < 2 && record.GetAbsentCount() == 0 {
 		return ""
 	}
 	var ends []string
@@ -195,6 +195,9 @@ func outcomesByMember(record *orrerypb.ExecutionRecord) string {
 		if members != nil {
 			ends = append(ends, end.words+strings.Join(members, ", "))
 		}
+	}
+	if leftOut := api.DescribeLeftOut(record); leftOut != "" {
+		ends = append(ends, leftOut)
 	}
 	return strings.Join(ends, "; ")
 }
@@ -229,7 +232,7 @@ func countMembers(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) stri
 		}
 		return check.Plural(p.Total, p.Of)
 	}
-	alike, all := len(withOutcome(record, outcome)), len(record.GetSlots())
+	alike, all := len(withOutcome(record, outcome)), len(record.GetSlots())+int(record.GetAbsentCount())
 	if alike < 2 {
 		return ""
 	}

@@ -115,6 +115,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 			w.Text += " Its next attempt has to wait: " + lacks + "."
 		}
 	}
+	w.Text += aboutLeftOut(r, job)
 	w.Rule = decided.text
 	w.RuleIsDefault = decided.isDefault
 	if r.GetPause() != "" && orrery.Outcome(r.GetOutcome()) != orrery.OutcomeSkipped {

@@ -44,16 +44,25 @@ func withList(job orrery.Job, names []string, read Values) Values {
 	}
 }
 
-// checkMembers refuses the names for a roll that are not of its members. One that is away is waited for.
+// checkMembers refuses the names for a roll, or for a run on all members, that are not of its members. One that is
+// away is waited for.
 func checkMembers(c *gateway.Client, view *orrerypb.JobView, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
 	job := gateway.DefinitionOf(view)
-	if !job.FansOut() || !job.Each.IsZero() {
+	if !job.Each.IsZero() {
 		return nil
 	}
-	where, matching := job.Placement(orrery.ClusterConfig{}), map[string]bool{}
+	catalog, err := c.Catalog()
+	if err != nil {
+		return err
+	}
+	where := catalog.Placement(&job)
+	if !job.FansOut() && where.Targets != orrery.TargetsAll {
+		return nil // the state refuses it
+	}
+	matching := map[string]bool{}
 	for _, m := range c.Members() {
 		if c.SeesMember(m) && where.Matches(m.Tags) {
 			matching[m.Name] = true

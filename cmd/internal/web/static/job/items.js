@@ -81,8 +81,9 @@ export function itemField(job, former) {
   const control = h("div", { class: "params" }, labelled(`${noun}, one on each line`, field));
   const optional = () =>
     h("details", { open: former.length > 0 }, h("summary", null, `Only some ${noun.toLowerCase()}`), control);
+  const hasChoice = describeFanOut(job).length > 0 || job.targets === "all" || former.length > 0;
   return {
-    node: describeFanOut(job).length > 0 && (required ? control : optional()),
+    node: hasChoice && (required ? control : optional()),
     /** values returns none for the job's whole list. It throws if a run would not have that. */
     values() {
       // A former item may have line breaks.

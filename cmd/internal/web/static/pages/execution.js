@@ -312,6 +312,14 @@ function actions({ part, parts }, id) {
     }),
     repairable && failed
       && action({ label: "Mark as done", role: "run", act: async () => (await repairs()).markDone(part) }),
+    part.left_out && action({
+      label: "Run on those left out",
+      role: "run",
+      act: async () => {
+        const next = await (await import("../run.js")).askToRun(job, id, part.left_out);
+        if (next) go(executionAddress(job, next));
+      }
+    }),
     action({
       label: open ? "Run another" : "Run again",
       role: "run",
@@ -398,7 +406,7 @@ function facts({ part, parts }, around) {
   ];
   return h("dl", { class: "about" }, loaded.filter(([, what]) => what).map(([name,
     what]) => h("div", { "data-key": name }, h("dt", null, name), h("dd", null, what))),
-    parts.flatMap((x) => x.warnings ?? []).slice(0, 3).map((text) => h("p", { class: "amber" }, text)));
+    [...new Set(parts.flatMap((x) => x.warnings ?? []))].slice(0, 3).map((text) => h("p", { class: "amber" }, text)));
 }
 
 const sources = /** @type {Record<string, string>} */ (

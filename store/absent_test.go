@@ -1,0 +1,36 @@
+package store
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+func TestAMemberThatWasLeftOutGetsARunOfItsOwn(t *testing.T) {
+	p := newPipeline(t, "put sweep everywhere", "run sweep")
+	p.expect("assign 1 on=m1,m2 away=m3"+strings.Repeat(",other", maxAbsent), "sweep sweep@m2")
+	x := p.wholeExecution(1)
+	if len(x.Absent) != maxAbsent || x.Absent[0] != "m3" || x.AbsentCount != maxAbsent+1 {
+		t.Errorf("it has left out %d: %v", x.AbsentCount, x.Absent)
+	}
+	var summary orrerypb.ExecutionRecord
+	summarizeAbsent(&summary, &execution{ExecutionRecord: x})
+	if len(summary.Absent) != maxNoticeAbsent || summary.AbsentCount != x.AbsentCount {
+		t.Errorf("a notification has %v", &summary)
+	}
+	p.attention("")
+	p.answers("retry 1", "orrery job run sweep --item m3")
+	p.expect("run sweep items=m3", "sweep@m3")
+	if x := p.wholeExecution(2); x.AbsentCount != 0 {
+		t.Errorf("a run for one member has left out %v", x.Absent)
+	}
+}
+
+func TestARunForOneMemberStaysOnIt(t *testing.T) {
+	p := newPipeline(t, "put sweep everywhere")
+	p.failing = []string{"sweep"}
+	p.expect("run sweep items=m3", "sweep@m3!")
+	p.failing = nil
+	p.expect("retry 1", "sweep@m3")
+}
