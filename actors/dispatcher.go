@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -201,6 +202,8 @@ func (d *Dispatcher) Receive(msg any) {
 		d.memberChanged(m.Member)
 		d.announceOnArrival(m.Member)
 		d.advance()
+	case message.MemberForgotten:
+		d.memberForgotten(m.Name)
 	case OpenRead:
 		d.openRead(m)
 	case ExecutionsRead:

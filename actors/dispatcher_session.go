@@ -201,7 +201,7 @@ func (d *Dispatcher) staleHeartbeat(h *orrerypb.Heartbeat) bool {
 			d.heardEarly = make(map[string]bool)
 			d.earlyTerm = h.GetTerm()
 		}
-		if h.GetTerm() == d.earlyTerm && d.heardEarly != nil {
+		if h.GetTerm() == d.earlyTerm && d.heardEarly != nil && !fromRemote(h) {
 			d.heardEarly[h.GetMember()] = true
 		}
 		d.env.Send(memberAddress(d.env, h.GetMember(), ExecutorName), &orrerypb.NotLeader{Term: h.GetTerm()})
@@ -468,10 +468,7 @@ func (d *Dispatcher) expireSessions() {
 			continue
 		}
 		if m.session == 0 && len(m.attempts) == 0 {
-			if !m.known || m.roster.Status == MemberLeft {
-				delete(d.members, m.name)
-				d.sorted = nil
-			}
+			d.dropIfGone(m)
 			continue
 		}
 		d.closeSession(m, now-m.heardAt < d.lostAfter())

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -88,7 +89,7 @@ type Gateway struct {
 	term  uint64 // of the current leadership; 0: none
 	clock leaderClock
 
-	servers  []string        // members to read from, by name; agents only
+	readers  []readServer    // by name; see gateway_readers.go
 	names    map[string]bool // of the members of the gossip, which no remote worker may take
 	nextRead int             // round-robin index
 
@@ -138,6 +139,8 @@ func (g *Gateway) Receive(msg any) {
 		g.clock.Clock = m.Clock
 	case MemberChanged:
 		g.memberChanged(m.Member)
+	case message.MemberForgotten:
+		delete(g.names, m.Name)
 	case ReadDone:
 		g.readDone(m)
 	case JobRead:
@@ -243,7 +246,7 @@ func (g *Gateway) route(r *clientRequest) {
 	case r.kind == requestRead && g.server:
 		g.readState(r)
 	case r.kind == requestRead:
-		g.forward(r, g.reader())
+		g.forwardRead(r)
 	case g.term != 0 && r.kind == requestConsistent:
 		g.verifyRead(r)
 	case g.term != 0:
@@ -269,6 +272,10 @@ func (g *Gateway) forward(r *clientRequest, member string) {
 	r.forwards++
 	ref := g.newRef(r)
 	r.sentTo = append(r.sentTo, origin{to: Address{Member: member, Actor: GatewayName}, id: ref})
+	g.sendRequest(r, member, ref)
+}
+
+func (g *Gateway) sendRequest(r *clientRequest, member string, ref uint64) {
 	g.env.Send(Address{Member: member, Actor: GatewayName}, &orrerypb.ClientRequest{
 		Id: ref, Member: g.env.Self(), Incarnation: g.env.Incarnation(), Request: r.body,
 		AgeNs: int64(g.env.Boot() - r.since),
@@ -312,6 +319,7 @@ func (g *Gateway) replied(m *orrerypb.ClientReply) {
 	if m.GetIncarnation() != g.env.Incarnation() {
 		return
 	}
+	g.readerAnswered(m)
 	r := g.takeRef(m.GetId())
 	if r == nil {
 		g.env.Emit(ProbeReplyLate)

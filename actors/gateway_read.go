@@ -176,27 +176,10 @@ func (g *Gateway) routeAll() {
 
 // memberChanged updates the names in use, and the servers that an agent reads from.
 func (g *Gateway) memberChanged(m Member) {
-	g.names[m.Name] = true
-	if m.Status == MemberLeft || !m.Remote.IsZero() {
+	if m.claim().BarsWorkers() {
+		g.names[m.Name] = true
+	} else {
 		delete(g.names, m.Name)
 	}
-	if !m.Server {
-		return
-	}
-	i, listed := slices.BinarySearch(g.servers, m.Name)
-	switch {
-	case m.Status == MemberAlive && !listed:
-		g.servers = slices.Insert(g.servers, i, m.Name)
-	case m.Status != MemberAlive && listed:
-		g.servers = slices.Delete(g.servers, i, i+1)
-	}
-}
-
-// reader picks the next server to read from.
-func (g *Gateway) reader() string {
-	if len(g.servers) == 0 {
-		return g.leader.Leader
-	}
-	g.nextRead++
-	return g.servers[g.nextRead%len(g.servers)]
+	g.setReader(m.Name, m.Server && m.Status == MemberAlive)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -545,6 +546,7 @@ func Kinds() []any {
 		AbandonRead{},
 		readTurn{},
 		WorkersChanged{},
+		message.MemberForgotten{},
 		LinkChanged{},
 
 		// Of the Comparer.

@@ -7,12 +7,12 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// Membership is the interface to gossip, which reports MemberChanged to the Roster.
+// Membership is the interface to gossip, which reports MemberChanged and MemberForgotten to the Roster.
 //
 // It may consider a dead member alive for seconds, or a live one suspect or failed; give different
 // members different updates in a different order; deliver stale updates after newer ones;
 // temporarily lose tags; and report a new incarnation of a member without ever having reported
-// its failure.
+// its failure. It forgets only members that it has reported as failed or left.
 type Membership interface {
 	SetTags(tags map[string]string)
 	Leave()

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -60,6 +61,8 @@ func (r *Roster) Receive(msg any) {
 		r.start()
 	case MemberChanged:
 		r.changed(m.Member)
+	case message.MemberForgotten:
+		r.forgetMember(m.Name)
 	case WorkersChanged:
 		r.workersChanged(m)
 	case LinkChanged:

@@ -55,7 +55,7 @@ func (r *Roster) workersChanged(m WorkersChanged) {
 		if !listed[name] {
 			w.Status = MemberLeft
 			r.setWorker(w)
-			delete(r.workers, name)
+			r.forgetWorker(name)
 		}
 	}
 }
@@ -81,14 +81,4 @@ func (r *Roster) setWorker(w Member) {
 	if now := r.holder(w.Name); !sameMember(before, now) {
 		r.publish(now)
 	}
-}
-
-// holder returns who has a name. A member of the gossip comes first until it has left, so that no worker can keep a
-// server out.
-func (r *Roster) holder(name string) Member {
-	m, gossips := r.members[name]
-	if w, remote := r.workers[name]; remote && (!gossips || m.Status == MemberLeft) {
-		return w
-	}
-	return m
 }

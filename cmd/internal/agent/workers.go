@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -56,19 +57,15 @@ func remoteMemberOf(w link.Info) api.Member {
 	return m
 }
 
-// withWorkers adds remote workers to the members of the gossip, who keep their names until they leave.
+// withWorkers returns the holder of each name among the members of the gossip and the remote workers, by name.
 func withWorkers(members, workers []api.Member) []api.Member {
-	rank := func(m api.Member) int {
-		switch {
-		case m.Status == api.MemberLeft:
-			return 2
-		case m.Remote != nil:
-			return 1
-		}
-		return 0
+	claim := func(m api.Member) placement.Claim {
+		return placement.ClaimOf(m.Remote != nil, m.Status == api.MemberLeft)
 	}
 	all := append(members, workers...)
-	slices.SortFunc(all, func(a, b api.Member) int { return cmp.Or(cmp.Compare(a.Name, b.Name), rank(a)-rank(b)) })
+	slices.SortFunc(all, func(a, b api.Member) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(claim(b), claim(a)))
+	})
 	return slices.CompactFunc(all, func(a, b api.Member) bool { return a.Name == b.Name })
 }
 

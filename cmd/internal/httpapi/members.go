@@ -2,10 +2,12 @@ package httpapi
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -228,8 +230,11 @@ func drain(c *call) error {
 func removeMember(c *call) error {
 	name := c.r.PathValue("name")
 	m, unknown := c.api.member(name)
-	if unknown != nil || m.Remote != nil { // the list of members may lag behind the state
+	// The list of members may lag behind the state, and lacks a worker whose name another member has taken.
+	if unknown != nil || m.Remote != nil || m.Status != api.MemberFailed {
 		switch found, err := c.client().Workers(name); {
+		case len(found) > 0 && m.Remote == nil && m.Status == api.MemberAlive:
+			return removeDisplaced(c, found[0])
 		case len(found) > 0:
 			return c.reply(removed(m, name), c.client().RemoveWorker(found[0]))
 		case m.Remote != nil && err != nil:
@@ -253,7 +258,7 @@ func removeMember(c *call) error {
 		err := c.api.backend.RemovePeer(c.r.Context(), name)
 		switch {
 		case orrery.CodeOf(err) == orrery.NotFound && unknown != nil:
-			return unknown
+			return withSpelling(c, name, unknown)
 		case err != nil && orrery.CodeOf(err) != orrery.NotFound:
 			return err
 		}
@@ -265,6 +270,27 @@ func removeMember(c *call) error {
 		return err
 	}
 	return c.json(http.StatusOK, m)
+}
+
+// removeDisplaced removes a remote worker whose name an alive member of the gossip has taken.
+func removeDisplaced(c *call, worker *orrerypb.WorkerRecord) error {
+	client := c.client()
+	if err := client.RemoveWorker(worker); err != nil {
+		return err
+	}
+	client.Warn("", "only the remote worker "+worker.GetName()+" was removed: the member that has taken its name stays")
+	return c.json(http.StatusOK, removed(api.Member{}, worker.GetName()))
+}
+
+// withSpelling adds to the error for an unknown name the member whose name differs only in case, since that one keeps
+// a remote worker from being admitted under it. It is for admins, who see all members.
+func withSpelling(c *call, name string, unknown error) error {
+	for _, m := range c.api.backend.Members() {
+		if m.Name != name && strings.EqualFold(m.Name, name) {
+			return orrery.Errorf(orrery.NotFound, "no member %q: did you mean %s?", name, m.Name)
+		}
+	}
+	return unknown
 }
 
 // removed completes what is known of a member that has been removed.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,7 @@ type Observer struct {
 	clock     atomic.Int64 // see ClockAhead
 	bugs      bugs
 	unwatched atomic.Pointer[[]string]
+	reportsMu sync.Mutex // for those who replace reports
 	reports   atomic.Pointer[map[string]actors.MemberReported]
 }
 
@@ -59,6 +61,19 @@ func (o *Observer) ClockAhead() time.Duration { return time.Duration(o.clock.Loa
 // Reports returns what each member last reported while this one was the leader. It must not be modified.
 func (o *Observer) Reports() map[string]actors.MemberReported {
 	return *cmp.Or(o.reports.Load(), new(map[string]actors.MemberReported))
+}
+
+// setReport replaces the report of a member. An empty one is not kept, so that names do not pile up.
+func (o *Observer) setReport(r actors.MemberReported) {
+	o.reportsMu.Lock()
+	defer o.reportsMu.Unlock()
+	all := map[string]actors.MemberReported{}
+	maps.Copy(all, o.Reports())
+	all[r.Member] = r
+	if reflect.DeepEqual(r, actors.MemberReported{Member: r.Member}) {
+		delete(all, r.Member)
+	}
+	o.reports.Store(&all)
 }
 
 // Unwatched returns the jobs whose triggers had no member when this one last was the leader. It must not be modified.
@@ -116,10 +131,9 @@ func (o *Observer) Emit(actor string, event any) {
 	case actors.ClockCompared:
 		o.clockCompared(e.Ahead)
 	case actors.MemberReported:
-		all := map[string]actors.MemberReported{}
-		maps.Copy(all, o.Reports())
-		all[e.Member] = e
-		o.reports.Store(&all)
+		o.setReport(e)
+	case message.MemberForgotten:
+		o.setReport(actors.MemberReported{Member: e.Name})
 	case actors.Unwatched:
 		o.unwatched.Store(&e.Jobs)
 	case actors.SessionOpened:

@@ -29,6 +29,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	"github.com/orrery-scheduler/orrery/internal/message"
 )
 
 // A pending memberlist ping ends with its own timeout.
@@ -65,6 +66,9 @@ type member struct {
 }
 
 func (m *member) deliver(actor string, msg any) {
+	if _, forgotten := msg.(message.MemberForgotten); forgotten {
+		return
+	}
 	update := msg.(actors.MemberChanged).Member
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -13,6 +13,8 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // refreshEvery is how often serf's list is read without an event: there is none for a member that
@@ -109,6 +111,15 @@ func (g *Gossip) Member(name string) (Info, bool) {
 	return info, ok
 }
 
+// Claim returns the claim that a member of the gossip has to a name.
+func (g *Gossip) Claim(name string) placement.Claim {
+	info, listed := g.Member(name)
+	if !listed {
+		return placement.NoClaim
+	}
+	return placement.ClaimOf(false, info.Status == actors.MemberLeft)
+}
+
 // Self returns this member as others see it.
 func (g *Gossip) Self() Info {
 	self, _ := g.Member(g.cfg.Name)
@@ -195,6 +206,7 @@ func (g *Gossip) report() {
 			info.Status = actors.MemberFailed
 			g.cfg.Deliver(actors.RosterName, actors.MemberChanged{Member: info.member()})
 		}
+		g.cfg.Deliver(actors.RosterName, message.MemberForgotten{Name: info.Name})
 	}
 	if !changed {
 		return

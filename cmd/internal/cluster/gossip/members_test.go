@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/message"
 )
 
 // of returns serf's record of an incarnation of a member.
@@ -81,11 +82,11 @@ func TestStaleUpdatesAreIgnored(t *testing.T) {
 			[]string{"member joined"},
 		},
 		"others say that it left": {
-			[]serf.Member{alive, removed}, []string{"1 alive", "1 failed"},
+			[]serf.Member{alive, removed}, []string{"1 alive", "1 failed", "forgotten"},
 			[]string{"member joined", "member forgotten"},
 		},
 		"others say so after it failed": {
-			[]serf.Member{alive, failed, removed, next}, []string{"1 alive", "1 failed", "2 alive"},
+			[]serf.Member{alive, failed, removed, next}, []string{"1 alive", "1 failed", "forgotten", "2 alive"},
 			[]string{"member joined", "member failed", "member forgotten", "member joined"},
 		},
 	} {
@@ -103,6 +104,10 @@ func TestStaleUpdatesAreIgnored(t *testing.T) {
 				cfg: Config{
 					Name: "self", Changed: func() { changed++ }, Log: slog.New(slog.NewJSONHandler(&lines, nil)),
 					Deliver: func(_ string, msg any) {
+						if _, forgotten := msg.(message.MemberForgotten); forgotten {
+							reported = append(reported, "forgotten")
+							return
+						}
 						m := msg.(actors.MemberChanged).Member
 						reported = append(reported, fmt.Sprint(m.Incarnation, " ", words[m.Status]))
 					},

@@ -1,0 +1,91 @@
+package agent_test
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+func isAliveWorker(m api.Member) bool { return m.Status == api.MemberAlive && m.Remote != nil }
+func isAliveMember(m api.Member) bool { return m.Status == api.MemberAlive && m.Remote == nil }
+
+func TestANamePassesFromAMemberToARemoteWorkerAndBack_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	cfgs := trio(t)
+	for i := range cfgs {
+		cfgs[i] = guarded(t, cfgs[i])
+	}
+	cfgs[3].NodeName = "w1"
+	cfgs[3].Tags = berlin
+	all := startGuarded(t, cfgs[:]...)
+	s, servers := all[0], all[:3]
+	allList := func(how string, is func(api.Member) bool) {
+		for _, r := range servers {
+			r.lists(how, is)
+		}
+	}
+	token := s.workerToken("berlin", "1h")
+	s.putRemote("tills", "true", manually)
+	allList("a member", isAliveMember)
+
+	all[3].stopCleanly()
+	allList("failed", func(m api.Member) bool { return m.Status == api.MemberFailed })
+	beginWorker(t, workerConfig(t, s.api, token, "--node-name", "W1")).exitsWith("is taken")
+	s.until("the right spelling", func() bool {
+		_, text := s.ask("DELETE", "/v1/members/W1", nil)
+		return strings.Contains(text, "did you mean w1?")
+	})
+	s.must("DELETE", "/v1/members/w1", nil)
+	for _, r := range servers {
+		r.logs("member forgotten")
+	}
+	worker := startWorker(t, workerConfig(t, s.api, token))
+	allList("a worker", isAliveWorker)
+	s.succeeds("tills")
+
+	leader := -1
+	s.until("a leader", func() bool {
+		leader = slices.IndexFunc(servers, func(r *running) bool { return r.metric("orrery_leader") == 1 })
+		return leader >= 0
+	})
+	servers[leader].stopCleanly()
+	servers[leader] = startGuarded(t, cfgs[leader])[0]
+	s = servers[0]
+	s.succeeds("tills")
+
+	startGuarded(t, cfgs[3])
+	allList("a member again", isAliveMember)
+	worker.logs("another member has the name")
+	s.succeeds("tills")
+	s.until("only the member left to delete", func() bool {
+		code, _ := s.ask("DELETE", "/v1/members/w1", nil)
+		return code == http.StatusConflict
+	})
+	worker.exitsWith("was removed")
+	s.succeeds("tills")
+}
+
+func TestAWorkerThatWasLeftOutIsNamedAndCatchesUp(t *testing.T) {
+	t.Parallel()
+	s := startGuarded(t, guarded(t, devConfig(t, "--tag", "site=berlin")))[0]
+	cfg := workerConfig(t, s.api, s.workerToken("berlin", "1h"))
+	startWorker(t, cfg).stopCleanly()
+	s.putRemote("tills", "true", manually+`, "targets": "all"`)
+	s.succeeds("tills")
+	s.gets("/v1/jobs/tills/executions", `"left_out":["w1"],"left_out_count":1`)
+	s.gets("/v1/executions/1/why", "orrery job run tills --item w1 --date ")
+
+	code, text := s.ask("POST", "/v1/jobs/tills/items:run", api.ItemRun{Items: []string{"w2"}})
+	if code/100 != 4 || !strings.Contains(text, "n1 and w1") {
+		t.Errorf("for an unknown member: %d %s", code, text)
+	}
+	startWorker(t, cfg)
+	s.must("POST", "/v1/jobs/tills/items:run", api.ItemRun{Items: []string{"w1"}})
+	s.gets("/v1/executions/2", `"success":true`)
+	s.gets("/v1/executions/2", `"members":["w1"]`)
+}
