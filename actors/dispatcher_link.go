@@ -84,7 +84,8 @@ func (l *link) count(lost bool) {
 }
 
 // ownLinksPoor reports whether the links to three in four members are poor, and to no server good. Then the fault is
-// the leader's, or the whole network's. Members that are silent, remote or of an older release do not count.
+// the leader's, or the whole network's. Members that are silent, remote or of an older release do not count, and
+// without any other the answer is no.
 // toMajority reports whether the servers behind such links could elect another leader.
 func (d *Dispatcher) ownLinksPoor() (yes, toMajority bool) {
 	heard := 0
@@ -105,7 +106,7 @@ func (d *Dispatcher) ownLinksPoor() (yes, toMajority bool) {
 			return false, false
 		}
 	}
-	return 4*poor >= 3*heard, 2*poorServers > len(d.log.Servers())
+	return poor > 0 && 4*poor >= 3*heard, 2*poorServers > len(d.log.Servers())
 }
 
 // silentBeats is how many heartbeats in a row even a poor link hardly ever loses.

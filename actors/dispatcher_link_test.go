@@ -192,3 +192,13 @@ func TestAMemberReportsItsRoundTrip(t *testing.T) {
 		t.Errorf("it reported %v, want 300ms", got)
 	}
 }
+
+func TestALoneServerPrefersTheRemoteWorkerWithAGoodLink(t *testing.T) {
+	k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1", "w2")
+	k.crossing(map[string]string{"w1": ".SSSS", "w2": "....."})
+	k.trigger()
+	k.trigger()
+	if len(k.runs("w1")) != 0 || len(k.runs("w2")) != 2 {
+		t.Errorf("w1 got %d runs and w2 got %d, want both on w2", len(k.runs("w1")), len(k.runs("w2")))
+	}
+}
