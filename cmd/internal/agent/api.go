@@ -65,7 +65,7 @@ func (m *clusterMember) serveAPI(ctx context.Context, b httpapi.Backend, out err
 		return err
 	}
 	if cert != nil {
-		m.web.listener = tls.NewListener(m.web.listener, &tls.Config{
+		m.web.listener = listenTLS(m.web.listener, &tls.Config{
 			MinVersion:     tls.VersionTLS12,
 			NextProtos:     []string{"h2", "http/1.1"},
 			GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return m.web.cert.Load(), nil },

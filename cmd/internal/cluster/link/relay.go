@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptrace"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,13 +20,20 @@ const (
 	// relayTimeout is how long a server may take to answer, which includes probeTimeout.
 	relayTimeout = 5 * time.Second
 
+	// maxDials is how many connections a member opens to one server at a time. Each link needs its own, with a
+	// handshake of TLS. Hundreds at once would keep raft's heartbeats from the processors at both ends.
+	maxDials = 4
+
 	// relayBuffer is small because each relayed link holds two all the time.
 	relayBuffer = 4 << 10
 )
 
 // Relay passes the requests of workers on to other servers. It vouches for nothing: the server checks the key. The zero
 // value is ready for use.
-type Relay struct{ open atomic.Int64 }
+type Relay struct {
+	open  atomic.Int64
+	dials sync.Map // by the name of a server: a channel with an element for each request that waits for a connection
+}
 
 // Open returns the number of links and requests that are being passed on.
 func (p *Relay) Open() int { return int(p.open.Load()) }
@@ -72,7 +80,7 @@ func (p *Relay) forward(w http.ResponseWriter, r *http.Request, server http.Roun
 		out.Header[name] = r.Header[name] // and no others: members trust each other's headers
 	}
 	out.Header.Set(headerAddress, addressOf(r))
-	response, err := server.RoundTrip(out)
+	response, err := p.roundTrip(out, server)
 	if err != nil {
 		return false
 	}
@@ -90,6 +98,21 @@ func (p *Relay) forward(w http.ResponseWriter, r *http.Request, server http.Roun
 	}
 	_ = response.Body.Close()
 	return true
+}
+
+// roundTrip sends a request once it is its turn to connect. A frozen server holds up only those that are for it.
+func (p *Relay) roundTrip(r *http.Request, server http.RoundTripper) (*http.Response, error) {
+	found, _ := p.dials.LoadOrStore(ServerOf(r), make(chan struct{}, maxDials))
+	dials := found.(chan struct{})
+	select {
+	case dials <- struct{}{}:
+	case <-r.Context().Done():
+		return nil, r.Context().Err()
+	}
+	done := sync.OnceFunc(func() { <-dials })
+	defer done()
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { done() }} // the answer may take probeTimeout
+	return server.RoundTrip(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
 }
 
 // splice copies in both directions until one fails, or is silent for longer than a link may be.
