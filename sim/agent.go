@@ -77,7 +77,7 @@ func (l *modelAgent) start(model model) {
 			NoParams:     !feature.Has(l.release, feature.Scopes),
 			NoOffers:     !feature.Has(l.release, feature.Offers),
 			ApplyVersion: l.release,
-			Start:        fmt.Sprintf("%s/%d", m.name, m.powerOns),
+			Start:        m.bootID(),
 		},
 		Roster: actors.RosterBoot{Member: l.gossipMember()},
 	}
@@ -113,6 +113,9 @@ func (l *modelAgent) openMembership(ports *actors.Ports) (join func()) {
 	m, w := l.member, l.member.world
 	if m.remote != nil {
 		l.dialled = newWorkerLinks(l)
+		if l.dialled.machine.dir.moved {
+			ports.Executor.Former = nil
+		}
 		ports.Membership = l.dialled
 		l.links = &l.dialled.links
 		return l.dialled.start
@@ -239,6 +242,11 @@ func (l *modelAgent) Kill(powerLost bool) {
 	if !powerLost && l.links != nil {
 		l.links.reset()
 	}
+	if l.accepted != nil {
+		for _, link := range l.accepted.all() {
+			l.accepted.note(promise.LinkDown, link)
+		}
+	}
 	l.close()
 }
 
@@ -251,6 +259,10 @@ func (l *modelAgent) close() {
 // Stop transfers leadership and informs the others before the agent ends.
 func (l *modelAgent) Stop(leave bool, gone func()) {
 	l.lane.run(func() { l.host.post(actors.ExecutorName, actors.Drain{}) })
+	if l.dialled != nil && l.member.remote.ephemeral {
+		l.dialled.stopForGood(gone)
+		return
+	}
 	if l.raft != nil {
 		l.lane.run(l.raft.TransferLeadership)
 	}

@@ -216,6 +216,9 @@ func (c *client) askInOrder(plain, newer []*orrerypb.Request) {
 // knowsNewer reports whether the state supports the definitions and tokens of the scenario.
 func (w *World) knowsNewer() bool {
 	version := w.replica.Meta().GetVersion()
+	if slices.ContainsFunc(w.scenario.Remotes, scenario.Remote.MayBeReleased) {
+		return feature.Has(version, feature.WorkerLives)
+	}
 	if len(w.scenario.Remotes) > 0 {
 		return feature.Has(version, feature.Workers)
 	}

@@ -36,6 +36,9 @@ const (
 	probeLinkReplaced   = "link-replaced"
 	probeLinkViolated   = "link-closed-by-gate"
 	probeReadmitted     = "worker-readmitted"
+	probeReleased       = "worker-released"
+	probeCopyRefused    = "copy-refused"
+	probeCopyAccepted   = "copy-accepted"
 )
 
 var ownProbes = orrery.Probes{
@@ -79,6 +82,9 @@ var ownProbes = orrery.Probes{
 		Marks:     "the gate closed a link for a message that remote workers may not send",
 	},
 	{Name: probeReadmitted, Component: "link", Marks: "another machine took the name of a removed worker"},
+	{Name: probeReleased, Component: "link", Marks: "a worker that was forgotten or had resigned drew a new key"},
+	{Name: probeCopyRefused, Component: "link", Marks: "an agent exited because another one answered with its key"},
+	{Name: probeCopyAccepted, Component: "link", Marks: "a server accepted the copy of a remote worker"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
 

@@ -32,6 +32,8 @@ func (m *member) heal() {
 		m.crash()
 	}
 	if m.remote != nil {
+		m.remote.drains = 0
+		m.undoDrain()
 		m.readmit()
 	}
 	m.start()

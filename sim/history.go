@@ -153,7 +153,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 	}
 	m.processIndex[fence] = len(w.history.Processes)
 	note := promise.Process{
-		Member:      m.name,
+		Member:      m.identity(),
 		Incarnation: p.Run.GetIncarnation(),
 		Attempt:     id,
 		Fence:       fence,
@@ -181,7 +181,7 @@ func (w *World) processStarted(m *member, p *process.Process) {
 		note.Parents = append(note.Parents, orrery.ExecutionID(parent.GetExecution()))
 	}
 	w.history.Processes = append(w.history.Processes, note)
-	w.nemesis.trigger(scenario.Starting, p.Run.GetJob(), m.name)
+	w.nemesis.trigger(scenario.Starting, p.Run.GetJob(), m.identity())
 }
 
 // processEnded records the end of a process. It is called a second time if the power failed
@@ -206,7 +206,7 @@ func (w *World) processEnded(m *member, p *process.Process) {
 		Noted, m.name, "process", nil, "%s %s ended: %s", p.Run.GetJob(),
 		attemptText(p.Run.GetAttempt()), resultText(p),
 	)
-	w.nemesis.trigger(scenario.Finishing, p.Run.GetJob(), m.name)
+	w.nemesis.trigger(scenario.Finishing, p.Run.GetJob(), m.identity())
 }
 
 func resultText(p *process.Process) string {

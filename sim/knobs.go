@@ -23,6 +23,11 @@ const (
 	knobForgetSync    = "forget-sync"
 	knobHearNamesake  = "hear-namesake"
 	knobIgnoreArchive = "restore-ignores-archive"
+
+	knobTrustCopy         = "trust-copy"
+	knobHideClosedLink    = "hide-closed-link"
+	knobShareIncarnations = "share-incarnations"
+	knobHideLeftOut       = "hide-left-out"
 )
 
 // knobAcceptForged maps each kind of forged frame to the knob that accepts it.
@@ -41,6 +46,10 @@ var ownKnobs = orrery.Knobs{
 		Component: "transport",
 		Breaks:    "any agent with a member's name is accepted as that member restarted, even if gossip disagrees",
 	},
+	{Name: knobTrustCopy, Component: "agent", Breaks: "the copy of a remote worker passes for the original, restarted"},
+	{Name: knobShareIncarnations, Component: "agent", Breaks: "a remote worker and its copy may have one incarnation"},
+	{Name: knobHideClosedLink, Component: "link", Breaks: "the Roster does not learn that a remote worker is away"},
+	{Name: knobHideLeftOut, Component: "Store", Breaks: "a due run on all members does not record whom it has left out"},
 	{Name: knobIgnoreArchive, Component: "agent", Breaks: "a restore does not ask the archive what has run"},
 	{
 		Name:      knobForgetSync,
@@ -115,6 +124,11 @@ func (w *World) withoutIgnoredKeys(content []byte) []byte {
 			w.ignore("job", put.GetJob().ProtoReflect())
 			w.ignore("retry", put.GetJob().GetRetry().ProtoReflect())
 			w.ignore("notify", put.GetJob().GetNotify().ProtoReflect())
+		}
+		for _, item := range c.GetFire().GetItems() {
+			if w.knobs[knobHideLeftOut] && len(item.GetMembers()) > 0 {
+				item.Members[0].Away = nil
+			}
 		}
 		if set := c.GetSetClusterConfig(); set != nil {
 			w.ignore("cluster", set.GetConfig().ProtoReflect())

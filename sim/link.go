@@ -7,11 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/internal/lineage"
 	"github.com/orrery-scheduler/orrery/netsim"
 )
 
 // A link is a connection that a remote worker has dialled to a server. This file has what both ends do alike;
-// link_worker.go and link_server.go have the rest. Frames may be lost or doubled, as between other members.
+// the other link_*.go have the rest. Frames may be lost or doubled, as between other members.
 //
 //	worker ──dial──▶ server ──accept──▶ up: envelopes and pings ──close, or silence──▶ the worker dials again
 
@@ -19,6 +20,10 @@ import (
 const (
 	linkDial     = 'D' // with a greeting
 	linkAccept   = 'A' // with a greeting
+	linkRefuse   = 'R' // with a greeting that has only a refusal
+	linkProbe    = '?' // the worker answers at once
+	linkAnswer   = '!'
+	linkResign   = 'G' // the worker gives up its key
 	linkEnvelope = 'E'
 	linkPing     = 'P'
 	linkClose    = 'C' // also the answer to a frame of an unknown connection
@@ -37,8 +42,20 @@ type greeting struct {
 	Name        string
 	Incarnation uint64
 	Tags        map[string]string // of the worker: in a dial its own, in the answer with those of its token
-	KeyHash     []byte            // in a dial, as is the following
+	KeyHash     []byte            // in a dial, as are the following
 	Token       uint64            // its id
+	Origin      lineage.Origin    `json:",omitzero"`
+	Linked      bool              `json:",omitzero"` // to another server
+
+	Admission uint64   `json:",omitzero"` // in the answer
+	Refusal   *refusal `json:",omitzero"` // in place of all else
+}
+
+// refusal is an answer to a dial that ends the worker's agent.
+type refusal struct {
+	Released bool            // its key is void, and it may apply with another
+	Verdict  lineage.Verdict // otherwise
+	Latest   uint64          // the incarnation that had the latest link
 }
 
 // link is one end of a connection.
@@ -46,7 +63,8 @@ type link struct {
 	id          uint64 // later connections have higher ones
 	peer        string // in the network
 	incarnation uint64 // of the peer; 0: it has not accepted yet
-	admission   uint64 // of the worker, at the server's end
+	admission   uint64 // of the worker
+	worker      string // its name, at the server's end
 	stalled     bool   // behind a frame that is too large for a narrow link
 	forgotten   bool   // by the NAT in front of this end
 	heard       time.Duration
@@ -55,7 +73,7 @@ type link struct {
 // linkRole is what differs between the ends.
 type linkRole interface {
 	greeted(peer string, id uint64, g greeting)
-	received(l *link, envelope []byte)
+	received(l *link, kind byte, payload []byte)
 	closed(l *link)
 }
 
@@ -146,7 +164,7 @@ func (ls *links) receive(peer string, frame []byte) {
 	known := l != nil && l.id == id
 	switch {
 	case known && l.forgotten:
-	case kind == linkDial && !known, kind == linkAccept && known && l.incarnation == 0:
+	case kind == linkDial && !known, (kind == linkAccept || kind == linkRefuse) && known && l.incarnation == 0:
 		var g greeting
 		if json.Unmarshal(payload, &g) == nil {
 			ls.role.greeted(peer, id, g)
@@ -157,9 +175,7 @@ func (ls *links) receive(peer string, frame []byte) {
 		ls.forget(l, "closed by the other end")
 	case l.incarnation != 0:
 		l.heard = ls.agent.member.boot()
-		if kind == linkEnvelope {
-			ls.role.received(l, payload)
-		}
+		ls.role.received(l, kind, payload)
 	}
 }
 

@@ -1,102 +1,120 @@
 package sim
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/lineage"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // serverLinks accepts the links of remote workers. All that crosses them passes the filter of production,
 // [actors.Link].
 type serverLinks struct {
 	links
-	workers map[string]*orrerypb.WorkerRecord // by name, as this server's Store has reported them
+	workers map[string]*knownWorker // by name
+}
+
+// knownWorker is what a server knows about one admission.
+type knownWorker struct {
+	record *orrerypb.WorkerRecord // as this server's Store has reported it
+	link   *link                  // the latest, which may be closed; nil: none since the server has started
+	latest lineage.Process        // that had it
+	since  time.Duration          // by Boot; when the server learned of it
+	probed func(answers bool)     // set while another process waits for a probe of that link
 }
 
 func newServerLinks(agent *modelAgent) *serverLinks {
-	ls := &serverLinks{workers: map[string]*orrerypb.WorkerRecord{}}
+	ls := &serverLinks{workers: map[string]*knownWorker{}}
 	ls.links = links{agent, ls, map[string]*link{}}
 	return ls
 }
 
 func (l *link) filter() actors.Link {
-	return actors.Link{Worker: l.peer, Admission: l.admission, Incarnation: l.incarnation}
+	return actors.Link{Worker: l.worker, Admission: l.admission, Incarnation: l.incarnation}
+}
+
+// linkOf returns the open link of a worker, or nil.
+func (ls *serverLinks) linkOf(worker string) *link {
+	if k := ls.workers[worker]; k != nil && k.link != nil && ls.byPeer[k.link.peer] == k.link {
+		return k.link
+	}
+	return nil
 }
 
 // workersChanged updates the keys, and closes the links of removed workers.
 func (ls *serverLinks) workersChanged(change actors.WorkersChanged) {
+	before := ls.workers
 	if change.All {
-		clear(ls.workers)
+		ls.workers = map[string]*knownWorker{}
 	}
 	for _, record := range change.Workers {
-		ls.workers[record.GetName()] = record
+		k := before[record.GetName()]
+		if k == nil || k.record.GetAdmission() != record.GetAdmission() {
+			k = &knownWorker{since: ls.agent.member.boot()}
+		}
+		k.record = record
+		ls.workers[record.GetName()] = k
 	}
 	for _, l := range ls.all() {
-		if record := ls.workers[l.peer]; record.GetAdmission() != l.admission || record.GetRemovedNs() != 0 {
+		if ls.linkOf(l.worker) != l || ls.workers[l.worker].record.GetRemovedNs() != 0 {
 			ls.close(l, "the worker was removed")
 		}
 	}
 }
 
-// greeted accepts a dial with a member's key, in place of an older link. For an unknown key it asks for the admission,
-// which the next dial finds.
-func (ls *serverLinks) greeted(peer string, id uint64, g greeting) {
-	m := ls.agent.member
-	record := ls.workers[g.Name]
-	old := ls.byPeer[peer]
-	known := bytes.Equal(record.GetKeyHash(), g.KeyHash)
-	if !known {
-		ls.admit(id, g)
-	}
-	if !known || record.GetRemovedNs() != 0 || (old != nil && old.id > id) {
-		m.refuseLink(peer, linkFrame(linkDial, id, nil))
-		return
-	}
-	if old != nil {
-		m.world.probe(probeLinkReplaced)
-	}
-	l := &link{id: id, peer: peer, incarnation: g.Incarnation, admission: record.GetAdmission()}
-	ls.open(l)
-	m.world.note(Noted, m.name, "link", nil, "to %s is up", peer)
-	ls.send(l,
-		linkAccept,
-		"link accept",
-		greeting{
-			Name:        m.name,
-			Incarnation: ls.agent.incarnation,
-			Tags:        wire.ToRemote(record).WithTags(g.Tags),
-		}.encode(),
-	)
-	ls.agent.host.post(actors.RosterName, actors.LinkChanged{Link: l.filter(), Up: true, Tags: g.Tags})
+// write passes a request about a worker to the Gateway. Nobody waits for the answer.
+func (ls *serverLinks) write(author *orrerypb.Author, write *orrerypb.WriteWorker) {
+	w, request := ls.agent.member.world, writeWorker(write)
+	w.connections++
+	request.Author = author
+	ls.agent.host.post(actors.GatewayName, actors.Ask{Ref: w.connections, ReplyTo: actors.ClientName, Request: request})
 }
 
-// admit passes a worker's token to the Gateway. Nobody waits for the answer.
-func (ls *serverLinks) admit(id uint64, g greeting) {
-	self := ls.agent.member.name
-	write := &orrerypb.WriteWorker{
-		Change: &orrerypb.WriteWorker_Admit{Admit: &orrerypb.AdmitWorker{Name: g.Name, KeyHash: g.KeyHash}},
-	}
-	ls.agent.host.post(actors.GatewayName, actors.Ask{Ref: id, ReplyTo: actors.ClientName, Request: &orrerypb.Request{
-		Author: &orrerypb.Author{Who: g.Name, Member: self, Way: store.WayToken, Token: g.Token},
-		Body:   &orrerypb.Request_WriteWorker{WriteWorker: write},
-	}})
+func (ls *serverLinks) asServer() *orrerypb.Author {
+	return &orrerypb.Author{Who: ls.agent.member.name, Member: ls.agent.member.name, Admin: true}
+}
+
+func (ls *serverLinks) note(kind promise.WorkerEventKind, l *link) {
+	ls.agent.member.world.noteWorker(promise.WorkerEvent{
+		Kind:      kind,
+		Worker:    l.worker,
+		Admission: l.admission,
+		Server:    ls.agent.member.name,
+		Address:   l.peer,
+	})
 }
 
 func (ls *serverLinks) closed(l *link) {
-	ls.agent.host.post(actors.RosterName, actors.LinkChanged{Link: l.filter()})
+	ls.note(promise.LinkDown, l)
+	if !ls.agent.member.world.knobs[knobHideClosedLink] {
+		ls.agent.host.post(actors.RosterName, actors.LinkChanged{Link: l.filter(), Address: l.peer})
+	}
+	ls.endProbe(l, false)
 }
 
-func (ls *serverLinks) received(l *link, body []byte) {
+func (ls *serverLinks) received(l *link, kind byte, body []byte) {
+	switch kind {
+	case linkEnvelope:
+		ls.screen(l, body)
+	case linkAnswer:
+		ls.endProbe(l, true)
+	case linkResign:
+		ref := &orrerypb.WorkerRef{Name: l.worker, Admission: l.admission}
+		ls.write(ls.asServer(), &orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Resign{Resign: ref}})
+	}
+}
+
+// screen passes an envelope on, or closes the link.
+func (ls *serverLinks) screen(l *link, body []byte) {
 	w := ls.agent.member.world
 	_, msg, err := wire.DecodeEnvelope(body)
 	if err != nil {
@@ -106,7 +124,8 @@ func (ls *serverLinks) received(l *link, body []byte) {
 	to, screened, err := l.filter().Inbound(msg, (&Site{w}).Knob)
 	if err != nil {
 		w.probe(probeLinkViolated)
-		w.history.Refusals = append(w.history.Refusals, promise.Refusal{At: w.now, Worker: l.peer, Reason: err.Error()})
+		refused := promise.Refusal{At: w.now, Worker: l.worker, Reason: err.Error()}
+		w.history.Refusals = append(w.history.Refusals, refused)
 		ls.close(l, stableText(err))
 		return
 	}
@@ -115,7 +134,7 @@ func (ls *serverLinks) received(l *link, body []byte) {
 
 // deliver sends a message to a remote worker, if its link is up and the filter lets it pass.
 func (ls *serverLinks) deliver(to actors.Address, msg proto.Message) {
-	l, w := ls.byPeer[to.Member], ls.agent.member.world
+	l, w := ls.linkOf(to.Member), ls.agent.member.world
 	if l == nil {
 		return
 	}
@@ -128,32 +147,33 @@ func (ls *serverLinks) deliver(to actors.Address, msg proto.Message) {
 // record adds to the history what a message tells a worker about jobs. Secrets travel only in attempts and triggers.
 func (ls *serverLinks) record(l *link, msg proto.Message) {
 	w := ls.agent.member.world
-	add := func(kind promise.DisclosureKind, uid, fence uint64, secrets map[string][]byte) {
-		w.history.Disclosures = append(w.history.Disclosures, promise.Disclosure{
-			At:        w.now,
-			Server:    ls.agent.member.name,
-			Worker:    l.peer,
-			Admission: l.admission,
-			Kind:      kind,
-			Job:       orrery.UID(uid),
-			Fence:     orrery.Fence(fence),
-			Secrets:   namesWithValues(secrets),
-		})
+	add := func(uid uint64, d promise.Disclosure) {
+		d.At = w.now
+		d.Server = ls.agent.member.name
+		d.Worker = l.worker
+		d.Admission = l.admission
+		d.Job = orrery.UID(uid)
+		w.history.Disclosures = append(w.history.Disclosures, d)
 	}
 	switch m := msg.(type) {
 	case *orrerypb.RunAttempt:
-		add(promise.AnAttempt, m.GetUid(), m.GetAttempt().GetFence(), m.GetSecrets())
+		add(m.GetUid(), promise.Disclosure{
+			Kind:    promise.AnAttempt,
+			Fence:   orrery.Fence(m.GetAttempt().GetFence()),
+			Inquiry: m.GetIncarnation() != l.incarnation,
+			Secrets: namesWithValues(m.GetSecrets()),
+		})
 	case *orrerypb.Watches:
 		for _, watch := range m.GetWatches() {
+			kind := promise.ABrokerTrigger
 			if watch.GetTrigger().GetKind() == orrery.TriggerFile {
-				add(promise.AFileTrigger, watch.GetUid(), 0, watch.GetSecrets())
-			} else {
-				add(promise.ABrokerTrigger, watch.GetUid(), 0, watch.GetSecrets())
+				kind = promise.AFileTrigger
 			}
+			add(watch.GetUid(), promise.Disclosure{Kind: kind, Secrets: namesWithValues(watch.GetSecrets())})
 		}
 	case *orrerypb.ClientReply:
 		for _, job := range m.GetResponse().GetJobs() {
-			add(promise.ADefinition, job.GetRecord().GetUid(), 0, nil)
+			add(job.GetRecord().GetUid(), promise.Disclosure{Kind: promise.ADefinition})
 		}
 	}
 }

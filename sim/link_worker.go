@@ -1,8 +1,7 @@
 package sim
 
 import (
-	"crypto/sha256"
-	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -10,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // The times of a real worker.
@@ -22,18 +22,21 @@ const (
 // workerLinks keeps a link from a remote worker to each server. It takes the place of gossip.
 type workerLinks struct {
 	links
-	redial map[string]time.Duration // the latest delay, by server
-	liar   liar
+	redial  map[string]time.Duration // the latest delay, by server
+	liar    liar
+	machine *modelMachine
+	leader  string // the server that has granted the latest lease
+	exit    func() // set while an ephemeral worker stops
 }
 
 func newWorkerLinks(agent *modelAgent) *workerLinks {
-	ls := &workerLinks{redial: map[string]time.Duration{}}
+	ls := &workerLinks{redial: map[string]time.Duration{}, machine: agent.member.machine.(*modelMachine)}
 	ls.links, ls.liar = links{agent, ls, map[string]*link{}}, liar{workerLinks: ls, member: agent.member}
 	return ls
 }
 
-// SetTags and Leave implement [actors.Membership]. Tags travel with each dial, and only an admin removes
-// a remote worker.
+// SetTags and Leave implement [actors.Membership]. Tags travel with each dial, and a remote worker leaves only
+// by giving up its key.
 func (*workerLinks) SetTags(map[string]string) {}
 func (*workerLinks) Leave()                    {}
 
@@ -48,13 +51,14 @@ func (ls *workerLinks) dial(server string) {
 	m := ls.agent.member
 	m.world.connections++
 	l := &link{id: m.world.connections, peer: server}
-	key := sha256.Sum256(fmt.Appendf(nil, "%s/%d", m.name, m.replacements))
 	hello := greeting{
 		Name:        m.identity(),
 		Incarnation: ls.agent.incarnation,
 		Tags:        ls.liar.tags(),
-		KeyHash:     key[:],
+		KeyHash:     ls.machine.dir.keyHash[:],
 		Token:       m.remote.token,
+		Origin:      ls.origin(),
+		Linked:      slices.ContainsFunc(ls.all(), func(l *link) bool { return l.incarnation != 0 }),
 	}
 	ls.open(l)
 	ls.send(l, linkDial, "link dial", hello.encode())
@@ -66,8 +70,14 @@ func (ls *workerLinks) dial(server string) {
 }
 
 func (ls *workerLinks) greeted(server string, _ uint64, g greeting) {
+	if g.Refusal != nil {
+		ls.refused(*g.Refusal)
+		return
+	}
 	l, self := ls.byPeer[server], ls.agent.gossipMember()
 	l.incarnation = g.Incarnation
+	l.admission = g.Admission
+	ls.machine.dir.accepted = true
 	self.Tags = g.Tags
 	delete(ls.redial, server)
 	ls.agent.host.post(actors.RosterName, actors.MemberChanged{Member: self})
@@ -94,8 +104,19 @@ func (ls *workerLinks) report(l *link, status actors.MemberStatus) {
 	ls.agent.host.post(actors.RosterName, actors.MemberChanged{Member: server})
 }
 
-func (ls *workerLinks) received(_ *link, body []byte) {
-	if envelope, msg, err := wire.DecodeEnvelope(body); err == nil {
+func (ls *workerLinks) received(l *link, kind byte, body []byte) {
+	switch kind {
+	case linkProbe:
+		ls.send(l, linkAnswer, "link answer", nil)
+	case linkEnvelope:
+		envelope, msg, err := wire.DecodeEnvelope(body)
+		if err != nil {
+			return
+		}
+		if _, granted := msg.(*orrerypb.HeartbeatGranted); granted {
+			ls.leader = l.peer
+			ls.machine.dir.moved = false
+		}
 		ls.agent.host.post(envelope.GetToActor(), msg)
 	}
 }

@@ -21,7 +21,7 @@ import (
 type member struct {
 	world      *World
 	name       string
-	namesakeOf string // for a namesake: the member whose name its agent uses
+	namesakeOf string // for a namesake or a copy: the member whose name its agent uses
 	server     bool
 	remote     *remote // nil unless it is a remote worker
 	tags       map[string]string
@@ -136,7 +136,7 @@ func (m *member) startSupervisor() {
 	if m.supervisor == nil {
 		m.processHost = &processHost{member: m}
 		m.supervisor = process.New(m.processHost, m.world.stream("process/"+m.name), m.world.processPlan)
-		m.supervisor.OnLease = func() { m.world.nemesis.trigger(scenario.Leasing, "", m.name) }
+		m.supervisor.OnLease = func() { m.world.nemesis.trigger(scenario.Leasing, "", m.identity()) }
 	}
 }
 
@@ -168,6 +168,9 @@ func (w *World) leaderName() string {
 
 // boot returns the time since the machine booted, by its own clock.
 func (m *member) boot() time.Duration { return m.clock.bootTime(m.world.now) - m.booted }
+
+// bootID identifies the latest start of the machine.
+func (m *member) bootID() string { return fmt.Sprintf("%s/%d", m.name, m.powerOns) }
 
 // wall returns the machine's wall clock.
 func (m *member) wall() time.Time { return m.world.wall().Add(m.clock.ahead(m.world.now)) }
@@ -375,7 +378,7 @@ func (h *processHost) Started(p *process.Process) {
 	all := h.world.history.Processes
 	if h.abandoned != nil {
 		all[len(all)-1].Abandoned = h.abandoned.at
-	} else if h.remote != nil && h.remote.removed { // the order was on its way
+	} else if h.remote != nil && (h.remote.removed || h.remote.released) { // the order was on its way
 		all[len(all)-1].Abandoned = h.world.now
 	}
 }

@@ -34,11 +34,16 @@ type modelCluster struct {
 func (c modelCluster) Machine(at *Place) (Machine, error) {
 	w := c.world
 	w.net.Up(at.name)
-	return &modelMachine{
+	m := &modelMachine{
 		model:  c.model,
 		member: at.member,
 		disk:   disk.New(diskHost{w}, w.stream("disk/"+at.name), w.diskConfig()),
-	}, nil
+	}
+	if at.remote != nil {
+		m.dir.home = m.unique()
+		m.drawKey()
+	}
+	return m, nil
 }
 
 func (c modelCluster) Client(name string) { c.world.net.Up(name) }
@@ -84,6 +89,7 @@ type modelMachine struct {
 	lineage     []uint64    // the latest ones, with that one
 	after       uint64      // the first incarnation is higher
 	agent       *modelAgent // the last one; nil before the first
+	dir         workerDir   // remote workers only
 }
 
 // incarnationKey is the disk key for a member's latest incarnations.
@@ -105,6 +111,12 @@ func (m *modelMachine) Boot(done func(err string)) {
 		_ = json.Unmarshal(r.Value, &lineage) // written below, and checked by the disk
 	}
 	incarnation := max(uint64(m.member.wall().Unix()), slices.Max(append([]uint64{m.after}, lineage...))+1)
+	if m.member.remote != nil {
+		incarnation = m.ownIncarnation(incarnation)
+	}
+	if m.dir.moved {
+		lineage = nil
+	}
 	lineage = append(lineage[max(0, len(lineage)-actors.MaxLineage+1):], incarnation)
 	value, _ := json.Marshal(lineage) // numbers cannot fail
 	m.disk.Write([]disk.Record{{Key: incarnationKey, Value: value}}, func(err string) {
@@ -121,6 +133,10 @@ func (m *modelMachine) Begin(p *Process, release uint32) Agent {
 	w.note(Noted, name, "", nil, "started, incarnation %d", m.incarnation)
 	m.agent = newModelAgent(m.member, m.disk, p, release, m.incarnation)
 	m.agent.lineage = m.lineage
+	m.dir.enter(m.incarnation)
+	if w.knobs[knobTrustCopy] {
+		m.agent.lineage = m.dir.incarnations
+	}
 	m.member.agent = m.agent // starting actors need it
 	m.agent.start(m.model)
 	return m.agent

@@ -23,7 +23,14 @@ func (w *World) namesake(of *member) *member {
 	if m := w.named[namesakePrefix+of.name]; m != nil {
 		return m
 	}
-	m := w.newMember(namesakePrefix + of.name)
+	m := w.newNamesake(namesakePrefix+of.name, of)
+	w.namesakes = append(w.namesakes, m)
+	return m
+}
+
+// newNamesake returns an empty machine with a name in the network, whose agent uses that of a member.
+func (w *World) newNamesake(name string, of *member) *member {
+	m := w.newMember(name)
 	m.namesakeOf = of.name
 	m.tags = of.tags
 	m.release = of.release
@@ -31,7 +38,6 @@ func (w *World) namesake(of *member) *member {
 	if err := m.setUp(); err != nil {
 		panic("sim: " + err.Error())
 	}
-	w.namesakes = append(w.namesakes, m)
 	return m
 }
 
@@ -48,6 +54,9 @@ func (w *World) endNamesakes() {
 	for _, m := range w.namesakes {
 		m.removeNamesake()
 	}
+	for _, m := range w.members {
+		m.endCopy()
+	}
 	w.switchOffAbandoned()
 }
 
@@ -57,10 +66,10 @@ const gossipRecovery = 30 * time.Second
 // nameIsFree reports whether real gossip may consider a member failed or left, so that the next machine that asks for
 // its name gets it. Only the model
 // follows such a replacement; other engines remove the namesake before. The name of a remote worker is free until its
-// admission, and at any time if the scenario may remove it.
+// admission, and at any time if the scenario may remove or release it.
 func (w *World) nameIsFree(name string) bool {
 	if r := w.named[name].remote; r != nil {
-		return r.admission == 0 ||
+		return r.admission == 0 || r.mayBeReleased() ||
 			slices.ContainsFunc(w.nemesis.Lines, func(l *script.Line) bool { return l.Does(scenario.Remove) })
 	}
 	harmless := []scenario.Verb{
@@ -209,7 +218,7 @@ func (w *World) cancelOrphans(n int) {
 		ids = append(ids, orrery.ExecutionID(id))
 	}
 	for _, x := range w.replica.Executions(ids) {
-		if x.Definition.Job.OnLost == orrery.OnLostWait {
+		if x.Definition.Job.OnLost == orrery.OnLostWait && !w.awaitsOriginal(x.Execution) {
 			w.nemesis.user.cancelExecution(x.Execution)
 		}
 	}

@@ -37,8 +37,8 @@ func newNemesis(w *World) *nemesis {
 	}
 	for _, m := range w.members {
 		m.release = n.firstRelease()
-		if m.remote != nil && !feature.Has(m.release, feature.Workers) {
-			m.release = store.Version // no earlier one can dial
+		if m.remote != nil && (!feature.Has(m.release, feature.Workers) || m.remote.mayBeReleased()) {
+			m.release = store.Version // the earlier one cannot dial, or cannot apply again
 		}
 	}
 	w.history.Upgrade = n.firstRelease() != store.Version
@@ -202,8 +202,8 @@ func (x executor) Inject(f scenario.Fault) {
 			x.diverge(x.named[name], f)
 			continue
 		}
-		if f.Verb == scenario.Remove {
-			x.remove(x.named[name], f.For.Hi)
+		if inject := remoteFaults[f.Verb]; inject != nil {
+			inject(x, x.named[name], f.For.Hi)
 			continue
 		}
 		m, end := x.named[name], x.Record(f, []string{name})

@@ -62,7 +62,7 @@ type World struct {
 	abandoned []*abandoned // machines that have lost theirs
 
 	gossiping   []string      // the members that are no remote workers
-	connections uint64        // that remote workers have dialled
+	connections uint64        // numbers the dials of remote workers, and the requests for them
 	jobsFrom    time.Duration // when those workers are expected to be there
 
 	operator   operator         // saves and restores snapshots
@@ -141,7 +141,8 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 	w.swarming = slices.ContainsFunc(s.Faults, func(f scenario.Fault) bool { return f.Verb == scenario.Swarm })
 	for _, k := range s.Knobs {
 		w.knobs[k.Name] = true
-		w.dropping, w.ignoring = w.dropping || dropKnobs.Has(k.Name), w.ignoring || ignoredKnobs.Has(k.Name)
+		w.dropping = w.dropping || dropKnobs.Has(k.Name)
+		w.ignoring = w.ignoring || ignoredKnobs.Has(k.Name) || k.Name == knobHideLeftOut
 	}
 	w.usesRestores = s.UsesRestores()
 	w.applyKnobs(replica)

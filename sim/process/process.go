@@ -381,6 +381,9 @@ func (s *Supervisor) Running() int {
 	return n
 }
 
+// Held returns the number of processes that have not been forgotten.
+func (s *Supervisor) Held() int { return len(s.processes) }
+
 // Stale returns the number of processes that ended more than age ago and have not been forgotten.
 func (s *Supervisor) Stale(age time.Duration) int {
 	n := 0

@@ -286,6 +286,7 @@ var reaches = map[string]reach{
 
 	"timely": firstEpoch, "booked": firstEpoch, "handed": firstEpoch, "foretold": firstEpoch,
 	"each-item-once": firstEpoch, "items-go-on": firstEpoch, "jobs-linearizable": firstEpoch,
+	"workers-tracked": firstEpoch,
 }
 
 // alsoLeftOut has what else a checker leaves out in the epochs after the first.

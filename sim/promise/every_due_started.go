@@ -228,7 +228,8 @@ func (t *checker) checkBootsOf(j *job, v *version, m Member) {
 }
 
 // checkBoot counts the runs of a job between two starts of a machine. One is required if there
-// was enough time. A member that left in between counts as a new member when it returns.
+// was enough time. A member that left in between counts as a new member when it returns, and so does a
+// remote worker that was released, or displaced by a copy.
 func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration) {
 	if slices.ContainsFunc(t.Faults, func(f Fault) bool {
 		return f.Verb == "leave" && slices.Contains(f.Members, m.Name)
@@ -257,7 +258,7 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 		limitOf(v) == 0 && !v.def.Disabled && t.InCore(m.Name) &&
 		t.suits(m, v, t.pointAt(from)) && t.suits(m, v, t.pointAt(late))
 	switch {
-	case ran > 1, fired > 0 && !matches:
+	case ran > 1+t.successions(m.Name, from, to), fired > 0 && !matches:
 		t.violation(to, "%s ran %d times on %s after one start of the machine, at %s",
 			j.name, ran, m.Name, moment(from))
 	case fired == 0 && owed && !t.askedAtBoot(j, m, from, to):

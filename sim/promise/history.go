@@ -77,9 +77,13 @@ type History struct {
 	SourceFaults []time.Duration // when a folder or a broker misbehaved, ascending
 
 	// What crossed the links of remote workers. Only the model sees it.
-	Disclosures []Disclosure
-	Lies        []Lie
-	Refusals    []Refusal
+	Disclosures  []Disclosure
+	Lies         []Lie
+	Refusals     []Refusal
+	WorkerEvents []WorkerEvent
+
+	Workers   []WorkerState // each change of the record of a remote worker
+	RunsOnAll []RunOnAll    // only with remote workers
 }
 
 // Member is a member as the scenario defined it.

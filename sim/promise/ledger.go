@@ -290,7 +290,8 @@ type attempt struct {
 	outcome   orrery.Outcome
 	result    *orrerypb.Result // as recorded
 
-	cancelled bool // a person has cancelled its item alone
+	cancelled bool     // a person has cancelled its item alone
+	asLost    *attempt // a copy from just before it was last resumed; nil: it never was
 }
 
 // over returns when the state learned that the attempt had ended.

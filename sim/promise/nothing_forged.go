@@ -62,6 +62,9 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 	if t.member(command.GetWriteWorker().GetAdmit().GetName()).Remote != nil || command.GetWriteToken().GetUsed() != 0 {
 		return // a remote worker has presented its token
 	}
+	if write := command.GetWriteWorker(); write.GetResign() != nil || write.GetCopied() != nil {
+		return // a server sends them; workers-tracked checks that it had a reason
+	}
 	if strings.Contains(command.GetRequestId(), Forged) && !effective(c, n) {
 		return // only Apply can refuse the booking of a liar
 	}
@@ -135,6 +138,10 @@ func clientOnlyCommand(command *orrerypb.Command) string {
 	case *orrerypb.Command_Book, *orrerypb.Command_CancelBooking, *orrerypb.Command_SettleHeld,
 		*orrerypb.Command_Repair:
 		return "booking or repair"
+	case *orrerypb.Command_WriteWorker:
+		if b.WriteWorker.GetSeen() == nil {
+			return "change of a remote worker"
+		}
 	case *orrerypb.Command_Approve:
 		return "verdict on a run"
 	case *orrerypb.Command_Dismiss:

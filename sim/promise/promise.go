@@ -78,6 +78,11 @@ var All = []Promise{
 	newPromise("apart", "no attempt is placed, and no process runs, where or as whom its scope forbids; a remote worker gets only the jobs that name it", scopesRespected),
 	newPromise("contained", "a remote worker that lies changes only the outcomes of its own attempts", contained),
 	newPromise(
+		"workers-tracked",
+		"absences of remote workers are recorded; none is forgotten early or late, or gets work while it is drained",
+		workersTracked,
+	),
+	newPromise(
 		"result-kept",
 		"the recorded outcome and output of each attempt match its process, and no result is lost",
 		resultKept,

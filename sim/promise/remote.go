@@ -11,8 +11,9 @@ import (
 
 // Remote is the token of a remote worker.
 type Remote struct {
-	Scope string // "": any
-	Tags  map[string]string
+	Scope       string // "": any
+	Tags        map[string]string
+	ForgetAfter time.Duration // 0: never
 }
 
 // Disclosure is something about a job that a server has sent to a remote worker.
@@ -23,6 +24,7 @@ type Disclosure struct {
 	Kind           DisclosureKind
 	Job            orrery.UID
 	Fence          orrery.Fence // of an attempt
+	Inquiry        bool         // it is for another incarnation, so the worker only says whether it has started it
 	Secrets        string       // the names of those whose values came with it: sorted, and separated by spaces
 }
 

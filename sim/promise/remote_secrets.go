@@ -72,7 +72,7 @@ func (t *checker) checkSecrets(d Disclosure, changes map[string][]secretChange) 
 		case slices.Contains(usable, wasSent):
 		case wasSent:
 			fail("with the secret " + name + ", which was not set for that job")
-		default:
+		case !d.Inquiry:
 			fail("without the secret " + name)
 		}
 	}

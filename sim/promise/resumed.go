@@ -27,12 +27,24 @@ func (r *reader) resumed(e *orrerypb.Event) {
 	if a == nil {
 		return
 	}
+	asLost := *a
+	a.asLost = &asLost
 	a.resumed = r.point
 	a.lost = point{}
 	a.outcome = orrery.OutcomeNone
 	if a.x.closed.happened() {
 		r.reopen(a.x)
 	}
+}
+
+// retried returns the attempt that a is the retry of, or nil. If that was resumed after a was withdrawn, it is returned
+// as it was until then.
+func (a *attempt) retried() *attempt {
+	former := a.slotBefore()
+	for former != nil && former.asLost != nil && a.withdrawn.before(former.resumed) {
+		former = former.asLost
+	}
+	return former
 }
 
 // reopen makes an execution open again. What followed from its end refers to a copy from now on.

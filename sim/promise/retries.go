@@ -38,7 +38,7 @@ func (t *checker) checkRetry(x *execution, a *attempt) {
 		t.violation(a.assigned.at, "attempt %v of %s was assigned at %s, "+format, args...)
 	}
 	retry := x.version.def.Retry
-	switch former := a.slotBefore(); {
+	switch former := a.retried(); {
 	case a.id.N > 1+retry.Max:
 		fail("but the job has %d retries", retry.Max)
 	case a.id.N == 1 && former == nil:

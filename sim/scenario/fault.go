@@ -92,6 +92,9 @@ type Fault struct {
 	KeepWorkers bool // for rebuild: only the servers are lost
 }
 
+// does reports whether f has a verb, or is a swarm that lists it.
+func (f Fault) does(v Verb) bool { return f.Verb == v || slices.Contains(f.Among, v) }
+
 // Cut is the direction in which a partition or clog works.
 type Cut string
 
@@ -218,6 +221,9 @@ const (
 
 	Lie Verb = "lie" // a remote worker sends well-formed messages that are false
 
+	Clone Verb = "clone" // another machine starts an agent on a copy of a remote worker's data directory
+	Drain Verb = "drain" // an admin drains a remote worker, even one that is away
+
 	Restore Verb = "restore" // the latest saved snapshot replaces the state of the living cluster
 	Rebuild Verb = "rebuild" // all machines are lost; after "for" a new cluster starts, and gets that snapshot
 
@@ -317,6 +323,8 @@ var faultKinds = []faultKind{
 	{verb: DropLinks, takes: []part{someMembers}, remote: true},
 	{verb: Remove, takes: []part{someMembers}, lasts: true, remote: true},
 	{verb: Lie, takes: []part{someMembers, maybeTopics}, lasts: true, remote: true},
+	{verb: Clone, takes: []part{someMembers}, lasts: true, remote: true},
+	{verb: Drain, takes: []part{someMembers}, lasts: true, remote: true},
 
 	{verb: Restore, takes: []part{maybeMissed}},
 	{verb: Rebuild, takes: []part{maybeMissed, maybeWorkers}, lasts: true},

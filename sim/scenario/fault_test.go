@@ -28,6 +28,8 @@ func TestParseFaults(t *testing.T) {
 		"drop 2%":            {Verb: Drop, Chance: 20_000},
 		"duplicate 0.25%":    {Verb: Duplicate, Chance: 2_500},
 		"delay 1ms..80ms":    {Verb: Delay, Amount: Range{time.Millisecond, 80 * time.Millisecond}},
+		"clone remote":       {Verb: Clone, Targets: []Target{ARemote}},
+		"drain remote":       {Verb: Drain, Targets: []Target{ARemote}},
 		"drop-links remote":  {Verb: DropLinks, Targets: []Target{ARemote}},
 		"remove m5 for 10s":  {Verb: Remove, Targets: []Target{"m5"}, For: Exactly(10 * time.Second)},
 		"lie m5 about role":  {Verb: Lie, Targets: []Target{"m5"}, Topics: []Topic{AboutRole}},
@@ -211,7 +213,7 @@ func TestFaultStringOmitsTheTime(t *testing.T) {
 }
 
 func TestFaultVerbsExcludeRepairs(t *testing.T) {
-	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm, DropLinks, Remove, Lie, Restore, Rebuild, Diverge}
+	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm, DropLinks, Remove, Lie, Clone, Drain, Restore, Rebuild, Diverge}
 	drawn := FaultVerbs()
 	for _, v := range faultVerbs.words {
 		if slices.Contains(drawn, v) == slices.Contains(no, v) {

@@ -29,6 +29,11 @@ func (s *Scenario) NeedsModel(engine string) error {
 	}
 	for _, f := range s.Faults {
 		refuse(f.Verb == Diverge, f.Line, "make a state diverge")
+		refuse(f.does(Clone), f.Line, "clone a remote worker")
+		refuse(f.does(Drain), f.Line, "drain a remote worker")
+	}
+	for _, r := range s.Remotes {
+		refuse(r.MayBeReleased(), r.Line, "give "+r.Member+" forget-after or ephemeral")
 	}
 	return errors.Join(errs...)
 }

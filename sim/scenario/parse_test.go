@@ -116,6 +116,8 @@ func TestParseJobOptions(t *testing.T) {
 		"broker typo:9092":               {Broker: "typo:9092"},
 		"listens orders":                 {Listens: "orders"},
 		"elsewhere":                      {Elsewhere: true},
+		"secrets db, api":                {Secrets: []string{"db", "api"}},
+		"notify-secret chat":             {NotifySecret: "chat"},
 		"su admin":                       {Su: "admin"},
 		"scope shop":                     {Scope: "shop"},
 		"for-date previous":              {ForDate: Previous},

@@ -87,6 +87,7 @@ const (
 	Heard               PromiseName = "heard"
 	Apart               PromiseName = "apart"
 	Contained           PromiseName = "contained"
+	WorkersTracked      PromiseName = "workers-tracked"
 	Archived            PromiseName = "archived"
 	NeverTwice          PromiseName = "never-twice"
 	OwedVisible         PromiseName = "owed-visible"
@@ -113,7 +114,7 @@ var promiseNames = []PromiseName{
 	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
 	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce, ParallelRespected, ItemsGoOn, Approved,
-	Heard, Apart, Contained, Archived, NeverTwice, OwedVisible, Calm, OwnPromises,
+	Heard, Apart, Contained, WorkersTracked, Archived, NeverTwice, OwedVisible, Calm, OwnPromises,
 }
 
 // promises has the titles, in the order of promiseNames.

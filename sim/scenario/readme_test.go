@@ -59,6 +59,7 @@ func allWords() []string {
 	for _, table := range stepOptions {
 		all = append(all, optionWords(table)...)
 	}
+	all = append(all, optionWords(remoteOptions)...)
 	all = append(all, optionWords(clusterOptions)...)
 	all = append(all, optionWords(networkOptions)...)
 	all = append(all, optionWords(clientOptions)...)

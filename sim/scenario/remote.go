@@ -3,6 +3,7 @@ package scenario
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 // Remote makes a worker a remote worker: it is outside gossip, and dials the servers once its token has admitted it.
@@ -12,7 +13,13 @@ type Remote struct {
 	Tags   []Place // of its token; at least one
 	Scope  string  // of its token; "": it takes jobs of any scope
 	Line   int
+
+	ForgetAfter time.Duration // of its token; 0: never
+	Ephemeral   bool          // it gives up its key when its agent stops
 }
+
+// MayBeReleased reports whether the worker may be forgotten or give up its key.
+func (r Remote) MayBeReleased() bool { return r.ForgetAfter > 0 || r.Ephemeral }
 
 // RemoteOf returns what makes a member a remote worker. ok is false for other members.
 func (s *Scenario) RemoteOf(member string) (r Remote, ok bool) {
@@ -60,6 +67,8 @@ func HitsRemotes(v Verb) bool { return kindOf(v).remote }
 var remoteOptions = []option[Remote]{
 	places("tags", (*line).tagPair, func(r *Remote) *[]Place { return &r.Tags }),
 	plain("scope", "a scope", func(r *Remote) *string { return &r.Scope }),
+	duration("forget-after", func(r *Remote) *time.Duration { return &r.ForgetAfter }),
+	bare("ephemeral", func(r *Remote) *bool { return &r.Ephemeral }),
 }
 
 func (p *parser) remote(l *line) {
@@ -84,6 +93,8 @@ func (c *checker) remotes() {
 			c.failf(r.Line, "%s is already remote on line %d", r.Member, before)
 		case memberNumber(r.Member) <= c.s.Members.Servers:
 			c.failf(r.Line, "%s is a server; only workers can be remote", r.Member)
+		case r.MayBeReleased() && c.s.UsesRestores():
+			c.failf(r.Line, "forget-after and ephemeral do not work with snapshots; use separate scenarios")
 		case r.Scope != "" &&
 			!slices.ContainsFunc(c.s.Definitions, func(d Definition) bool {
 				return d.Kind == KindScope && d.Name == r.Scope
@@ -101,6 +112,9 @@ func (c *checker) remoteFault(f Fault) {
 	if needs && len(c.s.Remotes) == 0 {
 		c.failf(f.Line, "there is no remote worker; add a line such as: remote m4 tags site=berlin")
 		return
+	}
+	if (f.does(Clone) || f.does(Drain)) && c.s.UsesRestores() {
+		c.failf(f.Line, "clone and drain do not work with snapshots; use separate scenarios")
 	}
 	if !HitsRemotes(f.Verb) {
 		return

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -159,7 +160,8 @@ func checkDefinitions(s *scenario.Scenario) (orrery.ClusterConfig, error) {
 		}
 	}
 	for _, r := range s.Remotes {
-		if err := orrery.CheckWorkerTags(tagsOf(r.Tags)); err != nil {
+		err := cmp.Or(orrery.CheckWorkerTags(tagsOf(r.Tags)), placement.CheckAbsence("forget-after", r.ForgetAfter))
+		if err != nil {
 			return cfg, fmt.Errorf("%s:%d: remote %s: %w", s.Name, r.Line, r.Member, err)
 		}
 	}

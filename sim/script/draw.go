@@ -361,7 +361,7 @@ func (s swarm) pick(chance *rand.Rand) scenario.Fault {
 		f.Amount = upTo(swarmDelay[s.strength])
 	case scenario.RollingRestart:
 		target = scenario.All
-	case scenario.DropLinks, scenario.Remove, scenario.Lie:
+	case scenario.DropLinks, scenario.Remove, scenario.Lie, scenario.Clone, scenario.Drain:
 		if target != scenario.All {
 			target = scenario.ARemote
 		}

@@ -19,5 +19,6 @@ func Token(worker string) string {
 func createToken(r scenario.Remote, start time.Time) *orrerypb.Request {
 	hash := sha256.Sum256([]byte(Token(r.Member)))
 	token := &orrerypb.TokenRecord{Name: r.Member, Hash: hash[:], Worker: true, Scope: r.Scope, Tags: tagsOf(r.Tags)}
+	token.ForgetAfterNs = int64(r.ForgetAfter)
 	return &orrerypb.Request{Body: putToken(token, start)}
 }

@@ -420,15 +420,21 @@ var features = []*topic{
 	},
 	{
 		name: "remote workers", percent: 10, weight: 3, worker: true,
-		lines:   []string{"remote <last> tags role=web {||scope branch}", "scope branch run-as any"},
+		lines: []string{
+			"remote <last> tags role=web {||scope branch} {|forget-after {10s|40s|70s}} {||ephemeral}",
+			"scope branch run-as any",
+		},
 		options: []template{{40, unless{having("on role=web"), having("scope")}, "scope branch"}},
 		roles: []role{
-			{"often", []string{"on role=web", "takes {2s|13s|25s}", retries}},
-			{"often", []string{"{everywhere|on server=false|everywhere on role=web}"}},
+			{"often", []string{"on role=web", "takes {2s|13s|25s}", retries, "{|secrets db|secrets db, api}"}},
+			{"often", []string{"{everywhere|on server=false|everywhere on role=web}", "{|notify-secret db}"}},
 		},
+		steps: []template{{80, anyJob, "at <now> put secret db {||scope branch}{| // at <later> delete secret db}"}},
 		faults: []template{
 			{40, anyJob, "about every 30s drop-links remote"},
 			{30, anyJob, "at <now> remove remote {|for 5s..40s}"},
+			{40, anyJob, "at <now> {crash|leave|power-loss} remote for 5s..90s{| // at <soon> drain remote for 5s..1m}"},
+			{30, anyJob, "at <now> clone remote for 10s..90s // at <soon> crash remote for {1s..5s|25s..50s}"},
 			{50, anyJob, "about every 20s lie remote for 5s..30s from 5s"},
 		},
 	},

@@ -106,7 +106,7 @@ func TestRandomDrawsEveryFaultAndTopic(t *testing.T) {
 		fields(s.Cluster, has)
 		verbs := append(scenario.FaultVerbs(),
 			scenario.DropLinks, scenario.Remove, scenario.Lie, scenario.Restore, scenario.Rebuild, scenario.Swarm,
-			scenario.Diverge)
+			scenario.Diverge, scenario.Clone, scenario.Drain)
 		for _, f := range s.Faults {
 			for _, verb := range verbs {
 				has(string(verb), f.Verb == verb)

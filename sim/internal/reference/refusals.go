@@ -59,7 +59,7 @@ func (v *Version) checkValues(values map[string]string) error {
 // checkItems refuses items that a job cannot have. Without a list of its own, it takes any.
 func (v *Version) checkItems(names []string) error {
 	switch {
-	case len(names) > 0 && !v.fansOut():
+	case len(names) > 0 && !v.fansOut() && !v.Everywhere:
 		return errors.New("the job has no items")
 	case !v.Each.Given() || v.Each.From != "":
 		return nil

@@ -417,6 +417,7 @@ var uncheckable = map[string]string{
 	"jobs-linearizable": "responses to clients are not recorded",
 	"nothing-forged":    "frames are not recorded",
 	"contained":         "what a link refuses is not recorded",
+	"workers-tracked":   "the history of a recording has no links",
 	"clocks-do-no-harm": "clock errors are not recorded",
 	"timely":            "machine and network slowdowns are not recorded",
 	"calm":              "the end of the last fault is not recorded",
