@@ -48,7 +48,7 @@ func (l *workerLife) adopt(record *orrerypb.WorkerRecord) {
 type absence struct {
 	noticedAt time.Duration // by Boot
 	inherited bool          // this leader has never seen the worker connected
-	sinceNs   int64         // when it began; 0: not computed yet
+	sinceNs   int64         // noticedAt by the cluster's time; 0: not computed yet
 	final     bool          // it is proposed that the worker be forgotten
 }
 
@@ -72,7 +72,7 @@ func (m *member) offered() []string {
 
 // recordWorkers proposes what the records of remote workers lack.
 func (d *Dispatcher) recordWorkers() {
-	if d.recordingWorkers || d.phase != dispatcherPlacing || !feature.Has(d.version, feature.WorkerLives) {
+	if d.recordingWorkers || d.stepping || d.phase != dispatcherPlacing || !feature.Has(d.version, feature.WorkerLives) {
 		return
 	}
 	var seen orrerypb.SeenWorkers
@@ -80,6 +80,10 @@ func (d *Dispatcher) recordWorkers() {
 	for _, m := range d.membersByName() {
 		if !m.remote() || m.removed() || len(seen.Workers) == maxItems {
 			continue
+		}
+		stepped := d.dateAbsence(&m.absence)
+		if stepped {
+			continue // the step has moved its record too, which the Roster may not have reported yet
 		}
 		p := d.presenceOf(m)
 		forget := len(forgotten) < forgetsPerBeat && d.mayForget(m)
@@ -106,6 +110,16 @@ func (d *Dispatcher) recordWorkers() {
 	d.propose(&orrerypb.Command{Body: &orrerypb.Command_WriteWorker{WriteWorker: write}}, workersProposed{forgotten})
 }
 
+// dateAbsence sets a.sinceNs once, and again if the cluster's time has stepped since, which it reports.
+func (d *Dispatcher) dateAbsence(a *absence) (stepped bool) {
+	sinceNs := wire.Nanos(d.clock.now().Add(a.noticedAt - d.env.Boot()))
+	stepped = a.sinceNs != 0 && time.Duration(sinceNs-a.sinceNs).Abs() > d.config.MaxClockSkew
+	if a.sinceNs == 0 || stepped {
+		a.sinceNs = sinceNs
+	}
+	return stepped
+}
+
 // presenceOf returns what the record of a worker should say. It dates an absence once that has lasted a heartbeat: a
 // link that is replaced at once is not worth an entry.
 func (d *Dispatcher) presenceOf(m *member) presence {
@@ -116,8 +130,6 @@ func (d *Dispatcher) presenceOf(m *member) presence {
 		return life.linked
 	case watched < d.config.HeartbeatEvery, a.inherited && life.recorded.awaySinceNs != 0:
 		return life.recorded
-	case a.sinceNs == 0:
-		a.sinceNs = wire.Nanos(d.clock.now().Add(-watched))
 	}
 	p := life.linked
 	if a.inherited {

@@ -76,6 +76,9 @@ func (c *transaction) setClock(command *orrerypb.SetClock) *orrerypb.Answer {
 	if c.Has(feature.Steps) {
 		c.notices().Redate(move)
 	}
+	if c.Has(feature.WorkerLives) {
+		c.accessWriter().RedateAbsences(move)
+	}
 	c.dismissEarly(now)
 	c.redateBookings(now, c.Meta.LastAtNs)
 	c.Meta.LastAtNs = now

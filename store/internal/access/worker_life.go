@@ -44,6 +44,16 @@ func (w Writer) noteWorkers(all *orrerypb.SeenWorkers) *orrerypb.Answer {
 	return answer
 }
 
+// RedateAbsences moves the start of each absence with a step of the cluster's time, so that it keeps its length.
+func (w Writer) RedateAbsences(move func(ns *int64)) {
+	for _, worker := range FindWorkers(w.Tx, "") {
+		if IsMember(worker) && worker.AwaySinceNs != 0 {
+			move(&worker.AwaySinceNs)
+			w.publishWorker(worker, placement.EventWorkerChanged)
+		}
+	}
+}
+
 func (w Writer) resignWorker(ref *orrerypb.WorkerRef) *orrerypb.Answer {
 	worker := w.admitted(ref.Name, ref.Admission)
 	if worker == nil {
