@@ -94,17 +94,17 @@ func (t *checker) checkRepeatedPings() {
 			}
 			done[command.GetRequestId()] = effective(c, n)
 			uid := command.GetPing().GetBase().GetUid()
-			equal := proto.Equal(last[uid].GetPing().GetRequest(), command.GetPing().GetRequest())
+			since := time.Duration(command.GetAtNs() - last[uid].GetAtNs())
+			repeats := since.Abs() < 30*time.Second &&
+				proto.Equal(last[uid].GetPing().GetRequest(), command.GetPing().GetRequest())
 			if !effective(c, n) {
-				if !equal {
+				if !repeats {
 					delete(last, uid)
 				}
 				continue
 			}
 			x := t.ledger().byID[orrery.ExecutionID(c.Answers[n].GetExecution())]
-			since := time.Duration(command.GetAtNs() - last[uid].GetAtNs())
-			if equal && since.Abs() < 30*time.Second && x != nil &&
-				x.cause == orrery.CausePing && !command.GetPing().GetRequest().GetLog() {
+			if repeats && x != nil && x.cause == orrery.CausePing && !command.GetPing().GetRequest().GetLog() {
 				t.violation(c.At, "a ping of %s was repeated after %v, and counted as execution %d",
 					x.job.name, since, x.id)
 			}
