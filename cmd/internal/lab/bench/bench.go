@@ -119,6 +119,12 @@ var Measurements = []Measurement{
 	{"items", "one run of 1024 items of true, or as many as --rate, beside separate runs; and how late other jobs start meanwhile", false, (*Bench).items},
 	{"remote", "start delay on a remote worker beside that on a member, near and far; and what 500 idle ones, or as many as --rate, cost each server", false, (*Bench).remote},
 	{
+		"reconnect",
+		"start delay while a remote worker's relay is frozen; elections when 500, or --rate, reconnect at once",
+		false,
+		(*Bench).reconnect,
+	},
+	{
 		"search",
 		"logs --grep over 300 archived runs whose worker is gone, and over 100 and 1000 items: requests, bytes and time",
 		false,

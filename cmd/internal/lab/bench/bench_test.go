@@ -45,6 +45,12 @@ func TestRemoteWorkersAreMeasured_long(t *testing.T) {
 		slices.ContainsFunc(r.Rows[:4], func(row Row) bool { return row.Figures[0].Value <= 0 }) {
 		t.Errorf("%v: %v", err, r)
 	}
+	defer func(usual int) { storms = usual }(storms)
+	storms = 1
+	r, err = b.Run(t.Context(), measurement(t, "reconnect"))
+	if err != nil || len(r.Rows) != 2 {
+		t.Errorf("%v: %v", err, r)
+	}
 }
 
 func TestARealClusterIsMeasured_alone(t *testing.T) {

@@ -24,11 +24,10 @@ var farSite = map[string]string{"site": "far"}
 
 // remote measures the start delay on a remote worker, and what idle ones cost.
 func (b *Bench) remote(ctx context.Context, r *Result) error {
-	if b.opts.Servers < 3 {
-		return fmt.Errorf("--servers %d: expected at least 3, so that some pass on the links to others", b.opts.Servers)
+	own, err := b.forRemoteWorkers()
+	if err != nil {
+		return err
 	}
-	own := *b
-	own.adminToken = rand.Text()
 	own.opts.Links = true
 	for _, trip := range []time.Duration{0, farTrip} {
 		if err := own.withCluster(ctx, func(c *cluster) error { return c.compareStarts(ctx, r, trip) }); err != nil {
@@ -41,6 +40,42 @@ func (b *Bench) remote(ctx context.Context, r *Result) error {
 	return own.eachRate([]int{500}, func(n int) error {
 		return own.withCluster(ctx, func(c *cluster) error { return c.measureIdleWorkers(ctx, r, n) })
 	})
+}
+
+// forRemoteWorkers returns a Bench whose clusters can admit remote workers.
+func (b *Bench) forRemoteWorkers() (*Bench, error) {
+	if b.opts.Servers < 3 {
+		return nil, fmt.Errorf("--servers %d: expected at least 3, so that some pass on the links to others",
+			b.opts.Servers)
+	}
+	own := *b
+	own.adminToken = rand.Text()
+	return &own, nil
+}
+
+// serverAfter returns another server.
+func (c *cluster) serverAfter(m *live.Member) *live.Member {
+	servers := c.live.Servers()
+	return servers[(slices.Index(servers, m)+1)%len(servers)]
+}
+
+// startRemoteWorker starts an agent at farSite, on a machine like a member's. Once it is alive, it returns all members.
+func (c *cluster) startRemoteWorker(ctx context.Context, like *live.Member, url string) ([]api.Member, error) {
+	token, err := c.workerToken(ctx)
+	if err != nil {
+		return nil, err
+	}
+	machine, err := c.live.Namesake(like)
+	if err != nil {
+		return nil, err
+	}
+	if err := machine.Start(
+		"agent", "--node-name", "remote", "--data-dir", machine.DataDir(),
+		"--connect", url, "--connect-token", token,
+	); err != nil {
+		return nil, err
+	}
+	return c.awaitWorkers(ctx, 1)
 }
 
 // workerToken creates a token that admits workers at farSite.
@@ -59,33 +94,18 @@ func (c *cluster) workerToken(ctx context.Context) (string, error) {
 
 // compareStarts runs the same load on a member and on a remote worker, both a round trip away from the leader.
 func (c *cluster) compareStarts(ctx context.Context, r *Result, trip time.Duration) error {
-	token, err := c.workerToken(ctx)
-	if err != nil {
-		return err
-	}
 	leader, err := c.live.Ready(ctx)
 	if err != nil {
 		return err
 	}
-	servers := c.live.Servers()
-	far := servers[(slices.Index(servers, leader)+1)%len(servers)]
+	far := c.serverAfter(leader)
 	c.live.Links.Disturb(
 		"distance",
 		live.Noise{Delay: live.Span{Lo: trip / 2, Hi: trip / 2}},
 		live.Pair{From: leader.Name, To: far.Name},
 		live.Pair{From: far.Name, To: leader.Name},
 	)
-	machine, err := c.live.Namesake(far)
-	if err != nil {
-		return err
-	}
-	if err := machine.Start(
-		"agent", "--node-name", "remote", "--data-dir", machine.DataDir(),
-		"--connect", far.URL(), "--connect-token", token,
-	); err != nil {
-		return err
-	}
-	members, err := c.awaitWorkers(ctx, 1)
+	members, err := c.startRemoteWorker(ctx, far, far.URL())
 	if err != nil {
 		return err
 	}
@@ -176,7 +196,7 @@ func (c *cluster) measureIdleWorkers(ctx context.Context, r *Result, n int) erro
 		return err
 	}
 	outer := ctx
-	ctx, stop := c.startIdleWorkers(ctx, n, token)
+	ctx, stop := startIdleWorkers(ctx, n, token, c.url)
 	defer stop()
 	if _, err := c.awaitWorkers(ctx, n); err != nil {
 		return errors.Join(context.Cause(ctx), err)

@@ -21,14 +21,14 @@ import (
 )
 
 // startIdleWorkers runs n remote workers in this process, until stop. The context ends if one of them fails.
-func (c *cluster) startIdleWorkers(ctx context.Context, n int, token string) (_ context.Context, stop func()) {
+func startIdleWorkers(ctx context.Context, n int, token string, url func(i int) string) (_ context.Context, stop func()) {
 	ctx, fail := context.WithCancelCause(ctx)
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() {
 			const startWithin = 5 * time.Second // heartbeats that arrive together would cost less
 			if sleep(ctx, startWithin*time.Duration(i)/time.Duration(max(n, 100))) == nil {
-				fail(runIdleWorker(ctx, fmt.Sprint("idle-", i), c.url(i), token, fail))
+				fail(runIdleWorker(ctx, fmt.Sprint("idle-", i), url(i), token, fail))
 			}
 		})
 	}
