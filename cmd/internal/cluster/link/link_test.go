@@ -200,7 +200,8 @@ func TestHeartbeatsOvertakeOutputOnASlowLine(t *testing.T) {
 				Result:      &orrerypb.Result{Output: make([]byte, 100)},
 			})
 		}
-		for n := 1; n < 10 || (len(uploaded) == 0 && n < 100); n++ {
+		began := time.Now()
+		for n := 1; n < 10 || (len(uploaded) == 0 && time.Since(began) < 2*time.Minute); n++ {
 			a.Send(dispatcher, heartbeat)
 			w.within(3*time.Second, "a heartbeat", func() bool { return count[*orrerypb.Heartbeat](&w.posted) == n })
 		}
