@@ -27,6 +27,9 @@ const (
 	// outputStallTimeout is how long a remote worker may send nothing, unless the output is followed.
 	outputStallTimeout = output.SearchTimeout + 5*time.Second
 
+	// maxWatchedRead takes a second at 64 kbit/s. A read of a chunked body returns only when its buffer is full.
+	maxWatchedRead = 8 << 10
+
 	// In JSON, a byte of output takes up to eight. A record has up to 64 KiB, and the matches of a search 1 MiB.
 	maxRecordLine  = 512 << 10
 	maxMatchesText = 10 << 20
@@ -81,10 +84,17 @@ func (o outputResponse) RelayWorker(a output.Attempt) (answered bool, err error)
 		return false, err
 	}
 	defer response.Body.Close()
+	body := watchedReader{response.Body, stalled}
 	if q.search != nil {
-		return true, c.reply(readMatches(a, response.Body, r.Limit))
+		found, err := readMatches(a, body, r.Limit)
+		c.extendDeadline(time.Minute) // a slow line may have used it up
+		return true, c.reply(found, err)
 	}
-	return true, copyOutput(c, response, watchedReader{response.Body, stalled}, r.Records)
+	err = copyOutput(c, response, body, r.Records)
+	if errors.Is(err, output.ErrEndless) {
+		_ = c.w.FlushError() // the error aborts the response, whose last line says why
+	}
+	return true, err
 }
 
 // copyOutput responds with the text or the records in a worker's response, which it reads from body.
@@ -99,11 +109,38 @@ func copyOutput(c *call, response *http.Response, body io.Reader, records bool) 
 	case records:
 		w.Header().Set("Content-Type", recordLines)
 		w.WriteHeader(response.StatusCode)
-		return readLines(body, func(e api.OutputEvent) error { return json.NewEncoder(w).Encode(checkedEvent(e)) })
+		return copyRecords(w, body, spool.MaxFile)
 	}
 	w.WriteHeader(response.StatusCode)
-	_, err := io.Copy(w, body)
-	return err
+	return copyText(w, body, spool.MaxFile)
+}
+
+// endlessLine ends an output that is cut off.
+var endlessLine = append([]byte("\n"), spool.Own(output.ErrEndless.Error())...)
+
+// copyText copies an output. At a limit in bytes it says so, and fails with [output.ErrEndless].
+func copyText(w io.Writer, body io.Reader, limit int64) error {
+	n, err := io.Copy(w, io.LimitReader(body, limit))
+	if n < limit {
+		return err
+	}
+	_, _ = w.Write(endlessLine)
+	return output.ErrEndless
+}
+
+// copyRecords is copyText for records, which count as a spool would store them.
+func copyRecords(w io.Writer, body io.Reader, limit int64) error {
+	var size int64
+	lines := json.NewEncoder(w)
+	return readLines(body, func(e api.OutputEvent) error {
+		e = checkedEvent(e)
+		size = spool.Record{Data: e.Bytes()}.From(size).Next
+		if size < limit {
+			return lines.Encode(e)
+		}
+		_ = lines.Encode(output.Event(spool.Stderr, e.At, endlessLine))
+		return output.ErrEndless
+	})
 }
 
 // watchedReader lets a timer run only while it waits for data.
@@ -115,7 +152,7 @@ type watchedReader struct {
 func (r watchedReader) Read(p []byte) (int, error) {
 	r.stalled.Reset(outputStallTimeout)
 	defer r.stalled.Stop()
-	return r.Reader.Read(p)
+	return r.Reader.Read(p[:min(len(p), maxWatchedRead)])
 }
 
 // readMatches decodes the answer of a worker to a search, and keeps at most limit lines.

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -92,6 +93,22 @@ func TestAWorkerChoosesOnlyTheTextOfItsOutput(t *testing.T) {
 		if err != nil || w.Code != 200 || !strings.Contains(text, c.want) ||
 			strings.Contains(text, "evil") || strings.Contains(text, "html") {
 			t.Errorf("%s: %v\n%s", name, err, text)
+		}
+	}
+}
+
+func TestAnEndlessAnswerOfAWorkerIsCutOffAndSaysSo(t *testing.T) {
+	const limit = 1000
+	for name, relay := range map[string]func(io.Writer, io.Reader, int64) error{
+		"text": copyText, "records": copyRecords,
+	} {
+		for lines, cut := range map[int]bool{10: false, 100 * limit: true} {
+			var got strings.Builder
+			err := relay(&got, strings.NewReader(strings.Repeat("{}\n", lines)), limit)
+			saysSo := strings.Contains(got.String(), "the output is cut off")
+			if errors.Is(err, output.ErrEndless) != cut || saysSo != cut || got.Len() > 10*limit {
+				t.Errorf("%s, %d lines: %d bytes, %v", name, lines, got.Len(), err)
+			}
 		}
 	}
 }

@@ -25,6 +25,10 @@ const (
 	maxAge     = 7 * 24 * time.Hour
 )
 
+// MaxFile is well above the size of any file with the default limits. It bounds what is accepted from other machines as
+// the output of one attempt.
+const MaxFile = 2 * maxAttempt
+
 func (l Limits) withDefaults() Limits {
 	l.Attempt = cmp.Or(l.Attempt, maxAttempt)
 	l.Total = cmp.Or(l.Total, maxTotal)

@@ -22,6 +22,11 @@ const (
 	endPollInterval        = 50 * time.Millisecond
 )
 
+// ErrEndless says that a remote worker has sent more than the output of any attempt. No retry helps.
+var ErrEndless = orrery.Errorf(orrery.Conflict,
+	"the output is cut off: its remote worker has sent more than %d MiB, which no agent keeps of an attempt",
+	spool.MaxFile>>20)
+
 // Events sends a followed output to the caller. An error of Output or End means that the caller is gone.
 type Events interface {
 	// Begin starts the response before a wait. It may be called repeatedly, or not at all.
@@ -144,17 +149,23 @@ func (f *follower) followMember() error {
 // followWorker falls back only if the worker has sent nothing: otherwise the caller would get that output twice.
 func (f *follower) followWorker() error {
 	a := f.attempt
-	received := false
+	var received int64 // as a spool would store it
 	err := f.follow(func(ctx context.Context, offset int64, each func(spool.Record) error) (spool.End, error) {
 		if err := f.reader.checkWorker(a); err != nil {
 			return spool.End{Next: offset}, err
 		}
 		return f.reader.peers.FollowOnWorker(ctx, a, f.stream, offset, func(record spool.Record) error {
-			received = true
+			received = record.From(received).Next
+			if received > spool.MaxFile {
+				return ErrEndless
+			}
 			return each(record)
 		})
 	})
-	if err == nil || received || !a.hasEnded() {
+	if received > spool.MaxFile {
+		return ErrEndless
+	}
+	if err == nil || received > 0 || !a.hasEnded() {
 		return err
 	}
 	f.endFromArchive(err)
