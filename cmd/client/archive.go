@@ -36,7 +36,7 @@ const (
 	// FlushArchive looks whether the cluster is done, less often as time passes: each look asks all members.
 	flushPoll, slowestFlushPoll = 100 * time.Millisecond, time.Second
 
-	// outputPatience is how long it waits while no output arrives: as long as a member waits for one write.
+	// outputPatience is how long it waits while no output arrives: as long as a member lets a write stand still.
 	outputPatience = 45 * time.Second
 )
 
@@ -50,7 +50,7 @@ func (c *Client) FlushArchive(ctx context.Context, progress func(Archive)) error
 	began, fewest := time.Now(), a.OutputWaiting
 	asked, advanced := began, began
 	for before := a; err == nil; a, err = c.Archive(ctx) {
-		if a.Flushing || a.OutputWaiting < fewest || a.OutputWaited < before.OutputWaited {
+		if a.Flushing || a.OutputSending || a.OutputWaiting < fewest || a.OutputWaited < before.OutputWaited {
 			fewest = a.OutputWaiting
 			advanced = time.Now()
 		}

@@ -352,6 +352,7 @@ type Archive struct {
 	WrittenAt     time.Time    `json:"written_at,omitzero"`     // when the latest file was written
 	OutputWaiting int          `json:"output_waiting,omitzero"` // number of attempts whose output waits on members; flushing does not cover it
 	OutputWaited  Duration     `json:"output_waited,omitzero"`  // how long the oldest has waited, in whole seconds
+	OutputSending bool         `json:"output_sending,omitzero"` // the member with the oldest is sending output, and none of its writes has failed lately
 	OutputMembers []string     `json:"output_members,omitzero"` // the members on which it waits
 	Unreachable   []string     `json:"unreachable,omitzero"`    // the members that cannot be asked whether output waits
 	Error         string       `json:"error,omitzero"`          // why the last write or check of the storage failed; it is retried without end

@@ -21,6 +21,7 @@ func (m *clusterMember) openRelay(context.Context) error {
 	cfg := m.relayConfig()
 	if m.cfg.Server {
 		m.relayServer = archive.NewRelayServer(m.currentArchive)
+		m.outputs.quota = archive.NewQuota(m.cfg.RemoteOutputPerDay, m.logger("archive"))
 		cfg.Self = m.name
 		cfg.Local = m.relayServer
 	}
@@ -34,7 +35,11 @@ func (m *member) relayConfig() archive.RelayConfig {
 
 // serveArchive answers another member's request for [archive.RelayPath], on a server.
 func (m *clusterMember) serveArchive(w http.ResponseWriter, r *http.Request, caller offload.Origin) {
-	m.relayServer.Serve(w, r, caller.Policy())
+	policy := caller.Policy()
+	if policy.Untrusted != "" {
+		policy.Quota = m.outputs.quota
+	}
+	m.relayServer.Serve(w, r, policy)
 }
 
 // currentArchive returns the cluster's archive on a server, or nil if there is none.

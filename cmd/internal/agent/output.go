@@ -20,6 +20,7 @@ import (
 // outputs sends the output of this member's attempts to the archive, and reads that of any member from there.
 type outputs struct {
 	bucket archive.Bucket // the archive, through a relay
+	quota  *archive.Quota // of remote workers; servers only
 	sender *offload.Sender
 	reader *offload.Reader
 
@@ -31,7 +32,7 @@ type outputs struct {
 }
 
 func (m *member) openOutputs(context.Context) (err error) {
-	notes := filepath.Join(m.cfg.DataDir, "unsent")
+	notes := filepath.Join(m.cfg.DataDir, unsentDir)
 	if m.cfg.Dev { // like the spool
 		if err := os.RemoveAll(notes); err != nil {
 			return err
@@ -133,6 +134,10 @@ func (m *member) awaitOutput(timeout time.Duration) {
 		m.beginOutputWait()
 	}
 	m.await("output to reach the archive", min(timeout, m.cfg.StopTimeout), m.outputs.sent)
+	if b := m.outputs.sender.Backlog(); b.Waiting > 0 {
+		m.log.Warn("some output reaches the archive only if the agent starts again with this data-dir: "+
+			"on a slow line, use stop: wait and a longer stop-timeout", "attempts", b.Waiting)
+	}
 }
 
 func (m *member) beginOutputWait() {
@@ -171,6 +176,7 @@ func (o *outputs) unsent() *api.UnsentOutput {
 	u.Waiting = b.Waiting
 	if b.Waiting > 0 {
 		u.Waited = api.Duration(max(0, time.Since(b.Since).Truncate(time.Second)))
+		u.Sending = b.Moving
 	}
 	if time.Since(b.DroppedAt) < 24*time.Hour {
 		u.Dropped = b.Dropped

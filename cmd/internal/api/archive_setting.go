@@ -32,6 +32,7 @@ type Archive struct {
 
 	OutputWaiting int      `json:"output_waiting,omitempty" doc:"number of attempts whose output waits on members; flushing does not cover it"`
 	OutputWaited  Duration `json:"output_waited,omitempty" doc:"how long the oldest has waited, in whole seconds"`
+	OutputSending bool     `json:"output_sending,omitempty" doc:"the member with the oldest is sending output, and none of its writes has failed lately"`
 	OutputMembers []string `json:"output_members,omitempty" doc:"the members on which it waits"`
 	Unreachable   []string `json:"unreachable,omitempty" doc:"the members that cannot be asked whether output waits"`
 

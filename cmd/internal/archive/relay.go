@@ -109,9 +109,10 @@ func (b *relay) do(ctx context.Context, q relayed) (body io.ReadCloser, err erro
 		if server == b.cfg.Self {
 			body, err = b.cfg.Local.do(ctx, q)
 		} else {
-			body, err = within(ctx, q.timeout()+relayMargin, func(ctx context.Context) (io.ReadCloser, error) {
-				return b.ask(ctx, server, q)
-			})
+			ask := func(ctx context.Context, moved func()) (io.ReadCloser, error) {
+				return b.ask(ctx, server, q, moved)
+			}
+			body, err = whileMoving(ctx, q.timeout()+relayMargin, ask)
 		}
 		if orrery.CodeOf(err) != orrery.Unavailable || errors.Is(err, ErrNoArchive) {
 			b.answered.Store(server)
@@ -136,12 +137,23 @@ func (b *relay) servers() []string {
 	return names
 }
 
-func (b *relay) ask(ctx context.Context, server string, q relayed) (io.ReadCloser, error) {
+// ask sends a request to one server, and calls moved as its data leaves.
+func (b *relay) ask(ctx context.Context, server string, q relayed, moved func()) (io.ReadCloser, error) {
 	address := fmt.Sprintf("http://member%s?name=%s&offset=%d&length=%d&after=%s",
 		RelayPath, url.QueryEscape(q.name), q.offset, q.length, url.QueryEscape(q.after))
 	request, err := http.NewRequestWithContext(ctx, q.method, address, bytes.NewReader(q.data))
 	if err != nil {
 		return nil, err
+	}
+	if len(q.data) > 0 {
+		request.GetBody = func() (io.ReadCloser, error) {
+			rest := bytes.NewReader(q.data)
+			return watchedBody{io.NopCloser(rest), func() {
+				moved()
+				reportProgress(ctx, len(q.data)-rest.Len())
+			}}, nil
+		}
+		request.Body, _ = request.GetBody()
 	}
 	response, err := b.cfg.RoundTripper(server).RoundTrip(request)
 	if err != nil {

@@ -37,8 +37,11 @@ var relayStatus = map[orrery.Code]int{
 // statusNoArchive stands for [ErrNoArchive], and statusRefused for [IsRefused].
 const statusNoArchive, statusRefused = http.StatusConflict, http.StatusLocked
 
-// Timeouts of a relayed request: a few megabytes may take long, but a reader waits for each listing.
+// How long a relayed request may stand still: storing a few megabytes takes time, but a reader waits for each listing.
 const objectTimeout, listTimeout = 45 * time.Second, 10 * time.Second
+
+// callerTimeout is the standstill after which the caller of a write has given up.
+const callerTimeout = objectTimeout + relayMargin
 
 // relayed is a member's request.
 type relayed struct {
@@ -67,6 +70,7 @@ type Policy struct {
 
 	// Untrusted names a caller whose writes are limited: one at a time, and few with those of its kind.
 	Untrusted string
+	Quota     *Quota // of such a caller; may be nil
 }
 
 // RelayServer is a server's end of the relay. It is safe for concurrent use.
@@ -125,19 +129,43 @@ func (s *RelayServer) serveWrite(w http.ResponseWriter, r *http.Request, p Polic
 	case r.ContentLength < 0 || r.ContentLength > p.MaxSize:
 		return orrery.Invalidf("write %s: expected a length of at most %d bytes", check.Quote(q.name), p.MaxSize)
 	}
-	deadline := time.Now().Add(objectTimeout + relayMargin)     // then the caller has given up
-	_ = http.NewResponseController(w).SetReadDeadline(deadline) // fails only if the connection is gone
-	ctx, cancel := context.WithDeadline(r.Context(), deadline)
-	defer cancel()
 	if p.Untrusted != "" {
-		done, err := s.limiter.take(ctx, p.Untrusted)
+		done, err := s.limiter.receive(r.Context(), p.Untrusted, r.ContentLength)
 		if err != nil {
 			return err
 		}
 		defer done()
 	}
-	q.data = make([]byte, r.ContentLength)
-	if _, err := io.ReadFull(r.Body, q.data); err != nil {
+	q.data, err = readObject(w, r)
+	if err != nil {
+		return err
+	}
+	return s.store(r.Context(), q, p)
+}
+
+// readObject reads the body of a request for as long as it keeps arriving.
+func readObject(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	control, end := http.NewResponseController(w), time.Now().Add(maxTransfer)
+	extend := func() {
+		wait := min(callerTimeout, time.Until(end))
+		_ = control.SetReadDeadline(time.Now().Add(wait)) // fails only if the connection is gone
+	}
+	extend()
+	data := make([]byte, r.ContentLength)
+	_, err := io.ReadFull(watchedBody{r.Body, extend}, data)
+	return data, err
+}
+
+// store checks and writes an object that has arrived.
+func (s *RelayServer) store(ctx context.Context, q relayed, p Policy) (err error) {
+	if p.Untrusted != "" {
+		done, err := s.limiter.write(ctx)
+		if err != nil {
+			return err
+		}
+		defer done()
+	}
+	if err := p.Quota.charge(p.Untrusted, len(q.data)); err != nil {
 		return err
 	}
 	q.name, err = p.Accept(q.name, q.data)
@@ -145,36 +173,51 @@ func (s *RelayServer) serveWrite(w http.ResponseWriter, r *http.Request, p Polic
 		return err
 	}
 	answer, err := s.do(ctx, q)
-	if err != nil {
-		return err
+	if err == nil {
+		return answer.Close()
 	}
-	return answer.Close()
+	if ctx.Err() == nil { // an outage must not use up the quota, but a write that its caller ends may still be stored
+		p.Quota.refund(p.Untrusted, len(q.data))
+	}
+	return err
 }
 
 // do carries out a request, and returns the body of its response.
 func (s *RelayServer) do(ctx context.Context, q relayed) (io.ReadCloser, error) {
-	return within(ctx, q.timeout(), func(ctx context.Context) (io.ReadCloser, error) {
-		bucket, err := s.current(ctx, false)
-		// A member that writes, or reads rows, has heard of an archive. This server may be behind.
-		if bucket == nil && err == nil && (q.method == http.MethodPut || strings.HasPrefix(q.name, RowsFolder)) {
-			bucket, err = s.current(ctx, true)
+	if q.method == http.MethodPut || q.lists() {
+		return within(ctx, q.timeout(), func(ctx context.Context) (io.ReadCloser, error) { return s.open(ctx, q) })
+	}
+	// An object is read from the storage only as fast as the caller's line takes it.
+	return whileMoving(ctx, q.timeout(), func(ctx context.Context, _ func()) (io.ReadCloser, error) {
+		body, err := s.open(ctx, q)
+		if err != nil && ctx.Err() != nil {
+			err = orrery.Errorf(orrery.Unavailable, "read %s: %v", q.name, context.Cause(ctx))
 		}
-		switch {
-		case err != nil:
-			return nil, err
-		case bucket == nil:
-			return nil, ErrNoArchive
-		case q.method == http.MethodPut:
-			return http.NoBody, bucket.Put(ctx, q.name, bytes.NewReader(q.data))
-		case q.lists() && q.after != "":
-			return listingBody(bucket.Walk(ctx, q.name, q.after))
-		case q.lists():
-			return listingBody(bucket.List(ctx, q.name))
-		case q.length > 0:
-			return bucket.GetRange(ctx, q.name, q.offset, q.length)
-		}
-		return bucket.Get(ctx, q.name)
+		return body, err
 	})
+}
+
+func (s *RelayServer) open(ctx context.Context, q relayed) (io.ReadCloser, error) {
+	bucket, err := s.current(ctx, false)
+	// A member that writes, or reads rows, has heard of an archive. This server may be behind.
+	if bucket == nil && err == nil && (q.method == http.MethodPut || strings.HasPrefix(q.name, RowsFolder)) {
+		bucket, err = s.current(ctx, true)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case bucket == nil:
+		return nil, ErrNoArchive
+	case q.method == http.MethodPut:
+		return http.NoBody, bucket.Put(ctx, q.name, bytes.NewReader(q.data))
+	case q.lists() && q.after != "":
+		return listingBody(bucket.Walk(ctx, q.name, q.after))
+	case q.lists():
+		return listingBody(bucket.List(ctx, q.name))
+	case q.length > 0:
+		return bucket.GetRange(ctx, q.name, q.offset, q.length)
+	}
+	return bucket.Get(ctx, q.name)
 }
 
 func listingBody(listed []Object, err error) (io.ReadCloser, error) {

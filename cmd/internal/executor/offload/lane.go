@@ -72,10 +72,15 @@ func (l lane) run(ctx context.Context, log *slog.Logger, send round) {
 
 // inParallel calls do for each element, and stops at the first failure.
 func inParallel[T any](ctx context.Context, all []T, do func(context.Context, T) error) error {
+	return inParallelUpTo(ctx, parallel, all, do)
+}
+
+// inParallelUpTo is [inParallel] with at most n calls at a time.
+func inParallelUpTo[T any](ctx context.Context, n int, all []T, do func(context.Context, T) error) error {
 	var taken atomic.Int64
 	var failed atomic.Pointer[error]
 	var calls sync.WaitGroup
-	for range min(parallel, len(all)) {
+	for range min(n, len(all)) {
 		calls.Go(func() {
 			for i := int(taken.Add(1)); i <= len(all) && failed.Load() == nil; i = int(taken.Add(1)) {
 				if err := do(ctx, all[i-1]); err != nil {

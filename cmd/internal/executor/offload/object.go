@@ -3,7 +3,8 @@
 //
 // An attempt's objects are output/MEMBER/ATTEMPT/FROM-TO.gz, each with the records between two offsets of its spool
 // file. The content is plain output, so that zcat prints it. Streams and times are in the extra field of the gzip
-// header, which other programs skip. Ranges overlap only if a member has forgotten what it sent, as after a power loss.
+// header, which other programs skip. Ranges overlap only if a member has forgotten what it sent, as after a power loss,
+// or cannot learn whether a long range has arrived.
 //
 // Short outputs share objects, as a request costs more than years of storing one. Such a pack is
 // output/MEMBER/packs/SHELF/FIRST-LAST-HASH.jsonl.gz, with a line of JSON for each attempt.
@@ -23,7 +24,7 @@ import (
 )
 
 const (
-	// maxText is the output after which a range ends, so that a request is short even on a slow line.
+	// maxText is the output after which a range ends on a fast line. Servers hold whole objects in memory.
 	maxText = 4 << 20
 
 	// maxTable does the same for the table of records: gzip's extra field has 64 KiB, and the last record may
@@ -77,7 +78,8 @@ func (o *object) add(r spool.Record) {
 	o.at = r.At.UnixNano()
 }
 
-func (o *object) full() bool { return len(o.text) >= maxText || len(o.table) >= maxTable }
+// full reports whether the object has some bytes of output, or can take no more records.
+func (o *object) full(text int) bool { return len(o.text) >= text || len(o.table) >= maxTable }
 
 // encode returns the object's content. The table has its own checksum, as gzip's covers only the text.
 func (o *object) encode() ([]byte, error) {

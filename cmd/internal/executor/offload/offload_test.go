@@ -2,6 +2,7 @@ package offload
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -97,6 +98,7 @@ type world struct {
 	*testing.T
 	*Sender
 	archive *memory
+	relay   archive.Bucket // through which it sends; nil: none
 	dir     string
 	spool   *spool.Dir
 	writer  *spool.Writer
@@ -137,7 +139,7 @@ func (w *world) restart(stillRuns bool) {
 		Member:  "w1",
 		Dir:     filepath.Join(w.dir, "unsent"),
 		Spool:   w.spool.Reader(),
-		Archive: w.archive,
+		Archive: cmp.Or[archive.Bucket](w.relay, w.archive),
 		Every:   time.Minute,
 		Log:     slog.New(slog.DiscardHandler),
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
@@ -69,6 +70,8 @@ func (o Origin) accept(name string, data []byte) (string, error) {
 	case o.Admission == 0: // trusted
 	case isPack:
 		_, err = decodePack(packed, data)
+	case isRange && s.to > spool.MaxFile:
+		err = fmt.Errorf("an attempt has at most %d MiB", spool.MaxFile>>20)
 	case isRange:
 		_, err = decode(s, data)
 	}

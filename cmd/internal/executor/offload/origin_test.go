@@ -32,6 +32,7 @@ func TestARemoteWorkerWritesOnlyItsOwnOutput(t *testing.T) {
 	const folder = "output/w1/42.0.1/"
 	s, good := zeros(t, 1)
 	longest, long := zeros(t, maxObject>>10)
+	beyond := span{spool.MaxFile, spool.MaxFile + s.to}
 	for why, c := range map[string]struct {
 		name string
 		data []byte
@@ -44,6 +45,7 @@ func TestARemoteWorkerWritesOnlyItsOwnOutput(t *testing.T) {
 		"any file":                 {folder + "index.html", good},
 		"a mark with content":      {folder + droppedName, good},
 		"not gzip":                 {folder + s.name(), []byte("text")},
+		"beyond any output":        {folder + beyond.name(), good},
 		"cut off":                  {folder + s.name(), good[:len(good)-1]},
 		"more than its name says":  {folder + s.name(), long},
 		"more after the last read": {folder + longest.name(), bytes.Repeat(long, 20)},

@@ -23,9 +23,8 @@ const (
 	maxCopies      = 32
 	maxCopiedBytes = 256 << 20
 
-	// maxCopy bounds the bytes that are read for one copy, whatever the archive holds. It is about twice what a spool
-	// keeps of an attempt.
-	maxCopy = 128 << 20
+	// maxCopy bounds the bytes that are read for one copy, whatever the archive holds.
+	maxCopy = spool.MaxFile
 
 	// maxNamed is how many of the problems of one output are named in a sentence.
 	maxNamed = 3

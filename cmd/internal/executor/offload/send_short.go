@@ -46,7 +46,7 @@ func (s *Sender) shortOutput(id orrery.AttemptID, r orrery.Result) (o object) {
 // sendPacks is a [round].
 func (s *Sender) sendPacks(ctx context.Context) (sent bool, next time.Time, err error) {
 	due, next := s.packer.due(time.Now())
-	return len(due) > 0, next, inParallel(ctx, due, s.sendPack)
+	return len(due) > 0, next, inParallelUpTo(ctx, s.line.current().ranges(), due, s.sendPack)
 }
 
 func (s *Sender) sendPack(ctx context.Context, d *draft) error {
@@ -58,7 +58,7 @@ func (s *Sender) sendPack(ctx context.Context, d *draft) error {
 	if os.IsNotExist(err) {
 		err = nil
 	} else if err == nil && count > 0 {
-		err = s.cfg.Archive.Put(ctx, Origin{Member: s.cfg.Member}.folder()+name.String(), bytes.NewReader(data))
+		_, err = s.line.put(ctx, Origin{Member: s.cfg.Member}.folder()+name.String(), data)
 	}
 	if err != nil && !errors.Is(err, archive.ErrNoArchive) {
 		d.failures++

@@ -1,7 +1,6 @@
 package offload
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -19,6 +18,10 @@ import (
 
 // maxWaiting bounds the attempts whose ranges wait. A full spool of the default size has about as many files.
 const maxWaiting = 250_000
+
+// maxWholeTries is how often a range that the archive may already have fails before it may be cut into shorter ones.
+// Those would overlap it, which only our own readers hide.
+const maxWholeTries = 5
 
 // SenderConfig configures a [Sender].
 type SenderConfig struct {
@@ -39,6 +42,7 @@ type Sender struct {
 	cfg           SenderConfig
 	ranges, packs lane
 	packer        *packer
+	line          line
 	checked       time.Time // when the lane of ranges last looked for dropped output
 
 	mu        sync.Mutex
@@ -54,9 +58,20 @@ type attempt struct {
 	due      time.Time // of the next range, while it runs; zero: it has ended
 	gone     bool      // some of it was dropped
 	failures int
+
+	mayBeStored bool // the archive may have the range that is being sent
 }
 
 func (a *attempt) runs() bool { return !a.due.IsZero() }
+
+// fail notes that a range was not written. If the line broke under it, the next try chooses its end again.
+func (a *attempt) fail(t transfer) {
+	a.failures++
+	a.mayBeStored = a.mayBeStored || t.mayBeStored
+	if t.interrupted && (!a.mayBeStored || a.failures >= maxWholeTries) {
+		a.sending.to = a.sending.from
+	}
+}
 
 // NewSender returns a sender that continues where an earlier one has stopped. The attempts of that one count as ended,
 // except those that are passed to Started before Run. An error says that its notes cannot be read; the
@@ -66,12 +81,13 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 	packer, packErr := newPacker(cfg.Dir, cfg.PackEvery)
 	s := &Sender{
 		cfg: cfg, ranges: newLane(), packs: newLane(), packer: packer, attempts: map[orrery.AttemptID]*attempt{},
+		line: line{archive: cfg.Archive, load: firstLoad},
 	}
 	for _, n := range notes {
 		if twice := s.attempts[n.id]; twice != nil { // after a power loss
 			s.forget(twice)
 		}
-		s.attempts[n.id] = &attempt{note: n, file: n.name()}
+		s.attempts[n.id] = &attempt{note: n, file: n.name(), mayBeStored: n.sending.to > n.sending.from}
 	}
 	return s, cmp.Or(err, packErr)
 }
@@ -131,13 +147,14 @@ type Backlog struct {
 	Since     time.Time // when the oldest began to wait; zero: none does
 	Dropped   int       // attempts whose output was dropped unsent, since the sender was created
 	DroppedAt time.Time // the latest
+	Moving    bool      // output is being sent, and no write has failed lately
 }
 
 // Backlog returns what is not in the archive.
 func (s *Sender) Backlog() Backlog {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := Backlog{Open: len(s.attempts), Dropped: s.dropped, DroppedAt: s.droppedAt}
+	b := Backlog{Open: len(s.attempts), Dropped: s.dropped, DroppedAt: s.droppedAt, Moving: s.line.isMoving()}
 	for _, a := range s.attempts {
 		if a.since != 0 {
 			b.addWaiting(1, a.since)
@@ -192,7 +209,7 @@ func (s *Sender) Run(ctx context.Context) {
 // sendRanges is a [round] that sends one range of each attempt.
 func (s *Sender) sendRanges(ctx context.Context) (sent bool, next time.Time, err error) {
 	due, next := s.due(time.Now())
-	err = inParallel(ctx, due, s.send)
+	err = inParallelUpTo(ctx, s.line.current().ranges(), due, s.send)
 	if err != nil && ctx.Err() == nil && time.Since(s.checked) > s.cfg.Every {
 		s.findDropped(due)
 		s.checked = time.Now()
@@ -226,7 +243,8 @@ func (s *Sender) send(ctx context.Context, a *attempt) error {
 	if !s.update(a, func() { was = *a }) {
 		return nil
 	}
-	o, err := s.collect(was)
+	under := s.line.current()
+	o, err := s.collect(was, under.textOfRange())
 	name, data := droppedName, []byte(nil)
 	switch code := orrery.CodeOf(err); {
 	case was.runs() && o.to == o.from && (err == nil || code == orrery.NotFound || code == orrery.Invalid):
@@ -243,8 +261,10 @@ func (s *Sender) send(ctx context.Context, a *attempt) error {
 		err = nil
 		o.ends = true
 	}
+	var sent transfer
 	if err == nil {
-		err = s.cfg.Archive.Put(ctx, Origin{Member: s.cfg.Member}.folderOf(was.id)+name, bytes.NewReader(data))
+		sent, err = s.line.put(ctx, Origin{Member: s.cfg.Member}.folderOf(was.id)+name, data)
+		s.line.adapt(under, len(o.text), sent, err)
 	}
 	if orrery.CodeOf(err) == orrery.Conflict { // the name has other content for good, so no retry helps
 		s.update(a, func() { s.drop(a, err) })
@@ -255,10 +275,9 @@ func (s *Sender) send(ctx context.Context, a *attempt) error {
 		case errors.Is(err, archive.ErrNoArchive), err == nil && o.ends:
 			s.forget(a)
 		case err != nil:
-			a.failures++
+			a.fail(sent)
 			a.waitFrom(began)
 		default:
-			o.more = o.full() || was.sending.to > was.sending.from
 			s.advance(a, o, began)
 		}
 	})
@@ -274,11 +293,15 @@ type batch struct {
 	more bool // there may be output after it
 }
 
-// collect reads the next range. It includes the end of the file only once the attempt has ended, as a supervisor that
-// takes it over writes that again. A file that has no end gets one.
-func (s *Sender) collect(a attempt) (b batch, err error) {
+// collect reads the next range: up to its end if that is chosen, or else about text bytes of output. It includes the
+// end of the file only once the attempt has ended, as a supervisor that takes it over writes that again. A file that
+// has no end gets one.
+func (s *Sender) collect(a attempt, text int) (b batch, err error) {
+	if a.sending.to > a.sending.from {
+		text = maxText
+	}
 	b.span = span{a.sending.from, a.sending.from}
-	complete := func() bool { return b.full() || (b.to > b.from && b.to == a.sending.to) }
+	complete := func() bool { return b.full(text) || (b.to > b.from && b.to == a.sending.to) }
 	err = s.cfg.Spool.Stored(a.id, b.from, func(r spool.Record) bool {
 		if !r.Ends() || !a.runs() {
 			b.add(r)
@@ -288,6 +311,7 @@ func (s *Sender) collect(a attempt) (b batch, err error) {
 	if err == nil && !a.runs() && !b.ends && !complete() {
 		b.add(spool.MissingEnd(time.Unix(0, b.at), b.to))
 	}
+	b.more = complete()
 	return b, err
 }
 
@@ -321,6 +345,7 @@ func (s *Sender) findDropped(due []*attempt) {
 func (s *Sender) advance(a *attempt, b batch, read time.Time) {
 	a.sending = span{b.to, b.to}
 	a.failures = 0
+	a.mayBeStored = false
 	if a.runs() && !b.more {
 		a.due = read.Add(s.cfg.Every)
 		a.since = 0

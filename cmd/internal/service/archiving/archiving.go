@@ -128,7 +128,10 @@ func addOutput(c *gateway.Client, members Members, flush bool, a *api.Archive) (
 			a.Unreachable = append(a.Unreachable, all[i].Name)
 		case u != nil && u.Waiting > 0:
 			a.OutputWaiting += min(u.Waiting, maxUnsent)
-			a.OutputWaited = max(a.OutputWaited, u.Waited)
+			if u.Waited >= a.OutputWaited {
+				a.OutputWaited = u.Waited
+				a.OutputSending = u.Sending
+			}
 			a.OutputMembers = append(a.OutputMembers, all[i].Name)
 		}
 	}
