@@ -214,13 +214,14 @@ function sentence({ parts, why, part }) {
     const failed = count("failed", "lost");
     const running = parts.filter(isOpen).length;
     const cancelled = count("cancelled");
-    const of = `of ${parts.length} members`;
+    const of = `of ${parts.length + (part.left_out_count ?? 0)} members`;
+    const all = part.left_out ? `${parts.length} ${of}` : `all ${parts.length} members`;
     return [
       failed ? `Failed on ${failed} ${of}.`
         : running ? `Running on ${running} ${of}.`
         : cancelled
         ? `Cancelled on ${cancelled} ${of}.`
-        : `Succeeded on all ${parts.length} members.`,
+        : `Succeeded on ${all}.`,
       null
     ];
   }
