@@ -100,7 +100,8 @@ func (m *machine) shell(ctx context.Context, script string) *exec.Cmd {
 
 // start runs a command in the background, with its output in the file log.
 func (m *machine) start(command string) {
-	cmd := m.shell(context.Background(), "exec "+command+" >>log 2>&1")
+	// The shell stays in between: nsenter stops when its own child is frozen, and does not continue with it.
+	cmd := m.shell(context.Background(), command+" >>log 2>&1; exit")
 	m.must(cmd.Start())
 	m.started.Go(func() { _ = cmd.Wait() })
 }
