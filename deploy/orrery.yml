@@ -78,8 +78,20 @@
 # that token itself, instead of connect-token-file; meant for the environment
 #connect-token: ""
 
-# CA certificates of the URL in connect (default: the system's)
+# CA certificates of the URL in connect, read for each dial (default: the system's)
 #connect-ca-file: ""
+
+# proxy for the URL in connect, not for jobs: http://USER@HOST:PORT (default: HTTPS_PROXY)
+#connect-proxy: ""
+
+# file that contains only the password of that user, read for each dial
+#connect-proxy-password-file: ""
+
+# when this remote worker stops, it drains, waits for its jobs, and gives up its key and its name
+#connect-ephemeral: false
+
+# how much of a remote worker's uplink job output may use, such as 256kbit/s; heartbeats and results are not limited (default: no limit)
+#connect-bandwidth: 0
 
 # ---- Security. Without encrypt, an agent only starts with dev, insecure or connect
 
@@ -230,6 +242,9 @@
 
 # how long outputs of up to 1 KiB may wait to share one write to the archive; longer is cheaper
 #spool-pack-every: 5s
+
+# how much compressed output this server writes to the archive for one remote worker in a day; more waits on the worker
+#remote-output-per-day: 34359738368
 
 # maximum size of the recording of this member's latest decisions, for sim replay; 0 disables it
 #recording: 67108864

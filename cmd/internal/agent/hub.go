@@ -50,8 +50,7 @@ func (m *clusterMember) openHub(context.Context) error {
 
 // isInGossip reports whether a member of the gossip owns a name.
 func (m *clusterMember) isInGossip(name string) bool {
-	info, ok := m.gossip.Member(name)
-	return ok && info.Status != actors.MemberLeft
+	return m.gossip.Claim(name).BarsWorkers()
 }
 
 // announceServers names the servers of this one's cluster to its workers.

@@ -75,6 +75,8 @@ export interface Archive {
   output_waiting?: number;
   /** how long the oldest has waited, in whole seconds */
   output_waited?: string;
+  /** the member with the oldest is sending output, and none of its writes has failed lately */
+  output_sending?: boolean;
   /** the members on which it waits */
   output_members?: Array<string>;
   /** the members that cannot be asked whether output waits */
@@ -186,6 +188,14 @@ export interface AuditRow {
   about?: string;
   /** log index of the change, as in the response to the write */
   index: number;
+  /** with the way pipeline: the run of the CI system */
+  run?: PipelineRun;
+}
+
+export interface AwayWorker {
+  name: string;
+  /** absent for the first seconds */
+  since?: string;
 }
 
 export interface BackfillJob {
@@ -690,6 +700,10 @@ export interface Execution {
   blocker?: string;
   attempts?: Array<Attempt>;
   warnings?: Array<string>;
+  /** with targets: all, the first 100 matching members that were not available when it started. A roll lists them as items instead */
+  left_out?: Array<string>;
+  /** number of all such members */
+  left_out_count?: number;
   /** the first line of output says why it failed, and the job's own output follows */
   output_has_reason?: boolean;
   /** version of the job that it runs; it follows edits until it has members */
@@ -846,6 +860,10 @@ export interface Health {
   reason?: string;
   /** set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate */
   trouble?: "disk" | "log" | "certificate";
+  /** what needs attention although the member may be healthy, such as a certificate that expires soon */
+  warning?: string;
+  /** this remote worker may fail to connect after its links break or it restarts; the warning has the cause */
+  link_at_risk?: boolean;
   /** how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance */
   clock_ahead?: string;
   /** what this server has found by comparing its state with the others; absent if nothing needs attention */
@@ -1385,6 +1403,8 @@ export interface Overview {
   no_spare?: boolean;
   /** members that do not respond */
   failed: Array<string>;
+  /** remote workers that are away as expected; they do not count as members */
+  away?: Array<AwayWorker>;
   /** servers whose log is far behind the leader's; unknown without a leader */
   behind: Array<Lag>;
   /** the state of jobs is unknown: ignore the fields below */
@@ -1496,6 +1516,15 @@ export interface Pipeline {
   claims: Record<string, string>;
   /** of the runs in this scope */
   role: "read" | "run" | "write" | "admin";
+}
+
+export interface PipelineRun {
+  /** the account that started it: actor at GitHub, user_login at GitLab */
+  actor?: string;
+  /** run_id at GitHub, pipeline_id at GitLab */
+  id?: string;
+  /** the claim sha */
+  commit?: string;
 }
 
 export interface Plan {
@@ -1811,6 +1840,20 @@ export interface RemoteWorker {
   /** the token's tags; it runs a job only if the job or its scope names one of them */
   tags: Record<string, string>;
   admitted_at: string;
+  /** the IP address from which it last connected */
+  address?: string;
+  /** absent while it is connected, and for the first seconds of an absence */
+  away_since?: string;
+  /** it is away, and that is no problem */
+  away_as_expected?: boolean;
+  /** absences up to this long are expected */
+  away_up_to?: string;
+  /** it is removed once it has been away for this long, and has no open attempt */
+  forget_after?: string;
+  /** when the first of the certificates expires that it needs to connect */
+  certificate_expires_at?: string;
+  /** the latest use of its key from two machines */
+  copy?: WorkerCopy | null;
 }
 
 export interface Rerun {
@@ -1994,6 +2037,8 @@ export interface Status {
   no_spare?: boolean;
   /** members that do not respond */
   failed: Array<string>;
+  /** remote workers that are away as expected; they do not count as members */
+  away?: Array<AwayWorker>;
   /** servers whose log is far behind the leader's; unknown without a leader */
   behind: Array<Lag>;
   /** the state of jobs is unknown: ignore the fields below */
@@ -2106,6 +2151,8 @@ export interface Token {
   tags?: Record<string, string>;
   /** with the role worker: the members that it has admitted */
   workers?: Array<string>;
+  /** with the role worker: its workers are removed once they have been away this long */
+  forget_after?: string;
 }
 
 export interface Trigger {
@@ -2146,6 +2193,8 @@ export interface UnsentOutput {
   waited: string;
   /** number of attempts whose output was dropped unsent since the agent started; 0 a day after the last */
   dropped: number;
+  /** output is being sent, and no write has failed lately */
+  sending?: boolean;
 }
 
 export interface Upcoming {
@@ -2289,6 +2338,13 @@ export interface Window {
   job?: string;
   /** with the cause skip: the last due time that is skipped; from is the first */
   last?: string;
+}
+
+export interface WorkerCopy {
+  at: string;
+  /** of the machine that was connected */
+  address?: string;
+  other_address?: string;
 }
 
 export interface Year {
