@@ -235,6 +235,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true,
 		"releaseExecution": true, "retryExecution": true, "markDone": true,
 		"runItems": true, "retryItems": true, "markItemsDone": true, "cancelItems": true,
+		"expectAbsence": true, "expectPresence": true,
 		"approveExecution": true, "rejectExecution": true,
 		"putScope": true, "deleteScope": true, "createToken": true, "revokeToken": true, "revokeTokens": true,
 		"releaseBookings": true, "discardBookings": true,

@@ -13,7 +13,7 @@ import (
 func drainRemote(c *call, m api.Member, yes bool) error {
 	err := c.client().DrainWorker(m.Name, yes)
 	if err == nil && yes && m.Remote.ForgetAfter != 0 {
-		c.warn(fmt.Sprintf("%s is forgotten once it has been away for %v, and so is this drain",
+		c.warn(fmt.Sprintf("the drain ends once %s has been away for %s, or stops with connect-ephemeral",
 			m.Name, api.FormatDays(time.Duration(m.Remote.ForgetAfter))))
 	}
 	code := orrery.CodeOf(err)
@@ -33,11 +33,18 @@ func expectAbsence(c *call) error {
 	if sent.UpTo == 0 {
 		return orrery.Invalidf("up_to: missing: expected how long the worker may be away, such as 14h")
 	}
-	name, upTo := c.r.PathValue("name"), time.Duration(sent.UpTo)
-	return c.reply(fmt.Sprintf("%s may be away for up to %v", name, upTo), c.client().ExpectAbsence(name, upTo))
+	upTo := time.Duration(sent.UpTo)
+	return setAbsence(c, upTo, "may be away for up to "+api.FormatDays(upTo))
 }
 
-func expectPresence(c *call) error {
+func expectPresence(c *call) error { return setAbsence(c, 0, "is no longer expected to be away") }
+
+// setAbsence changes the worker in the path, and responds with its name and a predicate.
+func setAbsence(c *call, upTo time.Duration, predicate string) error {
 	name := c.r.PathValue("name")
-	return c.reply(name+" is no longer expected to be away", c.client().ExpectAbsence(name, 0))
+	if m, err := c.api.member(name); err == nil && m.Remote == nil && m.Status != api.MemberLeft {
+		return orrery.Errorf(orrery.Conflict,
+			"%s is not a remote worker: while it is away, use orrery problem acknowledge member:%[1]s", name)
+	}
+	return c.reply(name+" "+predicate, c.client().ExpectAbsence(name, upTo))
 }

@@ -113,14 +113,8 @@ func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 	case owner != nil:
 		return apply.Refuse(orrery.Conflict,
 			"this key belongs to worker %s: use that node-name, or an empty data-dir", owner.Name)
-	case found.nameOwner.GetToken() == token.Id && found.nameOwner.ForgetAfterNs != 0:
-		return apply.Refuse(orrery.Conflict, "the name %s is taken until its worker has been away for %v: "+
-			"wait, choose another node-name, or free it with orrery member delete %s",
-			request.Name, time.Duration(found.nameOwner.ForgetAfterNs), found.nameOwner.Name)
 	case found.nameOwner != nil || request.NameTaken:
-		return apply.Refuse(orrery.Conflict,
-			"the name %[1]s is taken: choose another node-name, or free it with orrery member delete %[1]s",
-			request.Name)
+		return w.refuseName(request.Name, found.nameOwner, token)
 	case f.IsFull():
 		return apply.Refuse(orrery.Conflict,
 			"the cluster has %d remote workers, which is the most it admits; remove one first", f.Limit)
@@ -143,6 +137,23 @@ func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 		worker.ForgetAfterNs = token.ForgetAfterNs
 	}
 	return w.saveWorker(worker, EventWorkerAdmitted, ActionAdmitWorker)
+}
+
+// refuseName refuses a name that a worker has or, if that is nil, another member. Only the workers of the same scope
+// are named, and only their removal is advised.
+func (w Writer) refuseName(name string, owner *orrerypb.WorkerRecord, token *orrerypb.TokenRecord) *orrerypb.Answer {
+	const cure = "choose another node-name, or free it with orrery member delete"
+	switch {
+	case !w.Has(feature.WorkerLives):
+		return apply.Refuse(orrery.Conflict, "the name %s is taken: %s %[1]s", name, cure)
+	case owner.GetScope() != token.Scope:
+		return apply.Refuse(orrery.Conflict,
+			"the name %s is taken: choose another node-name; orrery member list shows who has it", name)
+	case owner.ForgetAfterNs != 0:
+		return apply.Refuse(orrery.Conflict, "the name %s is taken until its worker has been away for %v: wait, %s %s",
+			name, time.Duration(max(owner.ForgetAfterNs, owner.AwayUpToNs)), cure, owner.Name)
+	}
+	return apply.Refuse(orrery.Conflict, "the name %s is taken: %s %s", name, cure, owner.Name)
 }
 
 var (

@@ -14,9 +14,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// tokenNotice is how long before its end a status names a token.
-const tokenNotice = 14 * 24 * time.Hour
-
 // addScopes reports scopes that cannot work. It warns of scopes that do not keep their teams apart, and of tokens that
 // are about to expire.
 func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
@@ -62,19 +59,7 @@ func (r *Reporter) addScopes(c *gateway.Client, s *api.Status) error {
 	}
 	if len(c.Caller().Rights.Where(orrery.RoleAdmin)) > 0 && k.Has(feature.Scopes) {
 		tokens, _ := c.Tokens() // the other parts report a failure
-		for _, t := range tokens {
-			left := time.Until(t.ExpiresAt)
-			if t.Scope != "" && 0 < left && left < min(tokenNotice, t.ExpiresAt.Sub(t.CreatedAt)/2) {
-				cure := "create its successor with " + t.SuccessorCommand(time.Now())
-				if t.ForgetAfter != 0 {
-					cure = "after that, no worker that it forgets can return or be replaced; " + cure
-				} else if t.Role == api.RoleWorker {
-					cure = "its workers stay, and only new ones need a successor: " + t.SuccessorCommand(time.Now())
-				}
-				ending = append(ending, fmt.Sprintf("token %s of scope %s expires on %s: %s",
-					t.Name, t.Scope, t.ExpiresAt.Format(time.DateOnly), cure))
-			}
-		}
+		ending = endingTokens(tokens, time.Now())
 	}
 	for _, all := range [][]string{older, open, k.PipelineWarnings(), shared, ambiguousRoles(c, k), ending} {
 		s.Warnings = append(s.Warnings, first(all)...)

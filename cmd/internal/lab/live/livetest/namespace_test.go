@@ -72,9 +72,11 @@ func (m *machine) must(err error) {
 	}
 }
 
-// bridge gives the machine a switch, and an address on it.
+// bridge gives the machine a switch, and an address on it. Its MAC address is fixed: Linux would take the lowest among
+// its ports, so that a machine that comes or goes could cut off all others.
 func (m *machine) bridge(name, address string) {
-	m.do(fmt.Sprintf("ip link add %[1]s up type bridge; ip address add %[2]s/24 dev %[1]s", name, address))
+	m.do(fmt.Sprintf("ip link add %[1]s up address 02:00:00:00:00:01 type bridge; ip address add %[2]s/24 dev %[1]s",
+		name, address))
 }
 
 // attach returns a new machine whose eth0 is connected to a switch of m.

@@ -131,24 +131,29 @@ export function table(known, {filter, limit, showAll}, done) {
       h("thead", null, h("tr", null, ["Member", "State", "Role", "Version", "Runs", "Tags", "Executors",
         ""].map((text) => h("th", { scope: "col" }, text)))),
       h("tbody", null,
-        members.slice(0, limit).map(
-          (m) => h("tr", { "data-key": m.Name, "data-row": true },
-            h("td", { class: "name" }, h("b", { title: m.Name }, m.Name),
-              m.remote ? origin(m.remote) : h("span", { class: "soft" }, m.Addr)),
-            h("td", { class: "state" }, state(m),
-              m.draining && (m.remote || m.statusText === "alive") && [" ", badge("disabled", "drained")],
-              m.remote && absence(m.remote)),
-            h("td", { class: "part" }, role(known, m)),
-            h("td", { class: m.version !== newest && m.statusText === "alive" ? "version other" : "version" },
-              m.version ?? ""),
-            h("td", { class: "load" }, runs(known, m.Name)),
-            h("td", { class: "tags" },
-              shownTags(m).map(
-                ([name, value]) => h("span",
-                  isGranted(m, name) ? { class: "tag granted", title: "From its token" } : { class: "tag" },
-                  `${name}=${value}`))),
-            h("td", { class: "executors soft" }, (m.executors ?? []).join(", ")),
-            h("td", { class: "does" }, buttons(known, m, done)))),
+        members.slice(0, limit)
+          .map((m) =>
+                 h("tr", { "data-key": m.Name, "data-row": true },
+                   h("td", { class: "name" }, h("b", { title: m.Name }, m.Name),
+                     m.remote ? origin(m.remote) : h("span", { class: "soft" }, m.Addr)),
+                   h("td", { class: "state" }, state(m),
+                     m.draining && (m.remote || m.statusText === "alive") && [" ", badge("disabled", "drained")],
+                     m.remote && absence(m.remote)),
+                   h("td", { class: "part" }, role(known, m)),
+                   h(
+                     "td", {
+                       class: m.version !== newest && m.statusText === "alive" ? "version other" : "version",
+                       title: m.version
+                     },
+                     m.version ?? ""),
+                   h("td", { class: "load" }, runs(known, m.Name)),
+                   h("td", { class: "tags" },
+                     shownTags(m).map(
+                       ([name, value]) => h("span",
+                         isGranted(m, name) ? { class: "tag granted", title: "From its token" } : { class: "tag" },
+                         `${name}=${value}`))),
+                   h("td", { class: "executors soft" }, (m.executors ?? []).join(", ")),
+                   h("td", { class: "does" }, buttons(known, m, done)))),
         unknown.map(
           (peer) => h("tr", { "data-key": `log ${peer.node}`, "data-row": true },
             h("td", { class: "name" }, h("b", null, peer.node), h("span", { class: "soft" }, peer.address)),

@@ -30,6 +30,6 @@ export function wayIn(/** @type {RemoteWorker} */ {certificate_expires_at: expir
   return [
     expires
       && h("div", { class: left < notice ? "amber" : "soft" }, `certificate ${verb} `, time(expires, { ago: true })),
-    copy && h("div", { class: "amber" }, "key used on two machines ", time(copy.at, { ago: true })),
+    copy && h("div", { class: "amber" }, "copy of its key seen ", time(copy.at, { ago: true })),
   ];
 }
