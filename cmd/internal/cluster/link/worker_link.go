@@ -52,6 +52,8 @@ func (s *server) dialLoop() {
 		longest := maxPause
 		if !alive {
 			s.stagger.holdBack() // no other member would reach it either
+		} else if w.hasRoomForCopies() {
+			s.stagger = stagger{}
 		}
 		if link, refused := s.dial(w.ctx); refused == nil {
 			began := time.Now()

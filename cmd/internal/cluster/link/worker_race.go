@@ -102,3 +102,11 @@ func race[T any](
 		}
 	}
 }
+
+// hasRoomForCopies reports whether the line is known to be fast enough for copies, and works. A dial that has timed
+// out is then no reason to go without them, which could cost another dialTimeout on a frozen member.
+func (w *Worker) hasRoomForCopies() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.fastestDial < slowTrip && len(w.up()) > 0
+}

@@ -23,8 +23,8 @@ const (
 	minSlowProbes, maxSlowProbes = 2, 220
 
 	// A link has stalled if nothing arrives for stallAfter after a probe: TCP has repeated that twice by then. If the
-	// worker may fill its own line, the next sign of life is a credit, which takes 4 s at 64 kbit/s.
-	stallAfter, stallAfterIfBusy = time.Second, deadAfter / 2
+	// worker may fill its own line, the probe can wait behind output that is paced, or be lost with it.
+	stallAfter, stallAfterIfBusy = time.Second, 2 * time.Second
 )
 
 // reroute returns a link to replace a relayed one once that is slow or stalls, or nil once it is closed.
