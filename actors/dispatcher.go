@@ -65,6 +65,8 @@ type Dispatcher struct {
 	haveRoster       bool      // the Roster has been read
 	recordingWorkers bool      // a SeenWorkers is proposed
 
+	workerReturnedAt time.Duration // the latest returnedAt of any member; 0: none is recent
+
 	// The previous leader, which has probably failed: its session is awaited only once it was heard.
 	prevLeader string
 
@@ -451,6 +453,7 @@ func (d *Dispatcher) tick() {
 	d.checkUnplaced()
 	d.checkBoots()
 	d.recordWorkers()
+	d.checkStragglers()
 	d.checkLines()
 	d.expireTestHolds()
 	d.checkWatches()

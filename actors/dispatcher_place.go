@@ -80,7 +80,7 @@ func (m *member) tagsLost() bool { return m.roster.Tags == nil || (m.server && !
 
 // awaitsMember reports whether work for several members must wait a moment, or it might leave out a healthy one.
 func (d *Dispatcher) awaitsMember(p orrery.Placement) bool {
-	return p.Count() != 1 && (d.awaitsWorker(p) || d.awaitsTags(p))
+	return p.Count() != 1 && (d.awaitsWorker(p) || d.awaitsStragglers(p) || d.awaitsTags(p))
 }
 
 // awaitsTags reports whether a member that has just appeared would miss some work because its tags are unknown.

@@ -59,6 +59,9 @@ func (d *Dispatcher) trackAbsence(m *member, about Member) {
 		m.absence = absence{noticedAt: d.env.Boot(), inherited: true}
 	case m.remote() && m.roster.Status == MemberAlive:
 		m.absence = absence{noticedAt: d.env.Boot(), final: m.absence.final}
+	case m.remote() && about.Status == MemberAlive:
+		m.returnedAt = d.env.Boot()
+		d.workerReturnedAt = m.returnedAt
 	}
 }
 

@@ -106,3 +106,23 @@ func TestADrainInTheStateNeedsNoHelpFromTheWorker(t *testing.T) {
 		t.Error("the run still waits")
 	}
 }
+
+func TestARunOnAllWaitsForTheWorkersThatReturnFromAnOutage(t *testing.T) {
+	k := remoteHarness(t, orrery.Job{Tags: inBerlin, Targets: orrery.TargetsAll}, "w1", "w2", "w3")
+	link := func(status MemberStatus, names ...string) {
+		for _, name := range names {
+			k.listed(name).Status = status
+			k.give(MemberChanged{*k.listed(name)})
+		}
+	}
+	link(MemberFailed, "w1", "w2", "w3")
+	k.passing(20*time.Second, "m1")
+	id := k.trigger()
+	link(MemberAlive, "w1")
+	k.passing(3*time.Second, "m1", "w1")
+	link(MemberAlive, "w2")
+	k.passing(3*time.Second, "m1", "w1", "w2")
+	if x := k.execution(id); len(x.Slots) != 2 || x.AbsentCount != 1 {
+		t.Errorf("it runs on %v, and has left out %v", x.Slots, x.Absent)
+	}
+}

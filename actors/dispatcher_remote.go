@@ -25,6 +25,10 @@ const (
 	// those that must not overlap with another start have ended with its lease.
 	maxStrays = 1024
 
+	// stragglerBeats is how long after the first worker the last one returns from an outage: each pauses for up to 2 s
+	// between dials, and then needs a session.
+	stragglerBeats = 5
+
 	// maxProblem is how much is shown of what a remote worker reports about a folder.
 	maxProblem = 1000
 )
@@ -89,6 +93,37 @@ func (d *Dispatcher) awaitsWorker(p orrery.Placement) bool {
 	return slices.ContainsFunc(d.membersByName(), func(m *member) bool {
 		return m.remote() && !m.removed() && !m.confirmed && m.roster.Incarnation != 0 && m.meantFor(p)
 	})
+}
+
+// awaitsStragglers reports whether a run on all members must wait, because its remote workers are returning from an
+// outage that has cut off all of them. It would otherwise run on the first one only, and succeed.
+func (d *Dispatcher) awaitsStragglers(p orrery.Placement) bool {
+	settled := d.env.Boot() - stragglerBeats*d.config.HeartbeatEvery
+	if p.Targets != orrery.TargetsAll || d.workerReturnedAt == 0 {
+		return false
+	}
+	missing := false
+	for _, m := range d.membersByName() {
+		switch {
+		case m.removed() || !m.meantFor(p):
+		case !d.eligible(m):
+			missing = missing || m.remote()
+		case m.returnedAt == 0 || m.returnedAt <= settled:
+			return false
+		}
+	}
+	return missing
+}
+
+// checkStragglers has the queue served in each tick in which such a wait may end.
+func (d *Dispatcher) checkStragglers() {
+	if d.workerReturnedAt == 0 {
+		return
+	}
+	d.capacityFreed = true
+	if d.env.Boot()-d.workerReturnedAt >= stragglerBeats*d.config.HeartbeatEvery {
+		d.workerReturnedAt = 0
+	}
 }
 
 // meantFor reports whether the tags of some work select a member.

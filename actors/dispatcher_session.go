@@ -20,6 +20,7 @@ type member struct {
 	absence absence // of a remote worker
 
 	appearedAt time.Duration // by Boot; when this leader learned of the incarnation in roster
+	returnedAt time.Duration // by Boot; when this leader last saw the link of a remote worker come up; 0: never
 
 	incarnation uint64        // latest one heard
 	session     uint64        // 0: none
