@@ -38,5 +38,5 @@ func adviseOnAbsent(x *execution) string {
 	if len(x.Absent) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; for a member that it has left out, use orrery job run %s --item %s", x.JobName, x.Absent[0])
+	return fmt.Sprintf("; orrery execution why %d says how to run it on a member that it has left out", x.Id)
 }

@@ -20,7 +20,7 @@ func TestAMemberThatWasLeftOutGetsARunOfItsOwn(t *testing.T) {
 		t.Errorf("a notification has %v", &summary)
 	}
 	p.attention("")
-	p.answers("retry 1", "orrery job run sweep --item m3")
+	p.answers("retry 1", "orrery execution why 1")
 	p.expect("run sweep items=m3", "sweep@m3")
 	if x := p.wholeExecution(2); x.AbsentCount != 0 {
 		t.Errorf("a run for one member has left out %v", x.Absent)

@@ -173,6 +173,7 @@ func printWorkerSteps(w io.Writer, t api.Token, address string) {
 	fmt.Fprintf(w, "the token is shown only once; it admits remote workers until %s\n"+
 		"on each worker, save it as /etc/orrery/token, put this in orrery.yml, and start the agent:\n\n"+
 		"connect: %s\nconnect-token-file: /etc/orrery/token\n\n"+
+		"for a private CA, add connect-ca-file\n"+
 		"they get only the %s that name one of these tags: %s\n",
 		t.ExpiresAt.Format(time.DateOnly), connect, jobs, joinTags(t.Tags))
 }

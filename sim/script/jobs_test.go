@@ -33,7 +33,7 @@ func TestJobLikeRoundTrips(t *testing.T) {
 			def := Definition(j.Name, j, s.Starts)
 			again := Definition(j.Name, JobLike(def, cfg, s.Starts), s.Starts)
 			again.Delivery, def.Delivery = again.WithDefaults(cfg).Delivery, def.WithDefaults(cfg).Delivery
-			def.Notify = orrery.Notify{} // a scenario has its own receivers
+			def.Notify = orrery.Notify{}      // a scenario has its own receivers
 			delete(def.ExecutorConfig, "env") // its secrets
 			def.Params = nil
 			def.Triggers = nil

@@ -103,3 +103,17 @@ func TestAForgottenWorkerReturnsWithANewKey_long(t *testing.T) {
 	s.must("DELETE", "/v1/members/w1", nil)
 	w.exitsWith("was removed")
 }
+
+func TestNoPlainRetryIsAdvisedForTheJobOfADeletedWorker_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	s, token := fleet(t, "")
+	w := startWorker(t, workerConfig(t, s.api, token))
+	s.putRemote("tills", "echo begun; sleep 600", manually)
+	run := succeed(s.publicClient().Run(t.Context(), "tills"))
+	s.gets("/v1/jobs/tills/executions/"+run.ID+"/output", "begun")
+	s.must("DELETE", "/v1/members/w1", nil)
+	w.exitsWith("was removed")
+	succeed(s.publicClient().Wait(t.Context(), run))
+	s.gets("/v1/status", "its worker was deleted, and may have done the work")
+}

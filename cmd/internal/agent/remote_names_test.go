@@ -61,6 +61,7 @@ func TestANamePassesFromAMemberToARemoteWorkerAndBack_long(t *testing.T) {
 	startGuarded(t, cfgs[3])
 	allList("a member again", isAliveMember)
 	worker.logs("another member has the name")
+	s.gets("/v1/status", "another member has taken their name: w1")
 	s.succeeds("tills")
 	s.until("only the member left to delete", func() bool {
 		code, _ := s.ask("DELETE", "/v1/members/w1", nil)

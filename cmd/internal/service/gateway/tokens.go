@@ -158,7 +158,8 @@ func (c *Client) revoke(target string, w *orrerypb.WriteToken) (api.Revoked, err
 		c.Warn(
 			"",
 			"remote workers that are already admitted stay, and keep getting jobs: "+
-				api.ListNames(revoked.Workers)+"; to remove one, run orrery member delete NAME",
+				api.ListNames(revoked.Workers)+"; to remove one, run orrery member delete NAME. "+
+				"Those that are forgotten or ephemeral need another token to return",
 		)
 	}
 	return revoked, nil

@@ -62,16 +62,20 @@ func checkMembers(c *gateway.Client, view *orrerypb.JobView, names []string) err
 	if !job.FansOut() && where.Targets != orrery.TargetsAll {
 		return nil // the state refuses it
 	}
-	matching := map[string]bool{}
+	matching := map[string]api.Member{}
 	for _, m := range c.Members() {
 		if c.SeesMember(m) && where.Matches(m.Tags) {
-			matching[m.Name] = true
+			matching[m.Name] = m
 		}
 	}
 	for _, name := range names {
-		if !matching[name] {
+		m, matches := matching[name]
+		if !matches {
 			return orrery.Invalidf("item %s: expected a member that job %q matches: %s",
 				check.Quote(name), job.Name, cmp.Or(api.ListNames(slices.Sorted(maps.Keys(matching))), "there is none"))
+		}
+		if m.Status != api.MemberAlive || m.Draining {
+			c.Warn("", name+" is not available: this run waits for it, and counts for the job's overlap meanwhile")
 		}
 	}
 	return nil

@@ -114,6 +114,8 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return "it may have run before the restore; only if it has not, retry"
 	case orrery.Reason(x.GetReason()) == orrery.ReasonSilent:
 		return "its member went silent, and may have done the work; only if it has not, retry"
+	case slices.ContainsFunc(x.GetSlots(), lostWithItsWorker):
+		return "its worker was deleted, and may have done the work or still run it; only if it has not, retry"
 	case orrery.Reason(x.GetReason()) != orrery.ReasonTimeout:
 		return ""
 	}

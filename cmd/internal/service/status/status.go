@@ -155,7 +155,7 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
 	checks := []check{
 		addCatalog, addDropped, addUnreadable, addResources, addFills, r.addOutbox, addNext,
-		addOpen, addOrphans, addEarly, addBothSides, r.addScopes,
+		addOpen, addOrphans, addEarly, addBothSides, r.addScopes, addDisplaced,
 	}
 	for _, add := range append(checks, more...) {
 		if err := add(c, &s); err != nil {

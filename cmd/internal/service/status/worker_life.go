@@ -6,7 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 const (
@@ -69,9 +73,43 @@ func warnOfCertificates(s *api.Status, members []api.Member, now time.Time) {
 	})
 	var names []string
 	for _, m := range ending {
-		names = append(names, m.Name)
+		name := m.Name
+		if m.Status != api.MemberAlive {
+			name += " (as of its last link)"
+		}
+		names = append(names, name)
 	}
 	s.Warnings = append(s.Warnings, fmt.Sprintf("remote workers that cannot connect again once a certificate has "+
 		"expired, the first on %s: %s; renew the one at their connect address, or in their connect-ca-file",
 		ending[0].Remote.CertificateExpires.UTC().Format(time.DateOnly), api.ListNames(names)))
+}
+
+// addDisplaced warns of the remote workers whose name a member of the gossip has taken. No list shows them.
+func addDisplaced(c *gateway.Client, s *api.Status) error {
+	barred := map[string]bool{}
+	for _, m := range c.Members() {
+		barred[m.Name] = placement.ClaimOf(m.Remote != nil, m.Status == api.MemberLeft).BarsWorkers()
+	}
+	workers, _ := c.Workers("") // the other parts report a failure
+	var names []string
+	for _, w := range workers {
+		if barred[w.GetName()] && c.Sees(w.GetScope()) {
+			names = append(names, w.GetName())
+		}
+	}
+	if len(names) > 0 {
+		s.Warnings = append(s.Warnings, "remote workers that get no work because another member has taken their name: "+
+			api.ListNames(names)+"; make that member leave, or remove the worker with orrery member delete NAME")
+	}
+	return nil
+}
+
+// lostWithItsWorker reports whether a slot has ended because its remote worker was removed. Unlike a member that
+// leaves, that need not have stopped its attempts.
+func lostWithItsWorker(slot *orrerypb.SlotRecord) bool {
+	if len(slot.GetAttempts()) == 0 {
+		return false
+	}
+	last := slot.Attempts[len(slot.Attempts)-1]
+	return last.Admission != 0 && last.Result == nil && orrery.Reason(last.Reason) == orrery.ReasonShutdown
 }

@@ -105,6 +105,7 @@ const isGranted = (/** @type {Member} */ m, /** @type {string} */ name) => Objec
 
 /** rank puts failed members first. Remote workers come after the servers, so that hundreds of them hide none. */
 function rank(/** @type {Member} */ m) {
+  if (m.remote?.copy) return 2;
   if (m.statusText === "left" || m.remote?.away_as_expected) return 5;
   if (m.statusText === "failed") return m.remote ? 2 : 0;
   return m.server ? 1 : m.remote ? 4 : 3;
