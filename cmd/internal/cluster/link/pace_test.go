@@ -48,7 +48,8 @@ func TestOutputUsesASlowLineWithoutDelayingMessages(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a := w.connect(1, &path{perByte: 16 * time.Microsecond}) // 500 kbit/s
 		upload := func() { w.transfer(a.RoundTripper("s2"), 500_000, 0) }
-		if took := w.wantPromptWhile(a, 200*time.Millisecond, upload, upload); took > 17*time.Second {
+		// The order of goroutines varies the delay up to 0.4 s. Without pacing it is 4 s.
+		if took := w.wantPromptWhile(a, time.Second, upload, upload); took > 17*time.Second {
 			w.Errorf("what the line carries in 16 s took %v", took)
 		}
 	})
