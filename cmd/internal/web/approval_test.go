@@ -85,7 +85,7 @@ func TestARunIsApproved_long(t *testing.T) {
 		inspect(b, "approval-approved")
 	})
 	o.as(t, "the audit log", rootToken, "cluster", func(t *testing.T, b *browsertest.Tab) {
-		matches(b, ".audit", "write approved a run of release.*tested on staging.*root rejected a run of release")
+		matches(b, ".audit", "write approved an execution of release.*tested on staging.*root rejected an execution of release")
 		b.PictureOf(".audit", *pictures, "approval-audit")
 	})
 }

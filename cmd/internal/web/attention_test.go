@@ -91,7 +91,7 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		b.Fill("Note", "the NAS is being moved")
 		inspect(b, "attention-acknowledge")
 		b.Press("Acknowledge")
-		matches(b, row("missed nas-backup"), "Acknowledged by .*the NAS is being moved.*Withdraw")
+		matches(b, row("missed nas-backup"), "Acknowledged by .*the NAS is being moved.*Unacknowledge")
 		matches(b, "nav .count", "^10$")
 		b.Press("Undo")
 		matches(b, "nav .count", "^11$")

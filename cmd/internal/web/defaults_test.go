@@ -94,7 +94,7 @@ func TestFormsStartFromTheValuesInForce_long(t *testing.T) {
 		matches(b, "dialog option:checked", "7 h")
 		b.Press("Acknowledge")
 		b.Wait(`window.put === '{"note":""}'`) // with for, it would outlast a success
-		b.Press("Withdraw: report")
+		b.Press("Unacknowledge: report")
 		b.Press("Acknowledge: report")
 		holds(b, "dialog select", "")
 		browsertest.JS[string](b, `document.querySelector("dialog select").value = "24h"`)

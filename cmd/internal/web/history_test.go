@@ -19,7 +19,7 @@ func TestAHistoryThatIsCutShortSaysSo_long(t *testing.T) {
 	}
 	b := open(t, m, "jobs/report")
 	b.Says("The history is complete only since")
-	b.Says("Earlier runs are not counted")
+	b.Says("Earlier executions are not counted")
 	b.Picture(*pictures, "history-cut")
 	b.Press("More filters")
 	b.Says("4 executions")

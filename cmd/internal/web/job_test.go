@@ -241,7 +241,7 @@ params:
 	}
 	shows(b, ".history li", "by admin order=100311")
 	inspect(b, "support-history")
-	b.Fill("Find a run", "100234")
+	b.Fill("Find an execution", "100234")
 	b.Keys("\r")
 	b.Wait(`document.querySelectorAll(".history li").length === 1`)
 	inspect(b, "support-found")

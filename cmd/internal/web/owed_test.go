@@ -133,7 +133,7 @@ func TestSilentTroubleHasACure_long(t *testing.T) {
 		b.Press("Acknowledge: schedule-paused")
 		b.Press("Acknowledge")
 		b.Says("Nothing new needs attention.")
-		b.Press("Withdraw: schedule-paused")
+		b.Press("Unacknowledge: schedule-paused")
 		matches(b, "h1", "The schedule is paused")
 	}}, {"stuck, disabled and without a secret", func(m *member, b *browsertest.Tab) {
 		m.ask("PUT", "v1/secrets/sftp", `{"value":"a long password"}`)

@@ -26,7 +26,7 @@ pipelines:
 - {name: review, issuer: "https://token.actions.ci.invalid", audience: "https://orrery.example.com", role: read, claims: {repository: acme/finance}}
 `)
 	o.as(t, "admin", o.issue("finance", "admin"), "teams", func(_ *testing.T, b *browsertest.Tab) {
-		b.Says("deploy: write, for runs at token.actions.ci.invalid")
+		b.Says("deploy: write, for CI runs at token.actions.ci.invalid")
 		b.Says("shop/deploy")
 		inspect(b, "team-pipelines")
 		b.Press("Edit finance")

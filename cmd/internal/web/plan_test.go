@@ -218,7 +218,7 @@ func readsAChain(t *testing.T, m *member, b *browsertest.Tab) {
 	}
 	m.run("fetch", 1)
 	b.Wait(grid + ` === "fetch ✓ ✓, clean ✓ ✕, load ✓ gap"`)
-	b.Says("1 of 2 runs had a failure, in clean.")
+	b.Says("1 of 2 starts had a failure, in clean.")
 	wantUsable(b)
 	browsertest.JS[bool](b, `(document.querySelector(".run-grid .is-failed").click(), true)`)
 	b.Wait(`document.querySelector(".log")?.innerText.includes("disk full")`)

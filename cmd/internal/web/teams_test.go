@@ -111,25 +111,25 @@ func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	o := newOffice(t)
-	o.as(t, "run", o.issue("shop", "run"), "teams", func(_ *testing.T, b *browsertest.Tab) {
-		offers(b, "Teams, Jobs of shop")
+	o.as(t, "run", o.issue("shop", "run"), "scopes", func(_ *testing.T, b *browsertest.Tab) {
+		offers(b, "Scopes, Jobs of shop")
 		b.Says("your role: run")
 		b.Says("read everyone who logs in")
 		for page, says := range map[string]string{
-			"secrets": "Secrets are shown to those with the role write.",
-			"tokens":  "Tokens are shown to those with the role admin.",
+			"secrets": "Secrets are shown to users with the role write.",
+			"tokens":  "Tokens are shown to users with the role admin.",
 		} {
 			browsertest.JS[string](b, fmt.Sprintf(`location.hash = "#/%s"`, page))
 			b.Says(says) // and no request is refused, which the browser would log
 		}
 	})
 	o.as(t, "write", o.issue("shop", "write"), "secrets", func(_ *testing.T, b *browsertest.Tab) {
-		offers(b, "Teams, Secrets, New secret, Copy the reference to shop-github, Replace shop-github, Delete shop-github, Copy the reference to smtp")
+		offers(b, "Scopes, Secrets, New secret, Copy the reference to shop-github, Replace shop-github, Delete shop-github, Copy the reference to smtp")
 		b.Press("New secret")
 		b.Check("it is for the only team, and not for admins", `document.querySelector("dialog select").innerText.trim() === "shop" && !document.querySelector("dialog").innerText.includes("admin")`)
 	})
-	o.as(t, "admin of a team", o.issue("shop", "admin"), "teams", func(t *testing.T, b *browsertest.Tab) {
-		offers(b, "Teams, Secrets, Tokens, Jobs of shop, Edit shop")
+	o.as(t, "admin of a team", o.issue("shop", "admin"), "scopes", func(t *testing.T, b *browsertest.Tab) {
+		offers(b, "Scopes, Secrets, Tokens, Jobs of shop, Edit shop")
 		b.Press("Edit shop")
 		b.Says("No changes to shop")
 		offers(b, "Cancel, Save") // only admins of the cluster delete a team
@@ -141,31 +141,31 @@ func TestEachRoleIsOfferedWhatItMayDo_long(t *testing.T) {
 		b.Press("Save")
 		b.Says("run helpdesk")
 		b.Press("Tokens")
-		offers(b, "Teams, Secrets, Tokens, Revoke run of shop, Revoke write of shop, Revoke admin of shop")
-		b.Says("Yours cannot create others")
+		offers(b, "Scopes, Secrets, Tokens, Revoke run of shop, Revoke write of shop, Revoke admin of shop")
+		b.Says("Your token cannot create others")
 		b.Press("Revoke admin of shop")
 		b.Says("You are logged in with it.")
 	})
-	o.as(t, "admin of all", rootToken, "teams", func(_ *testing.T, b *browsertest.Tab) {
-		b.Press("New team")
+	o.as(t, "admin of all", rootToken, "scopes", func(_ *testing.T, b *browsertest.Tab) {
+		b.Press("New scope")
 		b.Says("Creates my-team")
 		b.Press("Save")
-		offers(b, "Teams, Secrets, Tokens, New team, Jobs of finance, Edit finance, Jobs of my-team, Edit my-team, Jobs of shop, Edit shop")
-		inspect(b, "teams")
+		offers(b, "Scopes, Secrets, Tokens, New scope, Jobs of finance, Edit finance, Jobs of my-team, Edit my-team, Jobs of shop, Edit shop")
+		inspect(b, "scopes")
 		b.Press("Edit my-team")
 		expectGone(o.member, b, "v1/scopes/my-team")
 		b.Press("Delete")
 		b.Press("Delete")
-		offers(b, "Teams, Secrets, Tokens, New team, Jobs of finance, Edit finance, Jobs of shop, Edit shop")
+		offers(b, "Scopes, Secrets, Tokens, New scope, Jobs of finance, Edit finance, Jobs of shop, Edit shop")
 	})
 	t.Run("without tokens", func(t *testing.T) {
 		m := start(t)
-		b := browsertest.Open(t, o.browser, m.page("teams"), m.url)
-		offers(b, "Teams, Secrets, Tokens")
+		b := browsertest.Open(t, o.browser, m.page("scopes"), m.url)
+		offers(b, "Scopes, Secrets, Tokens")
 		b.Says("first add an admin’s token")
 		b.Press("Tokens")
-		b.Says("They protect nothing while callers need none")
-		offers(b, "Teams, Secrets, Tokens")
+		b.Says("The API is still open without one")
+		offers(b, "Scopes, Secrets, Tokens")
 	})
 }
 
@@ -200,7 +200,7 @@ func TestSecretsAreSetReplacedAndDeleted_long(t *testing.T) {
 	inspect(b, "secrets")
 
 	b.Press("Replace shop-pem")
-	b.Says("The next runs of print get the new one.")
+	b.Says("The next executions of print get the new one.")
 	b.Press("Generate a key")
 	b.Check("the key can be read", `/^[0-9a-f]{48}$/.test(document.querySelector("textarea:not(.masked)").value)`)
 	b.Fill("Value", "third\n")
@@ -222,9 +222,9 @@ func TestSecretsAreSetReplacedAndDeleted_long(t *testing.T) {
 	b.Press("Cancel")
 	b.Fill("Filter secrets by name", "PEM")
 	b.Press("Delete shop-pem")
-	b.Says("their next runs will fail: print.")
+	b.Says("their next executions will fail: print.")
 	b.Press("Delete anyway")
-	b.Says("None has this in its name.")
+	b.Says("No name matches.")
 }
 
 func TestATokenIsShownOnceAndRevoked_long(t *testing.T) {
@@ -263,7 +263,7 @@ func TestATokenIsShownOnceAndRevoked_long(t *testing.T) {
 	}
 	b.Press("Revoke ci of shop")
 	b.Press("Revoke")
-	offers(b, "Teams, Secrets, Tokens, New token, Revoke nas of shop")
+	offers(b, "Scopes, Secrets, Tokens, New token, Revoke nas of shop")
 	o.until("the token is refused", func() bool { return o.statusWith(token, "GET", "v1/jobs") == 401 })
 }
 
@@ -351,19 +351,19 @@ func TestFindFindsEachKind_long(t *testing.T) {
 	})
 	o.as(t, "admin", rootToken, "", func(_ *testing.T, b *browsertest.Tab) {
 		b.Keys("/")
-		finds(b, "invoice", "job payroll, job shop-resend, team finance")
+		finds(b, "invoice", "job payroll, job shop-resend, scope finance")
 		finds(b,
 			"shop",
-			"team shop, job shop-deploy, job shop-export, job shop-resend, resource shop-db, secret shop-github",
+			"scope shop, job shop-deploy, job shop-export, job shop-resend, resource shop-db, secret shop-github",
 		)
 		inspect(b, "find")
 		finds(b, "fin-sap", "secret fin-sap")
 		b.Keys(kb.Enter)
-		offers(b, "Teams, Secrets, Tokens, New secret, Copy the reference to fin-sap, Replace fin-sap, Delete fin-sap")
+		offers(b, "Scopes, Secrets, Tokens, New secret, Copy the reference to fin-sap, Replace fin-sap, Delete fin-sap")
 
 		b.Keys("/")
 		browsertest.JS[bool](b, `((real) => Boolean(window.fetch = (url, o) => (url.includes("v1/bookings") ? Promise.reject(new TypeError()) : real(url, o))))(fetch)`)
-		finds(b, "payroll", "job payroll, team finance")
+		finds(b, "payroll", "job payroll, scope finance")
 		b.Says("Not searched: bookings. This member does not respond.")
 	})
 }

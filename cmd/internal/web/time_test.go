@@ -113,7 +113,7 @@ func plansAWindow(m *member, b *browsertest.Tab, who string) (taps int) {
 		phone.tap("Plan a pause")
 		b.Wait(`document.querySelector(".pause-form")`)
 		if browsertest.JS[bool](b, `document.querySelector(".pause-form select").value === ""`) {
-			choose(b, "Whom", "Jobs of shop")
+			choose(b, "Applies to", "Jobs of shop")
 			phone.taps += 2 // to open the list, and to choose
 		}
 		phone.tap("Later") // at 22:00
@@ -167,12 +167,12 @@ func refusesABadPause(m *member, b *browsertest.Tab) {
 	goTo(b, "calendar")
 	b.Press("New pause")
 	form := thumb{Tab: b}
-	choose(b, "Whom", "Members")
+	choose(b, "Applies to", "Members")
 	b.Fill("With the tags", "db")
-	says("“db” is no tag")
+	says("“db” is not a tag")
 	b.Fill("With the tags", "role=db")
 	says("no enabled job or member matches: members with role=db")
-	choose(b, "Whom", "Jobs")
+	choose(b, "Applies to", "Jobs")
 	form.tap("Later")
 	form.tap("Until…")
 	pick(b, "At, in UTC", "2020-01-01T00:00")
@@ -203,8 +203,8 @@ func keepsAJobsPauseToItself(m *member, b *browsertest.Tab) {
 	m.ask("POST", "v1/jobs/clean/pause?until=3d", "")
 	m.until("statements is paused", func() bool { return len(namedOf(m, api.KindPause)) == 4 })
 	goTo(b, "calendar")
-	b.Says("Paused after too many failures, until a run succeeds: statements")
-	b.Says("Skips the run of Mon 1 Mar 2100 07:00: mail")
+	b.Says("Paused after too many failures, until it succeeds: statements")
+	b.Says("Skips Mon 1 Mar 2100 07:00: mail")
 	b.Says("Paused without an end: none-*")
 	b.Check("the list has no text of the validator", `!/missing|unknown user/.test(document.body.innerText)`)
 	b.Wait(`document.querySelector(".banners").innerText.trim() === "Paused without an end: none-* (works). Resume"`)
@@ -220,7 +220,7 @@ func keepsAJobsPauseToItself(m *member, b *browsertest.Tab) {
 	b.Wait(`document.querySelector(".outlook")?.innerText.includes("Paused after too many failures")`)
 	goTo(b, "jobs/mail")
 	b.Press("Skip next")
-	b.Says("Skips the runs from Mon 1 Mar 2100 07:00 to Tue 2 Mar 2100 07:00 (skip-mail)")
+	b.Says("Skips all due times from Mon 1 Mar 2100 07:00 to Tue 2 Mar 2100 07:00 (skip-mail)")
 	inspect(b, "job-skipped")
 	b.Press("Do not skip: delete skip-mail")
 	b.Wait(`!document.querySelector(".dues .turned, .outlook .banner")`)
@@ -261,7 +261,7 @@ func importsHolidays(m *member, b *browsertest.Tab) {
 		m.t.Fatal(err)
 	}
 	upload(b, "google.ics", string(google))
-	b.Says("left out, or may be no day off")
+	b.Says("left out, or may not be a day off")
 	sheet, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().
 		String("2100-05-06;Ascension\r\n2100-05-07;Fête (half day)\r\n2100-05-17;Pentecôte\r\n")
 	upload(b, "feasts.csv", sheet)
@@ -385,5 +385,5 @@ func resumesOneOfTwo(m *member, b *browsertest.Tab) {
 	b.Press("Resume one")
 	b.Says("held by two")
 	b.Says("Another pause still holds")
-	b.Says("As configured: 0 runs")
+	b.Says("As configured: 0 executions")
 }

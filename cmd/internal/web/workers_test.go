@@ -58,7 +58,7 @@ func TestARemoteWorkerFromItsTokenToItsRemoval_long(t *testing.T) {
 	}
 	confirm("Drain till", "jobs that name them will wait")
 	b.Says("Undrain")
-	confirm("Remove till", "Its key becomes void")
+	confirm("Remove till", "Its key is revoked")
 	b.Says("its token berlin admits workers until")
 	b.Wait(`!document.querySelector(".members [data-key=till]")`)
 }

@@ -31,13 +31,13 @@ const spans = [["4h", "4 hours"], ["24h", "a day"], ["72h", "3 days"], ["168h", 
 export async function acknowledge(kind, name) {
   const note = h("input", { autocomplete: "off", autofocus: true, placeholder: "Who is on it, or a ticket" });
   const usual = span(seconds((await loadDefaults()).acknowledge_for));
-  const lasts = h("select", null, h("option", { value: "" }, `until cured; ${usual} if it continues`),
+  const lasts = h("select", null, h("option", { value: "" }, `until it is fixed, at most ${usual}`),
     spans.map(([value, text]) => h("option", { value }, `${text}, even if it returns`)));
   const done = await ask(`Acknowledge ${name}?`,
     [
-      h("p", null, kind === "job" && "This covers all that the job is listed for. ",
-        "It no longer counts as a problem, here and in alerts, and is listed with your name. " +
-          "Nothing changes about what runs."),
+      h("p", null, kind === "job" && "This covers all of the job’s problems. ",
+        "It stays listed with your name, but no longer counts here or in alerts. " +
+          "Jobs run as before."),
       h("div", { class: "fields" }, labelled("Note", note), labelled("It lasts", lasts)),
     ],
     {

@@ -44,10 +44,10 @@ export function pauseText(window) {
     [window.from, window.last].map((at) => time(at, { seconds: Date.parse(at ?? "") % 60_000 !== 0 }));
   switch (window.cause) {
     case "failures":
-      return "Paused after too many failures, until a run succeeds";
+      return "Paused after too many failures, until it succeeds";
     case "skip":
-      if (window.from === window.last) return ["Skips the run of ", first];
-      return window.active ? ["Skips the runs up to that of ", last] : ["Skips the runs from ", first, " to ", last];
+      if (window.from === window.last) return ["Skips ", first];
+      return window.active ? ["Skips all due times up to ", last] : ["Skips all due times from ", first, " to ", last];
     case "disable":
       return ["Disabled ", period(window)];
   }
@@ -80,7 +80,7 @@ export async function resumeChanges() {
   undoable("Jobs can be changed again.", async () => {
     await post("v1/pause");
     await loadOverview();
-    return "Changes of jobs are paused again.";
+    return "Job changes are paused again.";
   });
   await loadOverview();
 }

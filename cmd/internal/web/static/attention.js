@@ -16,7 +16,7 @@ export const kinds = /** @type {Record<string, [label: string, one: string, seve
   held: ["held bookings", "has held bookings", "have held bookings"],
   stuck: ["stuck", "is stuck", "are stuck"],
   failed: ["failed", "is failing", "are failing"],
-  missed: ["missed", "missed a run", "missed a run"],
+  missed: ["missed", "missed a due time", "missed a due time"],
   unplaced: ["no member", "has no member", "have no member"],
   stranded: ["stranded", "is stranded", "are stranded"],
   disabled: ["disabled in a chain", "is in a stopped chain", "are in stopped chains"],
@@ -155,7 +155,7 @@ export const dismissButton = (a, o = {}) => a.dismissible && action({
  * @param {{class?: string, not?: string}} [o]
  */
 export function acknowledgeButton(a, o = {}) {
-  const label = a.acknowledged ? "Withdraw" : "Acknowledge";
+  const label = a.acknowledged ? "Unacknowledge" : "Acknowledge";
   const [kind, name] = "job" in a ? ["job", a.job] : ["problem", a.id];
   return action({
     label,

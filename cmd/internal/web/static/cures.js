@@ -26,7 +26,7 @@ export async function dismiss({job, kind, cause, date, execution: shown, behind,
     [
       h("p", null, h("b", null, sentence(cause))),
       one && bookings > 1 && h("p", null, "That is only the latest of these bookings. The page of the job lists them."),
-      h("p", null, "The work stays undone, and is no longer listed. No job follows it. The audit log names you."),
+      h("p", null, "The work stays undone and is no longer listed. Later jobs do not run. The audit log names you."),
       h("div", { class: "fields" }, labelled("Note", note)),
       one && h("fieldset", { "aria-label": "Options" }, choice(all, `Also all other undone work of ${job}`)),
     ],

@@ -26,12 +26,12 @@ const named = 5;
 const kinds = {
   calendar: {
     title: "Calendars",
-    none: "There are no calendars. A calendar names dates, such as holidays, that jobs keep to or avoid."
+    none: "There are no calendars. A calendar names dates, such as holidays, on which jobs run or do not run."
   },
   pause:
     { title: "Pauses", none: "There are no pauses. A pause holds back jobs or members, such as during maintenance." },
   resource:
-    { title: "Resources", none: "There are no resources. A resource is a lock or a pool that jobs ask for with uses." },
+    { title: "Resources", none: "There are no resources. A resource is a lock or a pool that jobs share." },
 };
 
 /**

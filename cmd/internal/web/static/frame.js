@@ -20,7 +20,7 @@ const parts = /** @type {[string, string, string, string][]} */ ([
   ["calendar", "Calendar", "#/calendar", "M4 6h16v14H4zM4 10h16M9 3v4M15 3v4"],
   ["rehearse", "Rehearse", "#/rehearse", "M12 3a9 9 0 1 0 9 9M12 7v5l3 2M16 3l5 1-2 4"],
   ["cluster", "Cluster", "#/cluster", "M12 4v6M12 10l-6 8M12 10l6 8M12 4h.01M6 18h.01M18 18h.01"],
-  ["access", "Access", "#/teams", "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3"],
+  ["access", "Access", "#/scopes", "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3"],
 ]);
 
 const banners = h("div", { class: "banners" });
@@ -131,27 +131,27 @@ function drawZone(redraw) {
 }
 
 /**
- * drawTools draws the right end of the frame. The choice of team takes the place of the theme's button, which moves to
+ * drawTools draws the right end of the frame. The choice of scope takes the place of the theme's button, which moves to
  * the menu.
  */
 function drawTools() {
-  const choice = teamChoice();
+  const choice = scopeChoice();
   show(tools, choice || themeButton(), account(choice && themeButton()));
 }
 
-/** teamChoice selects a scope, if the user sees more than one part of the cluster. */
-function teamChoice() {
+/** scopeChoice selects a scope, if the user sees more than one part of the cluster. */
+function scopeChoice() {
   const teams = [...new Set([...me.scopes, team()])].filter(Boolean);
   const matters = teams.length > 1 || team() || (teams.length > 0 && may("read", "*"));
   return me.tokens && me.name && matters
     && h("select", {
          class: "team",
-         "aria-label": "Team",
-         title: "Show only one team",
+         "aria-label": "Scope",
+         title: "Show only one scope",
          value: team(),
          onchange: (/** @type {any} */ event) => chooseTeam(event.target.value),
        },
-      ["", ...teams].map((value) => h("option", { value, selected: value === team() }, value || "All teams")));
+      ["", ...teams].map((value) => h("option", { value, selected: value === team() }, value || "All scopes")));
 }
 
 const themeButton = () => h("button",
@@ -183,7 +183,7 @@ const keysHelp = [
   ["g a", "calendar"],
   ["g r", "rehearse a day"],
   ["g c", "cluster"],
-  ["g t", "teams, secrets and tokens"],
+  ["g t", "scopes, secrets and tokens"],
   ["j  k", "next row, previous row"],
   ["Enter", "open it"],
   ["x", "select it"],
@@ -202,7 +202,7 @@ export function help() {
 }
 
 const places = /** @type {Record<string, string>} */ (
-  { n: "#/", j: "#/jobs", e: "#/executions", a: "#/calendar", r: "#/rehearse", c: "#/cluster", t: "#/teams" });
+  { n: "#/", j: "#/jobs", e: "#/executions", a: "#/calendar", r: "#/rehearse", c: "#/cluster", t: "#/scopes" });
 
 /** soon is how long g waits for its second letter, in milliseconds. */
 const soon = 1200;

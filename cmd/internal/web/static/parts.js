@@ -86,11 +86,11 @@ const reasons = /** @type {Record<string, string>} */ ({
   deadline: "past its deadline",
   start_deadline: "too late to start",
   user: "cancelled by hand",
-  replaced: "replaced by a newer run",
-  overlap: "an earlier run had not ended",
+  replaced: "replaced by a newer execution",
+  overlap: "an earlier execution had not ended",
   queue_full: "the queue was full",
-  piled_up: "too many runs were waiting",
-  resumed: "the lost run came back",
+  piled_up: "too many executions were waiting",
+  resumed: "the lost execution came back",
   misfire: "missed its due time",
   paused: "it was due in a pause",
   disabled: "the job was disabled",
@@ -106,7 +106,7 @@ const reasons = /** @type {Record<string, string>} */ ({
   over: "the job had expired or was done",
   restored: "a backup was restored",
   unmet: "it waited too long for other jobs",
-  parameters: "its parameters did not fit",
+  parameters: "its parameters were invalid",
   results: "its results could not be read",
   incomplete: "some items are not done",
   rejected: "it was rejected",
@@ -179,7 +179,7 @@ export function strip(recent, job, most = 20) {
   const runs = (recent ?? []).slice(0, most).reverse();
   const longest = Math.max(...runs.map((run) => run.took ?? 0), 0.001);
   const bad = runs.filter(isBad).length;
-  const label = runs.length ? `The last ${runs.length} runs: ${bad ? `${bad} failed` : "none failed"}` : "No runs yet";
+  const label = runs.length ? `The last ${runs.length}: ${bad ? `${bad} failed` : "none failed"}` : "Never ran";
   const step = 6;
   return s("svg", {
     class: "strip",
@@ -262,7 +262,7 @@ export const editAddress = (kind, name) => `#/${kind}s/${encodeURIComponent(name
 
 /** sections names the page that lists each kind of definition. */
 export const sections = /** @type {Record<string, string>} */ (
-  {job: "jobs", calendar: "calendar", pause: "calendar", resource: "cluster", scope: "teams"});
+  {job: "jobs", calendar: "calendar", pause: "calendar", resource: "cluster", scope: "scopes"});
 
 /**
  * newAddress is the editor's page for a new definition.

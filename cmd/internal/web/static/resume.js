@@ -14,7 +14,7 @@ import {digits, plural} from "./time.js";
  * heldJobs lists the due times in a pause by job.
  * @param {Held} held
  */
-export const heldJobs = (held) => jobTable(["Job", "First due", "Due", "Runs"],
+export const heldJobs = (held) => jobTable(["Job", "First due", "Due", "Will run"],
   held.jobs.map(
     (one) => [one.job, time(one.first), digits(one.due),
       one.paused_by ? `held by ${one.paused_by}` : digits(one.runs)]),
@@ -29,7 +29,7 @@ export const heldWarnings = ({lost, still_held: still, schedule_paused: all}) =>
   [
     still
       && `${all ? "The pause of the whole schedule" : "Another pause"} still holds ` +
-        `${plural(still, "due time")}. What runs of them is decided when that ends.`,
+        `${plural(still, "due time")}. They are decided when it ends.`,
     lost && `${plural(lost, "due time")} will be skipped for being older than misfire_window.`,
   ].filter(Boolean),
   "odd");
@@ -49,7 +49,7 @@ export async function resume(pause) {
   const held = await get(pause ? pathOf("pause", pause, "/held") : "v1/schedule/held");
   let missed = "";
   const choices = [
-    ["", `As configured: ${plural(held.runs, "run")}`], ["skip", "Skip them"], ["once", "Run each job once"],
+    ["", `As configured: ${plural(held.runs, "execution")}`], ["skip", "Skip them"], ["once", "Run each job once"],
     ["all", "Run them all"]
   ];
   const radios = choices.map(

@@ -64,7 +64,7 @@ export async function askToRun(name, again, members) {
     job.disabled && h("p", null, "It is disabled, and stays so."),
     stopped
       && h("p", { class: "amber", role: "note" }, h("b", null, `This will not start ${stopped.joins?.join(", ")}. `),
-        "A new run begins a chain of its own. To continue the one that has stopped, retry ",
+        "A new execution starts a new chain. To continue the one that has stopped, retry ",
         h("a", {
           href: executionAddress(name, stopped.cure.execution ?? ""),
           onclick: (/** @type {Event} */ event) => /** @type {Element} */ (event.target).closest("dialog")?.close()
@@ -92,12 +92,12 @@ export async function askToRun(name, again, members) {
     does: "Run",
     preview: async () => booked()
       && h("p", { class: "soft" },
-        "This books the run, for the date of its start. " +
+        "This books an execution, for the date on which it starts. " +
           "It replaces a waiting booking with the same key."),
     act: async () => {
       if (!booked()) return start(name, { values: params.values(), date: date.value, items: items.values() });
       if (items.values().length > 0) {
-        throw new Error("A run for given items cannot be booked. Clear its start and key.");
+        throw new Error("A booking cannot choose items. Clear the start time and the key.");
       }
       return book(name, params.values(), { at: at.value, key: key.value });
     },
@@ -123,7 +123,7 @@ function listNote(job, former) {
     }
   });
   /** @type {HTMLElement} */
-  const note = h("p", null, `Its list comes from ${parents.join(" or ")}. A run by hand gets no results from there, `,
+  const note = h("p", null, `Its list comes from ${parents.join(" or ")}. Run by hand, it gets no results from there, `,
     "only what you enter here. ", parents.filter((parent) => !isWithheld(parent)).map(instead));
   return parents.length > 0 && note;
 }
@@ -157,7 +157,7 @@ async function book(job, values, query) {
     return;
   }
   toast(execution
-      ? ["This booking has its run: ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`), "."]
+      ? ["It has already started: ", h("a", { href: executionAddress(job, execution) }, `${job} ${execution}`), "."]
       : [`${job} is booked for `, time(at), "."]);
 }
 

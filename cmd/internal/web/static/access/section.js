@@ -1,4 +1,4 @@
-// What the pages of teams, secrets and tokens share: their tabs, and a list that can be narrowed by name.
+// What the pages of scopes, secrets and tokens share: their tabs, and a list that can be narrowed by name.
 
 import {get} from "../api.js";
 import {h, show} from "../dom.js";
@@ -14,7 +14,7 @@ import {digits} from "../time.js";
 
 /** tabs has each page's title, and the role that it needs. */
 const tabs = /** @type {Record<string, [title: string, role: Role]>} */ (
-  { teams: ["Teams", "read"], secrets: ["Secrets", "write"], tokens: ["Tokens", "admin"] });
+  { scopes: ["Scopes", "read"], secrets: ["Secrets", "write"], tokens: ["Tokens", "admin"] });
 
 /** listed is how many rows are shown. The filter finds the others. */
 const listed = 200;
@@ -61,13 +61,13 @@ export async function section(page, o) {
     view(all) {
       filter.hidden = (all?.length ?? 0) <= few && !filter.value && document.activeElement !== filter;
       if (!all) {
-        return empty(`${title} are shown to those with the role ${role}${team() && ` in scope ${team()}`}.`,
-          h("a", { href: "#/teams" }, "See who has which role"));
+        return empty(`${title} are shown to users with the role ${role}${team() && ` in scope ${team()}`}.`,
+          h("a", { href: "#/scopes" }, "See who has which role"));
       }
       if (!all.length) return empty(o.none);
       const some = all.filter(({ name }) => name.toLowerCase().includes(filter.value.trim().toLowerCase()));
       return [
-        some.length ? o.view(some.slice(0, listed), list.refresh) : empty("None has this in its name."),
+        some.length ? o.view(some.slice(0, listed), list.refresh) : empty("No name matches."),
         some.length > listed
           && h("p", { class: "soft" },
             `These are the first ${listed} of ${digits(some.length)}. The filter finds the others.`)
@@ -107,7 +107,7 @@ export function scopeField(role, all = scopeName("*")) {
     : ""; // a guess could give away too much
   const select = h("select", { required: true }, !first && h("option", { value: "" }, "Choose…"),
     scopes.map((value) => h("option", { value, selected: value === first }, value === "*" ? all : value)));
-  return { node: labelled("Team", select), select };
+  return { node: labelled("Scope", select), select };
 }
 
 /** nameField is for the name of something new. */

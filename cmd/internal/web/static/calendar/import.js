@@ -23,12 +23,12 @@ export async function importCalendar() {
   const files = h("input",
     { type: "file", required: true, multiple: true, autofocus: true, accept: ".ics,.ical,.json,.csv,.tsv,.txt" });
   const [name, region, except, only] =
-    ["holidays", "such as DE-BY", "words in titles, with commas", "words in titles, with commas"].map(text);
+    ["holidays", "such as DE-BY", "title words, comma-separated", "title words, comma-separated"].map(text);
   name.setAttribute("list", "calendar-names");
   const scopes = [...(may("write", "*") ? [""] : []), ...me.scopes.filter((scope) => may("write", scope))];
   const scope =
-    h("select", null, scopes.map((value) => h("option", { value, selected: value === team() }, value || "all teams")));
-  const scopeField = labelled("For", scope);
+    h("select", null, scopes.map((value) => h("option", { value, selected: value === team() }, value || "all scopes")));
+  const scopeField = labelled("Scope", scope);
   const merge = segments("It exists", [["add", "Add to its dates"], ["replace", "Replace its dates"]]);
 
   /**
@@ -178,7 +178,7 @@ function effect(change, dates, former) {
 const found = ({ years, notes, all_notes: all },
   file) => [h("p", null, `Days in ${file}: ${years.map(({ year, days }) => `${days} in ${year}`).join(", ")}.`),
   all > 0
-    && folded(`${plural(all, "entry was", "entries were")} left out, or may be no day off.`,
+    && folded(`${plural(all, "entry was", "entries were")} left out, or may not be a day off.`,
       [...notes, all > notes.length && `and ${plural(all - notes.length, "more", "more")}`])];
 
 /**

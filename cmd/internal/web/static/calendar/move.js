@@ -43,8 +43,8 @@ export function cautions(moves) {
   const all = [
     say((m) => m.once === "repeats", "has just been due, and will run again at its new time.",
       "have just been due, and will run again at their new times."),
-    say((m) => m.once === "skips", "will skip its next run, because the new time has passed.",
-      "will skip their next runs, because the new times have passed."),
+    say((m) => m.once === "skips", "will skip its next due time, because the new time has passed.",
+      "will skip their next due times, because the new times have passed."),
     say((m) => m.scope, "is applied from files: change it there too, or the next apply moves it back.",
       "are applied from files: change them there too, or the next apply moves them back."),
   ].filter(Boolean);

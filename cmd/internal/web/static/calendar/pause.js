@@ -62,18 +62,18 @@ export function definitionOf({whom, which, from, until, repeat, missed, reason},
 /** @param {string} word */
 function tag(word) {
   const [, name, value] = /^([^=]+)=(.+)$/.exec(word) ?? [];
-  if (!name) throw new Error(`“${word}” is no tag: expected a name and a value, such as role=db.`);
+  if (!name) throw new Error(`“${word}” is not a tag: expected a name and a value, such as role=db.`);
   return [name, value];
 }
 
-/** whomField offers what the user may pause. If there is a choice, none is made for them, except by the page's team. */
-function whomField() {
-  const teams = me.scopes.filter((scope) => may("write", scope)).map((scope) => [`scope:${scope}`, `Jobs of ${scope}`]);
+/** targetField offers what the user may pause. Among several, only the page's scope is preselected. */
+function targetField() {
+  const scopes = me.scopes.filter((scope) => may("write", scope)).map((scope) => [`scope:${scope}`, `Jobs of ${scope}`]);
   const all = may("write", "*")
-    ? [...teams, ["all", teams.length ? "Jobs of all teams" : "Jobs"], ["members", "Members"]]
-    : teams;
+    ? [...scopes, ["all", scopes.length ? "Jobs of all scopes" : "Jobs"], ["members", "Members"]]
+    : scopes;
   const chosen =
-    all.find(([value]) => value === `scope:${team()}`) ?? (all.length === 1 || teams.length === 0 ? all[0] : null);
+    all.find(([value]) => value === `scope:${team()}`) ?? (all.length === 1 || scopes.length === 0 ? all[0] : null);
   return h("select", { required: true, autofocus: true }, !chosen && h("option", { value: "" }, "Choose…"),
     all.map((one) => h("option", { value: one[0], selected: one === chosen }, one[1])));
 }
@@ -83,7 +83,7 @@ export function planPause() {
   const inZone = zone.of();
   const today = fields(Date.now(), inZone).date;
   const tonight = `${wallClock(Date.now(), inZone) < `${today}T${evening}` ? today : addDays(today, 1)}T${evening}`;
-  const whom = whomField();
+  const whom = targetField();
   const text = (/** @type {string} */ placeholder) =>
     h("input", { placeholder, autocomplete: "off", autocapitalize: "none", spellcheck: "false" });
   const [jobs, tags, reason] =
@@ -94,7 +94,7 @@ export function planPause() {
   const until =
     h("input", { type: "datetime-local", required: true, value: `${addDays(tonight.slice(0, 10), 1)}T06:00` });
   const missed = segments(
-    "Missed runs, afterwards", [["", "Job’s rule"], ["skip", "Skip"], ["once", "Run once"], ["all", "Run all"]]);
+    "Missed due times", [["", "Job’s rule"], ["skip", "Skip"], ["once", "Run once"], ["all", "Run all"]]);
   tags.required = true;
 
   /** asked are the fields that only some answers need. */
@@ -140,7 +140,7 @@ export function planPause() {
     h(
       "div",
       { class: "pause-form", oninput: arrange },
-      h("div", { class: "pair" }, labelled("Whom", whom), jobsField, tagsField),
+      h("div", { class: "pair" }, labelled("Applies to", whom), jobsField, tagsField),
       begins.node,
       fromField,
       lasts.node,
@@ -181,8 +181,8 @@ async function preview(answers, inZone) {
   return h("div", { class: "pause-effect" },
     h("p", null, h("b", null, pauseText(window), repeat && `, and then ${repeat}`, ". "),
       whom === "members" ? "Nothing starts on these members meanwhile."
-        : !until         ? "Nothing of these jobs starts until somebody resumes it."
-                         : !held?.due && "No due time falls into it."),
+        : !until         ? "These jobs do not start until somebody ends the pause."
+                         : !held?.due && "No job is due during it."),
     held && held.due > 0
       && h("details", null,
         h("summary", null,

@@ -30,7 +30,7 @@ function view(a) {
     ["Last written", a.written_at ? time(a.written_at) : "never"],
     ["Waiting", `${a.waiting} executions and audit entries`],
     ["Waiting output", output || (a.unreachable ? "none known" : "none")],
-    ["Cannot be asked", a.unreachable && members(a.unreachable)],
+    ["No answer from", a.unreachable && members(a.unreachable)],
     ["Error", a.error && h("span", { class: "amber" }, a.error)],
   ];
   return h("dl", { class: "facts" },

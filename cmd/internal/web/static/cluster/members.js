@@ -129,7 +129,7 @@ export function table(known, {filter, limit, showAll}, done) {
   const unknown = (known.peers ?? []).filter((peer) => !known.members.some((m) => m.Name === peer.node));
   return [
     h("table", { class: "members" },
-      h("thead", null, h("tr", null, ["Member", "State", "Role", "Version", "Runs", "Tags", "Executors",
+      h("thead", null, h("tr", null, ["Member", "State", "Role", "Version", "Running", "Tags", "Executors",
         ""].map((text) => h("th", { scope: "col" }, text)))),
       h("tbody", null,
         members.slice(0, limit)
@@ -373,7 +373,7 @@ function removeWorker(known, { Name: name }, done) {
       const confirmed = await confirm(`Remove ${name}?`,
         [
           h("p", null,
-            "Its key becomes void, and it gets no more jobs. To return, it needs an empty data-dir and a valid token."),
+            "Its key is revoked, and it gets no more jobs. To return, it needs an empty data-dir and a valid token."),
           n > 0
             && h("p", { class: "warns" },
               `Running there, and will be lost: ${plural(n, "execution")}. To avoid that, drain it first.`),

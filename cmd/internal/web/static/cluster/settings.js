@@ -17,29 +17,29 @@ const megabyte = 1 << 20;
 /** known lists the settings with their labels, kinds and descriptions. */
 const known = /** @type {[string, string, Kind, string][]} */ ([
   ["zone", "Time zone", "text", "for jobs that set none"],
-  ["misfire_after", "Missed after", "span", "older due times follow the job’s misfire rule"],
-  ["lost_after", "Lost after", "span", "a member silent for longer loses its running jobs"],
+  ["misfire_after", "Missed after", "span", "a job that would start later than this follows its misfire rule"],
+  ["lost_after", "Lost after", "span", "if a member is silent this long, its executions count as lost"],
   ["heartbeat_every", "Heartbeat", "span", "how often members report to the leader"],
-  ["max_clock_skew", "Clock skew", "span", "a clock that is further from the median is reported as wrong"],
+  ["max_clock_skew", "Clock skew", "span", "a clock is reported if it is this far from the cluster’s median"],
   [
-    "history_max_age", "Keep failures for", "span",
-    "and misses and repairs. Of other runs a job keeps only its latest, no longer than this. " +
-      "A job’s own history limits all"
+    "history_max_age", "Keep history for", "span",
+    "failures, misses and repairs are kept this long. Successes go sooner if a job runs often. " +
+      "A job that sets history keeps only that many"
   ],
   [
     "history_max_bytes", "Keep history up to", "megabytes",
-    "for all jobs together; the oldest successes of the jobs with most go first"
+    "for all jobs together. When it is full, the largest histories lose their oldest successes"
   ],
-  ["requests_max_age", "Repeated writes for", "span", "how long repeated writes are recognized"],
-  ["requests_kept", "Repeated writes up to", "count", "number of responses kept for this"],
+  ["requests_max_age", "Remember requests for", "span", "a request that is repeated within this time counts once"],
+  ["requests_kept", "Requests remembered", "count", "beyond this number, the oldest are forgotten"],
   ["compat", "Compatibility", "text", "dkron applies Dkron’s rules to jobs that do not set compat"],
   ["dkron_placement", "Dkron’s placement", "yes", "jobs whose tags have no count run on every matching member"],
-  ["notify_before", "Webhooks at start", "yes", "the webhooks in the members’ configuration"],
-  ["notify_after", "Webhooks at end", "ends", "the same webhooks"],
+  ["notify_before", "Webhooks at start", "yes", "call the members’ webhooks when an execution starts"],
+  ["notify_after", "Webhooks at end", "ends", "call them when it ends"],
   [
     "notify_when", "Notify people of", "list",
-    "unless a job or its team chooses others. Only a job can turn off late. " +
-      "Stuck runs are reported only with the default choice"
+    "unless a job or its scope chooses other events. Only a job can turn off “late”. " +
+      "Stuck executions are reported only with the default choice"
   ],
 ]);
 

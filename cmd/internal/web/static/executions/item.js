@@ -17,8 +17,8 @@ const standings = /** @type {Record<string, string>} */ ({
   awaited: "it follows once it has succeeded in the job before this one",
   away: "it was absent when the roll started",
   left: "this repair has left it out",
-  let_go: "a person has let it go",
-  stop_after: "failures had stopped the run",
+  let_go: "a person has skipped it",
+  stop_after: "failures had stopped the execution",
 });
 
 /**
@@ -86,5 +86,5 @@ function markDone(x) {
 
 /** @param {Execution} x */
 const skip = (x) => ask(`Skip ${nameOf(x)}?`,
-  h("p", null, "The run no longer needs it to succeed, and no job runs for it. The others stay as they are."),
+  h("p", null, "The execution can succeed without it, and later jobs leave it out. The others stay as they are."),
   { does: "Skip", act: () => repair(x.job_name, `${x.id}/items:done`, { skip: true }) });

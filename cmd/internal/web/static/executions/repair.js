@@ -160,7 +160,7 @@ export async function markDone(x) {
   const results = valueLines("Results to hand on");
   return ask(`Mark execution ${x.group} of ${x.job_name} as done?`,
     [
-      h("p", null, "It counts as a success without running, and jobs that wait for one follow. The record names you."),
+      h("p", null, "It counts as a success without running, and the jobs after it start. The history names you."),
       x.approval && x.approval.state !== "approved"
         && mistakes(["Nobody has approved it. The audit log will say that you bypassed the approval."], "odd"),
       await neverStarted(x),

@@ -34,7 +34,7 @@ const pages = [
   ["Rehearse a day", "#/rehearse"],
   ["Cluster", "#/cluster"],
   ["New resource", newAddress("resource"), "write"],
-  ["Teams", "#/teams"],
+  ["Scopes", "#/scopes"],
   ["Secrets", "#/secrets", "write"],
   ["Tokens", "#/tokens", "admin"],
 ];
@@ -59,7 +59,7 @@ export function searcher(closed) {
       calendars: definitions("calendar", closed),
       pauses: definitions("pause", closed),
       resources: definitions("resource", closed),
-      teams: definitions("scope", closed),
+      scopes: definitions("scope", closed),
       secrets: secrets(closed),
     };
     /** @type {string[]} */
@@ -81,9 +81,9 @@ export function searcher(closed) {
       : [];
     const hits = ranked([...found.flat(), ...execution, ...places], lower);
     for (const [reason, what] of failures) notes.push(`Not searched: ${what.join(", ")}. ${reason}`);
-    if (hits.length > listed) notes.push(`These are the first ${listed}. Type on to see others.`);
+    if (hits.length > listed) notes.push(`These are the first ${listed}. Type more to narrow them down.`);
     if (!hits.length && !failures.size) {
-      notes.unshift("No name, description, owner, command or key of a booking has this.");
+      notes.unshift("No name, description, owner, command or booking key matches.");
     }
     return { hits: hits.slice(0, listed), notes };
   };
@@ -175,7 +175,7 @@ async function definitions(kind, signal) {
     text: name,
     about: definition.description,
     ...(kind === "scope"
-        ? { kind: "team", address: `#/teams?${new URLSearchParams({ name })}` }
+        ? { kind: "scope", address: `#/scopes?${new URLSearchParams({ name })}` }
         : { kind, address: editAddress(kind, name) }),
   }));
 }

@@ -19,7 +19,7 @@ const listed = 10;
 const largestPage = 500;
 
 const again = (/** @type {string} */ who) =>
-  `${who} again with today’s definition. Values that were missing in a call or a message are read from its body again.`;
+  `${who} again with today’s definition. Missing values are read again from the body of the call or message.`;
 
 /**
  * bookings is hidden while none has failed or waits.

@@ -115,7 +115,7 @@ function forecast({ job, by, expected, late, culprit, path = [], unknown = [] })
 function chainRuns(page, name, when) {
   /** @type {ReturnType<typeof panel>} */
   const part = panel({
-    title: "Runs of the chain",
+    title: "History of the chain",
     signal: page.signal,
     class: "chain-runs",
     when,
@@ -125,7 +125,7 @@ function chainRuns(page, name, when) {
       return [
         h("p", null, summary(all)), h("div", { class: "scroll", tabindex: -1 }, grid(all, name, zone.of())),
         h("p", { class: "soft below" }, legend(),
-          all.by_date && h("span", null, "Each cell is the latest run for its date."),
+          all.by_date && h("span", null, "Each cell is the latest execution for its date."),
           all.cut && `These are the nearest ${plural(all.jobs.length, "job")}.`)
       ];
     },
@@ -144,7 +144,7 @@ const failed = (state) => state === "failed" || state === "lost";
  * @param {Grid} all
  */
 export function summary({jobs, runs, by_date}) {
-  const unit = by_date ? "date" : "run";
+  const unit = by_date ? "date" : "start";
   const bad = runs.filter((run) => Object.values(run.executions).some(({ state }) => failed(state))).length;
   const repeated =
     runs.some((run) => Object.values(run.executions).some(({ earlier }) => earlier)); // an earlier one may have failed
@@ -171,7 +171,7 @@ function columnOf(run, inZone) {
   return {
     run,
     key: run.date ?? run.root,
-    name: run.date ? `for ${dateName(run.date)}` : `run of ${when(at, inZone)}`,
+    name: run.date ? `for ${dateName(run.date)}` : `started ${when(at, inZone)}`,
     number,
     month,
     below: run.date ? weekday : clock(at, inZone, false),
@@ -223,7 +223,8 @@ function cell(row, run, of) {
     });
   }
   const [sign, word] = stateLabel(x.state);
-  const facts = [word, reasonText(x), x.took && span(x.took), x.earlier && `after ${plural(x.earlier, "earlier run")}`];
+  const facts =
+    [word, reasonText(x), x.took && span(x.took), x.earlier && `after ${plural(x.earlier, "earlier execution")}`];
   const text = `${of}: ${facts.filter(Boolean).join(", ")}`;
   return h("a", {
     class: `is-${x.state}`,

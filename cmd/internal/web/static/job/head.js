@@ -156,13 +156,12 @@ function sentence({ job, runs, isCut, last, failing, attention }) {
     "Running for ", lasting(open.started_at), open.node_name && ` on ${open.node_name}`,
     open.progress && `: ${open.progress.text}`, ". ", how && [how, "."]
   ];
-  const uncounted = isCut ? "The cluster’s state has no run of it" : "Never ran";
-  const none = job.success_count || job.error_count ? "No recent run is kept" : uncounted;
+  const none = job.success_count || job.error_count || isCut ? "No recent execution is kept" : "Never ran";
   return [
     trouble && h("span", { class: "bad" }, `It ${predicate(trouble)}. `),
     running ?? [how ?? none, ahead(job, Boolean(latest && isBad(latest))), "."],
     failed > (failing?.failures ?? 0) && ended.length > 1
-      && ` ${failed === ended.length ? "All" : failed} of the last ${ended.length} runs failed.`,
+      && ` ${failed === ended.length ? "All" : failed} of the last ${ended.length} executions failed.`,
     last?.state === "queued"
       && h("span", { class: "amber" }, ` Waiting since `, time(last.created_at), waits && `: ${waits}`, "."),
     last?.state === "skipped"
@@ -227,7 +226,7 @@ async function remove(job) {
     },
       h("h2", null, `Delete ${name}?`),
       h("p", null,
-        "All its versions are deleted too. Running attempts continue; waiting runs, items, retries and " +
+        "All its versions are deleted too. Running attempts continue; waiting executions, items, retries and " +
           "held bookings are cancelled. To keep the job, disable it instead."),
       h("label", null, h("span", null, "Type ", h("code", null, name), " to confirm"), field),
       h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"), does));

@@ -95,7 +95,7 @@ async function backfill(job) {
     { dry_run: dry });
   ask(`Backfill ${job.name}`,
     [
-      h("p", null, "Runs the due times of past dates, with today’s definition. Regular runs go first."),
+      h("p", null, "Runs the due times of past dates, with today’s definition. Scheduled executions go first."),
       h("div", { class: "bar" }, labelled("First date", from), labelled("Last date", to),
         labelled("At once", parallel)),
       params.node,
@@ -106,7 +106,7 @@ async function backfill(job) {
       does: "Backfill",
       act: () => send(false),
       preview: async () => (await send(true))
-        .map((one) => h("p", null, h("b", null, `${plural(one.total, "run")} of ${one.job}`), ", due ",
+        .map((one) => h("p", null, h("b", null, `${plural(one.total, "execution")} of ${one.job}`), ", due ",
                time(one.first, { seconds: false }), one.total > 1 && [" to ", time(one.last, { seconds: false })])),
     });
 }
@@ -118,8 +118,8 @@ function progress({ job, total, waiting, running, failed }) {
     const also = h("input", { type: "checkbox" });
     ask(`Cancel the backfill of ${job}?`,
       [
-        h("p", null, "Runs that wait will not start."),
-        h("fieldset", { "aria-label": "Options" }, choice(also, "Also stop those that run"))
+        h("p", null, "Waiting executions will not start."),
+        h("fieldset", { "aria-label": "Options" }, choice(also, "Also stop the running ones"))
       ],
       {
         does: "Cancel the backfill",

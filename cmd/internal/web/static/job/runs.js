@@ -54,7 +54,7 @@ export function chart(runs, job) {
       class: "runs",
       viewBox: `0 0 400 ${height + 14}`,
       role: "group",
-      "aria-label": `The last ${runs.length} runs: ${failed || "none"} failed`
+      "aria-label": `The last ${runs.length} executions: ${failed || "none"} failed`
     },
       median !== null && s("line", {
         x1: 0,

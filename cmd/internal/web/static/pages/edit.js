@@ -195,7 +195,7 @@ function form(page, subject, began) {
     if (!(await confirm(`Delete ${subject.name}?`,
           [
             "All its versions are deleted too.",
-            subject.kind === "pause" && " To choose what becomes of missed runs, resume it first."
+            subject.kind === "pause" && " To choose what becomes of missed due times, resume it first."
           ],
           "Delete", { danger: true }))) {
       return;

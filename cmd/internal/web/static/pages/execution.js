@@ -51,7 +51,7 @@ const causes = /** @type {Record<string, string>} */ ({
   catch_up: "Its schedule, caught up",
   manual: "Run by hand",
   chain: "Another job has ended",
-  backfill: "Run by hand for the past",
+  backfill: "A backfill",
   boot: "Its member has started",
   booking: "A booking",
   repair: "A repair",
@@ -257,7 +257,7 @@ function head(loaded, id, around) {
     h("div", null,
       h("p", { class: "trail" }, h("a", { href: jobAddress(job) }, job),
         h("span", { class: "soft" }, `execution ${id}`), badge(open ? (parts.find(isOpen) ?? part).state : part.state),
-        neighbour(around?.before[0], "‹", "Previous run"), neighbour(around?.next[0], "›", "Next run")),
+        neighbour(around?.before[0], "‹", "Previous execution"), neighbour(around?.next[0], "›", "Next execution")),
       h("h1", null, first),
       why?.output
         && h("pre", { class: "last-words" },
@@ -398,7 +398,7 @@ function facts({ part, parts }, around) {
         && h("a", { href: jobAddress(job, `?tab=versions&version=${part.job_version}`) }, `version ${part.job_version}`)
     ],
     [
-      "Nearby runs",
+      "Nearby executions",
       around && around.before.length + around.next.length > 0
         && strip([...around.next].reverse().concat(
                    part.state === "skipped" ? [] : runsOf([part]), around.before.slice(0, 19 - around.next.length)),

@@ -75,14 +75,15 @@ export function open(page) {
       show(chartBody, !lastRuns.hidden && [
         chart(runs, name),
         since && runs.length < 20
-          && h("p", { class: "soft gaps" }, "Earlier runs are not counted: some are no longer kept.")
+          && h("p", { class: "soft gaps" }, "Earlier executions are not counted: some are no longer kept.")
       ]);
       return head(summary, () => top.refresh());
     },
   });
 
   const chartBody = h("div", { class: "body" });
-  const lastRuns = h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Last runs")), chartBody);
+  const lastRuns =
+    h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Latest executions")), chartBody);
   /** @type {ReturnType<typeof panel>} */
   const due = panel({
     title: "Due next",

@@ -29,7 +29,7 @@ const scrolled = 1000;
 
 /** sorts are the columns with their API names; the last item is true if the highest come first. */
 const sorts = /** @type {[string, string, string][]} */ ([
-  ["Name", "name", "ASC"], ["Schedule", "schedule", "ASC"], ["Runs", "error_count", "DESC"],
+  ["Name", "name", "ASC"], ["Schedule", "schedule", "ASC"], ["History", "error_count", "DESC"],
   ["Last", "last_run", "DESC"], ["Next", "next", "ASC"], ["Owner", "owner", "ASC"]
 ]);
 

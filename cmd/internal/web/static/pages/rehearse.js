@@ -107,7 +107,7 @@ export async function open(page) {
       h("header", { class: "head" },
         h("div", null, h("h1", null, "Rehearse a day"),
           h("p", { class: "soft" },
-            "See which runs will be late, missed or skipped. No job is started and nothing is changed."))),
+            "See which executions will be late, missed or skipped. No job is started and nothing is changed."))),
       wish.node, under, trouble, results),
   };
 }

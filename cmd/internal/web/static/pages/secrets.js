@@ -36,7 +36,7 @@ function row(secret, refresh) {
   const { name, scope, admin } = secret;
   const needs = /** @type {const} */ ({ role: admin ? "admin" : "write", scope: (!admin && scope) || "*" });
   return h("li", { "data-key": name, "data-row": true },
-    h("div", null, h("b", null, name), " ", h("span", { class: "word" }, scope || "no team"),
+    h("div", null, h("b", null, name), " ", h("span", { class: "word" }, scope || "no scope"),
       admin && h("span", { class: "word" }, "only for admins’ jobs"),
       h("p", { class: "soft" }, secret.job_count ? ["Used by ", users(secret)] : "Not used by a job", " · set ",
         time(secret.set_at, { seconds: false }), secret.set_by !== "anonymous" && ` by ${secret.set_by}`)),
@@ -105,7 +105,7 @@ function valueField() {
  */
 export async function create(missing = "", ofJob = "") {
   const name = nameField();
-  const scope = scopeField("write", "none: for jobs without a team");
+  const scope = scopeField("write", "none: for jobs without a scope");
   name.value = missing;
   if (ofJob) scope.select.value = ofJob;
   const value = valueField();
@@ -136,7 +136,7 @@ async function replace(secret) {
   await ask(`Replace ${secret.name}`,
     h("div", { class: "access-form" },
       h("p", null, "The old value cannot be restored.",
-        secret.job_count > 0 && [" The next runs of ", users(secret), " get the new one."]),
+        secret.job_count > 0 && [" The next executions of ", users(secret), " get the new one."]),
       value.node),
     {
       does: "Replace",
@@ -159,7 +159,7 @@ async function remove(secret) {
       .map(({ name }) => name);
   const text = [
     "Its value cannot be restored.",
-    used && [" Jobs still refer to it, and their next runs will fail: ", users(secret), "."],
+    used && [" Jobs still refer to it, and their next executions will fail: ", users(secret), "."],
     notified.length > 0 && ` Notifications will fail for the jobs of ${notified.join(", ")}.`
   ];
   if (!(await confirm(

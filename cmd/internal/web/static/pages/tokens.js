@@ -23,7 +23,7 @@ const roles = {
   run: "also run, retry and cancel jobs",
   write: "also change jobs, calendars, pauses and secrets",
   admin: "also change roles, and revoke tokens",
-  ping: "only report the runs of jobs elsewhere",
+  ping: "only report that a job elsewhere has run",
   proxy: "for a proxy that logs people in to the whole cluster",
   worker: "only admit remote workers",
 };
@@ -54,10 +54,10 @@ function parseTags(text) {
 export const open = (page) => section(page, {
   tab: "tokens",
   path: "v1/tokens",
-  about: () => ["A token gives a program one role in one team. ",
+  about: () => ["A token gives a program one role in one scope. ",
     !me.tokens
-      ? "They protect nothing while callers need none: first add an admin’s token to the members’ configuration."
-      : me.way === "token" ? "Yours cannot create others: log in as a person, or with a token of the configuration."
+      ? "The API is still open without one. To require tokens, add an admin’s token to the members’ configuration."
+      : me.way === "token" ? "Your token cannot create others: log in as a person, or with a token of the configuration."
                            : "Those in the members’ configuration are not listed."],
   none: "There are no tokens.",
   create: (refresh) =>
@@ -215,7 +215,7 @@ function effectOfRevoking({ name, scope, role, workers }) {
   }
   const own = me.way === "token" && me.name === `${scope}/${name}`;
   return [
-    role === "ping" ? "Jobs that ping with it will be reported as missed." : "Whatever uses it loses access at once.",
+    role === "ping" ? "Jobs that ping with it will be reported as missed." : "Its users lose access at once.",
     own && " You are logged in with it.", " This cannot be undone."
   ];
 }

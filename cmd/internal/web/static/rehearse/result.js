@@ -51,7 +51,7 @@ export function result(answer, what, advice) {
         && h("p", { class: "soft" }, `Pauses skip ${plural(answer.paused ?? 0, "due time")}, as planned.`),
       answer.assumed_jobs > 0
         && h("p", { class: "soft" },
-          `${plural(answer.assumed_jobs, "job")} of ${answer.all_jobs} never ran: how long they take is assumed.`)),
+          `${plural(answer.assumed_jobs, "job")} of ${answer.all_jobs} never ran: their durations are assumed.`)),
     advice,
     before && compared(answer, before, what),
     answer.groups.map((group) => load(answer, group, before?.groups.find(({ name }) => name === group.name), what)),
@@ -71,7 +71,7 @@ export function result(answer, what, advice) {
           h("ul", { class: "rows stacked" },
             answer.members.slice(0, 10).map(
               (member) => h("li", { "data-key": member.name }, h("b", null, member.name),
-                h("span", { class: "end" }, plural(member.runs, "run")),
+                h("span", { class: "end" }, plural(member.runs, "execution")),
                 h("span", { class: "why" },
                   `${member.busy}${member.slots ? ` of ${member.slots}` : ""} slots at once, ` +
                     `${member.used} on average`))))))),
@@ -92,7 +92,7 @@ function compared(after, before, what) {
     h("div", { class: "body" },
       h("table", null,
         h("thead", null,
-          h("tr", null, h("th", null, "Runs"), h("th", { class: "right" }, `without the ${what}`),
+          h("tr", null, h("th", null, "Executions"), h("th", { class: "right" }, `without the ${what}`),
             h("th", { class: "right" }, `with the ${what}`))),
         h("tbody", null, line("all", before.runs, after.runs), kinds.map(([kind,
           word]) => Boolean(before[kind] || after[kind]) && line(word, before[kind] ?? 0, after[kind] ?? 0))))));
@@ -137,7 +137,7 @@ function caption(group) {
   const full =
     group.full.map((part) => `${often(part.share)}from ${said(part.from)} to ${said(part.to)}`).join(" and ");
   const waiting =
-    group.waiting ? ` Up to ${plural(group.waiting, "run")} ${group.waiting === 1 ? "waits" : "wait"}, ${full}.` : "";
+    group.waiting ? ` Up to ${plural(group.waiting, "execution waits", "executions wait")}, ${full}.` : "";
   return group.members === 0
     ? waiting
     : `At most ${plural(group.busy, "slot")} in use${group.slots ? ` of ${group.slots}` : ""}.${waiting}`;
@@ -202,7 +202,8 @@ export function suggestion({moves, days}, changed) {
   const dstDay = days[1];
   const checked = dstDay
     && `When the clocks change, on ${day(new Date(dstDay.from))}, ` +
-      `${plural(dstDay.after, "run is", "runs are")} not in time with the suggestion, and ${dstDay.before} without.`;
+      `${plural(dstDay.after, "execution is", "executions are")} not in time with the suggestion, ` +
+      `and ${dstDay.before} without.`;
   if (moves.length === 0) {
     return h("p", { class: "banner amber no-better" },
       "No better times were found. Allow more jobs to move, or to move further. ", checked);

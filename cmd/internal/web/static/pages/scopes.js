@@ -1,4 +1,4 @@
-// The teams: for each scope, who has which role, where its jobs run, and how much of its quotas it uses.
+// The scopes: for each, who has which role, where its jobs run, and how much of its quotas it uses.
 
 import {section} from "../access/section.js";
 import {h} from "../dom.js";
@@ -13,16 +13,16 @@ const roles = /** @type {const} */ (["admin", "write", "run", "read"]);
 
 /** @param {import("../navigation.js").Page} page */
 export const open = (page) => section(page, {
-  tab: "teams",
+  tab: "scopes",
   path: "v1/scopes",
   followsRuns: true,
   about: () =>
-    ["A team’s scope says who may see and change its jobs, and where they run. Each role includes those below it.",
+    ["A scope says who may see and change its jobs, and where they run. Each role includes those below it.",
       !me.tokens
         && " To define one, first add an admin’s token to the members’ configuration: with scopes, " +
           "every request needs a token."],
   none: "No scope is defined. Until one is, a job’s scope is only a label.",
-  create: () => me.tokens && may("admin", "*") && h("a", {class: "button", href: newAddress("scope")}, "New team"),
+  create: () => me.tokens && may("admin", "*") && h("a", {class: "button", href: newAddress("scope")}, "New scope"),
   view: (/** @type {NamedView[]} */ all) => h("div", {class: "teams"}, all.map(card)),
 });
 
@@ -72,5 +72,5 @@ const words = (all) => (all?.length ? all.map((word) => h("span", { class: "word
 
 /** @param {import("../../api").Pipeline} pipeline */
 const pipeline = ({ name, role, issuer, claims }) => h("div", null, h("b", null, name),
-  `: ${role}, for runs at ${issuer.replace("https://", "")} with `,
+  `: ${role}, for CI runs at ${issuer.replace("https://", "")} with `,
   words(Object.entries(claims ?? {}).map(([claim, value]) => `${claim}=${value}`)));
