@@ -3,13 +3,12 @@
 package main
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/sheet"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -20,8 +19,9 @@ func TestTheMembersThatWereLeftOutAreShown(t *testing.T) {
 	if columns := executionTable(parts).Columns; columns[len(columns)-1] != "LEFT OUT" {
 		t.Errorf("the table has %v", columns)
 	}
-	if row := executionCSV(parts, printer.CSVText)[1]; !slices.Equal(row[len(row)-2:], []string{"w1 w2", "2"}) {
-		t.Errorf("the CSV has %q", row)
+	var csv strings.Builder
+	if err := sheet.Write(&csv, parts); err != nil || !strings.Contains(csv.String(), ",w1 w2,2") {
+		t.Errorf("the CSV is %q, %v", csv.String(), err)
 	}
 	var stderr strings.Builder
 	printed := map[string]bool{}

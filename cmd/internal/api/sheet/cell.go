@@ -1,11 +1,6 @@
-package printer
+package sheet
 
-import (
-	"encoding/csv"
-	"io"
-	"regexp"
-	"strconv"
-)
+import "regexp"
 
 const (
 	// formulaSign begins a formula in a spreadsheet. Some accept the full-width signs too.
@@ -22,14 +17,11 @@ var (
 	formulaAfterBreak = regexp.MustCompile(`(` + cellBreak + `)(` + cellPadding + `*` + formulaSign + `)`)
 )
 
-// CSVText returns a user's text as a cell that a spreadsheet does not evaluate: a formula gets an apostrophe before it,
+// plainText returns a user's text as a cell that a spreadsheet does not evaluate: a formula gets an apostrophe before it,
 // also in a later line.
-func CSVText(text string) string {
+func plainText(text string) string {
 	return formulaAfterBreak.ReplaceAllString(formulaAtStart.ReplaceAllString(text, "'$0"), "$1'$2")
 }
-
-// WriteCSV writes rows as CSV. Cells with users' text must have passed [CSVText].
-func WriteCSV(w io.Writer, rows [][]string) error { return csv.NewWriter(w).WriteAll(rows) }
 
 var (
 	// convertible matches what a spreadsheet may take for a number, date, time, truth value or error. Their forms
@@ -44,11 +36,11 @@ var (
 // maxExcelString is the number of characters that Excel allows in a string within a formula.
 const maxExcelString = 255
 
-// ExcelText is [CSVText] for a cell that Excel and LibreOffice keep as text: 0042 becomes the constant ="0042". Quotes
+// excelText is [plainText] for a cell that Excel and LibreOffice keep as text: 0042 becomes the constant ="0042". Quotes
 // alone do not stop Excel from converting it. A number that is too long for a constant gets an apostrophe.
-func ExcelText(text string) string {
+func excelText(text string) string {
 	isNumber, fits := numeric.MatchString(text), len(text) <= maxExcelString
-	switch guarded := CSVText(text); {
+	switch guarded := plainText(text); {
 	case isNumber && !fits:
 		return "'" + text
 	case !fits, !convertible.MatchString(text), !inert.MatchString(text):
@@ -57,24 +49,4 @@ func ExcelText(text string) string {
 		return guarded
 	}
 	return `="` + text + `"`
-}
-
-// WriteExcelCSV is [WriteCSV] for cells that have passed [ExcelText]. It begins with a byte order mark, without which
-// Excel does not read UTF-8.
-//
-// It adds a first column that numbers the rows below the header. If a line began with a constant, a spreadsheet that
-// expects another separator would take all of that line for a formula.
-func WriteExcelCSV(w io.Writer, rows [][]string) error {
-	if _, err := io.WriteString(w, "\ufeff"); err != nil {
-		return err
-	}
-	numbered := make([][]string, len(rows))
-	for i, row := range rows {
-		number := strconv.Itoa(i)
-		if i == 0 {
-			number = "row"
-		}
-		numbered[i] = append([]string{number}, row...)
-	}
-	return WriteCSV(w, numbered)
 }

@@ -1,8 +1,10 @@
-package printer
+package sheet
 
 import (
 	"strings"
 	"testing"
+
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 )
 
 func TestTextIsNoFormula(t *testing.T) {
@@ -14,7 +16,7 @@ func TestTextIsNoFormula(t *testing.T) {
 		"a\u2028=1": "a\u2028'=1", "a;\u00a0=1": "a;'\u00a0=1", "\x00=1": "'\x00=1", "a\n\ufeff=1": "a\n'\ufeff=1",
 		"a\nb=1\n": "a\nb=1\n", "1,-2": "1,-2", "0042": "0042",
 	} {
-		if got := CSVText(text); got != want {
+		if got := plainText(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}
@@ -26,7 +28,7 @@ func TestExcelKeepsText(t *testing.T) {
 		"0042", "1E5", "12345678901234567890", "17.10", "1,50", "3/4", "SEPT2", "2027-03-01", "12:30 PM", "5%", "$5",
 		"(5)", " 7", "-5", "-1e5", "+49 30 1234", "true", "#N/A", "４２", longest,
 	} {
-		if got, want := ExcelText(text), `="`+text+`"`; got != want {
+		if got, want := excelText(text), `="`+text+`"`; got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}
@@ -34,7 +36,7 @@ func TestExcelKeepsText(t *testing.T) {
 		"": "", "billing": "billing", "=1+1": "'=1+1", "+SUM(A1)": "'+SUM(A1)", `1"&A1&"`: `1"&A1&"`,
 		"1\n=2": "1\n'=2", "1;-2": "1;'-2", longest + "1": "'" + longest + "1", longest + "x": longest + "x",
 	} {
-		if got := ExcelText(text); got != want {
+		if got := excelText(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}
