@@ -30,7 +30,7 @@ func verdictOf(t *testing.T, r *Result, name string) promise.Verdict {
 }
 
 // TestWhatRunsAcrossARestore counts the processes. The cases with a note are those of "What cannot be known" in
-// docs/simulator.md.
+// docs/dev/simulator-checks.md.
 func TestWhatRunsAcrossARestore(t *testing.T) {
 	const (
 		ranSince = "at 5s run charge key k due 15s\n"

@@ -1,4 +1,4 @@
-# With these values, a release named orrery equals deploy/kubernetes. See docs/install.md.
+# With these values, a release named orrery equals deploy/kubernetes. See docs/helm.md.
 
 image:
   repository: orrery

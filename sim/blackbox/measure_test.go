@@ -31,7 +31,7 @@ const (
 )
 
 // TestTheJudgeNotices damages one run after another in real histories, and counts how often the judge notices. With -v
-// it prints the table of docs/simulator.md.
+// it prints the table of docs/dev/simulator-checks.md.
 func TestTheJudgeNotices(t *testing.T) {
 	text, err := scenarios.Files.ReadFile("swarm.scenario")
 	if err != nil {

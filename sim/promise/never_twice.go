@@ -11,7 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// What no cluster can know after it was rebuilt. docs/simulator.md explains each, and a verdict counts them.
+// What no cluster can know after it was rebuilt. docs/dev/simulator-checks.md explains each; a verdict counts them.
 const (
 	askedAgain  = "keys that only a lost cluster knew, and that ran again because a client asked again"
 	keyLost     = "keys that only a lost cluster knew, and that never ran"
