@@ -14,7 +14,7 @@ type Job struct {
 	Name             string                       `json:"name,omitzero"`               // letters and digits of any script, '_', '-' and '.'; at most 128 bytes
 	DisplayName      string                       `json:"displayname,omitzero"`        // display name
 	Timezone         string                       `json:"timezone,omitzero"`           // time zone of the schedule, such as Europe/Berlin. Default: the zone named in the schedule, or the cluster's
-	Schedule         string                       `json:"schedule,omitzero"`           // when the job runs. Required unless parent_job, needs, params or triggers is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs
+	Schedule         string                       `json:"schedule,omitzero"`           // when the job runs. Required unless needs, params or triggers is set. With needs, the job runs both on its schedule and after the jobs it needs
 	Owner            string                       `json:"owner,omitzero"`              // person or team responsible
 	OwnerEmail       string                       `json:"owner_email,omitzero"`        // email addresses of the owner, comma-separated
 	SuccessCount     uint64                       `json:"success_count,omitzero"`      // read-only: number of executions that succeeded
@@ -23,29 +23,29 @@ type Job struct {
 	LastError        time.Time                    `json:"last_error,omitzero"`         // read-only: time of the last failure
 	Disabled         bool                         `json:"disabled,omitzero"`           // do not schedule the job; it can still be run manually
 	Tags             map[string]string            `json:"tags,omitzero"`               // run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member
-	Metadata         map[string]string            `json:"metadata,omitzero"`           // your own key-value pairs, by which jobs can be filtered
+	Metadata         map[string]string            `json:"metadata,omitzero"`           // a second set of labels, which Dkron's clients see
 	Retries          int                          `json:"retries,omitzero"`            // number of retries after a failure
 	DependentJobs    []string                     `json:"dependent_jobs,omitzero"`     // read-only: jobs that run after this one
 	ParentJob        string                       `json:"parent_job,omitzero"`         // run after each success of this job instead of on a schedule
 	Processors       map[string]map[string]string `json:"processors,omitzero"`         // output processors and their options
 	Concurrency      string                       `json:"concurrency,omitzero"`        // Dkron's name for overlap: allow, or forbid for skip. Empty if overlap is queue or replace (allow, forbid)
-	Executor         string                       `json:"executor,omitzero"`           // name of a built-in executor or a plugin
-	ExecutorConfig   map[string]string            `json:"executor_config,omitzero"`    // options of the executor
+	Executor         string                       `json:"executor,omitzero"`           // name of a plugin or a built-in executor, such as elsewhere
+	ExecutorConfig   map[string]string            `json:"executor_config,omitzero"`    // options of the executor. A definition needs it only for a plugin
 	Status           string                       `json:"status,omitzero"`             // read-only: outcome of the last execution (success, failed, partially_failed, cancelled)
 	Next             time.Time                    `json:"next,omitzero"`               // read-only: next due time; zero if there is none
 	Ephemeral        bool                         `json:"ephemeral,omitzero"`          // run until the first success, then delete the job
 	ExpiresAt        time.Time                    `json:"expires_at,omitzero"`         // from this time on, neither the schedule nor other jobs trigger the job
 	StartsAt         time.Time                    `json:"starts_at,omitzero"`          // before this time, neither the schedule nor other jobs trigger the job; @every counts from it
 	Description      string                       `json:"description,omitzero"`        // what the job does
-	Scope            string                       `json:"scope,omitzero"`              // the team or repository that the job belongs to. Default: the list's, else the one that it has, else the only one in which its author may write
-	Labels           map[string]string            `json:"labels,omitzero"`             // like metadata, but not shown to Dkron's clients
+	Scope            string                       `json:"scope,omitzero"`              // the scope that the job belongs to. Without it, the job gets the scope of its list, or keeps its own. A new job gets its author's scope, if the author may write in only one
+	Labels           map[string]string            `json:"labels,omitzero"`             // your own key-value pairs, by which jobs can be filtered
 	DST              *DST                         `json:"dst,omitzero"`                // how fixed times are handled at DST transitions
 	Days             *Days                        `json:"days,omitzero"`               // days on which the schedule applies
-	ForDate          string                       `json:"for_date,omitzero"`           // the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it (same, previous, next)
+	ForDate          string                       `json:"for_date,omitzero"`           // the date that an execution is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it (same, previous, next)
 	Targets          string                       `json:"targets,omitzero"`            // run on one matching member or on all of them (one, all)
-	Each             *Each                        `json:"each,omitzero"`               // do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter, or a job in needs whose items it follows
-	Parallel         Amount                       `json:"parallel,omitzero"`           // how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all
-	StopAfter        int                          `json:"stop_after,omitzero"`         // start no more items or members of a run once this many have failed, or a percentage such as '10%'; 0 is never
+	Each             *Each                        `json:"each,omitzero"`               // run once for each item. Give a number of shards, or a parameter's name with a list of items. In place of the list, 'from' names a result, a parameter, or a job in needs that has the items
+	Parallel         Amount                       `json:"parallel,omitzero"`           // how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all
+	StopAfter        int                          `json:"stop_after,omitzero"`         // start no more items or members of an execution once this many have failed, or a percentage such as '10%'; 0 is never
 	Overlap          string                       `json:"overlap,omitzero"`            // if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it (allow, skip, queue, replace)
 	QueueLimit       *int                         `json:"queue_limit,omitzero"`        // maximum number of waiting executions with overlap queue; 0 means overlap skip
 	Priority         int                          `json:"priority,omitzero"`           // when members are full, executions with a higher priority are placed first; -100 to 100
@@ -63,21 +63,21 @@ type Job struct {
 	Delivery         string                       `json:"delivery,omitzero"`           // if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive (default, exclusive, at_least_once)
 	Needs            []Need                       `json:"needs,omitzero"`              // jobs after which this one runs
 	Join             string                       `json:"join,omitzero"`               // run after all of the needed jobs or after any of them (all, any)
-	WaitFor          []Need                       `json:"wait_for,omitzero"`           // jobs that must have ended for the same date before a due run starts
+	WaitFor          []Need                       `json:"wait_for,omitzero"`           // jobs that must have ended for the same date before a due execution starts
 	FinishBy         string                       `json:"finish_by,omitzero"`          // time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that
-	Params           map[string]Param             `json:"params,omitzero"`             // parameters of a run, by name; forms keep their order
+	Params           map[string]Param             `json:"params,omitzero"`             // parameters of an execution, by name; forms keep their order
 	Triggers         []Trigger                    `json:"triggers,omitzero"`           // calls, files and messages that start the job
-	Uses             map[string]Amount            `json:"uses,omitzero"`               // amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'
+	Uses             map[string]Amount            `json:"uses,omitzero"`               // amounts that an execution holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'
 	ResourceQueue    int                          `json:"resource_queue,omitzero"`     // with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline
 	PauseAfter       int                          `json:"pause_after,omitzero"`        // pause the job after this many failures in a row; 0 is never
-	History          *int                         `json:"history,omitzero"`            // number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age
+	History          *int                         `json:"history,omitzero"`            // number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age
 	Notify           *Notify                      `json:"notify,omitzero"`             // webhooks of the job, and when to send notifications
 	Compat           string                       `json:"compat,omitzero"`             // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
 	Rules            int                          `json:"rules,omitzero"`              // the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed
 	Legacy           bool                         `json:"legacy,omitzero"`             // the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference
-	Command          string                       `json:"command,omitzero"`            // shorthand for executor shell with this command
+	Command          string                       `json:"command,omitzero"`            // command or script to run on the member
 	MemberOf         string                       `json:"member_of,omitzero"`          // a job in needs: run on the member on which that job has run
-	Approval         *ApprovalRule                `json:"approval,omitzero"`           // each run waits until a person approves it: 'true', or these settings
+	Approval         *ApprovalRule                `json:"approval,omitzero"`           // each execution waits until a person approves it: 'true', or these settings
 	Canary           []Amount                     `json:"canary,omitzero"`             // how the API returns the steps of parallel before the last
 	StopAfterPercent int                          `json:"stop_after_percent,omitzero"` // how the API returns a percentage in stop_after
 	SkipCount        uint64                       `json:"skip_count,omitzero"`         // read-only: number of skipped due times
@@ -129,7 +129,7 @@ type Param struct {
 	Default *string  `json:"default,omitzero"` // without it, a value is required; '""' makes any type optional
 	From    string   `json:"from,omitzero"`    // path to the value in a call, a message, the item of each or the results of a needed job, such as 'head_commit.id' or 'import.rows'; '.' is the whole body. Default: the name
 	Secret  bool     `json:"secret,omitzero"`  // encrypt the value, and mask it wherever it is shown
-	Slash   string   `json:"slash,omitzero"`   // whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the run (default, allow, refuse)
+	Slash   string   `json:"slash,omitzero"`   // whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the execution (default, allow, refuse)
 	About   string   `json:"about,omitzero"`   // description, shown in forms
 }
 
@@ -146,8 +146,8 @@ type Trigger struct {
 
 // Notify configures the notifications of a job.
 type Notify struct {
-	On        string   `json:"on,omitzero"`         // predecessor of when: notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings (default, always, failure, never)
-	When      []string `json:"when,omitzero"`       // instead of on: notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met (failure, recovery, missed, slow, late)
+	On        string   `json:"on,omitzero"`         // notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings (default, always, failure, never)
+	When      []string `json:"when,omitzero"`       // notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met. It cannot be combined with on (failure, recovery, missed, slow, late)
 	SlowAfter Duration `json:"slow_after,omitzero"` // an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes
 	Before    *Webhook `json:"before,omitzero"`     // called when an execution starts
 	After     *Webhook `json:"after,omitzero"`      // called when an execution ends, is missed, or is slow
@@ -155,9 +155,9 @@ type Notify struct {
 
 // ApprovalRule makes each run of a job wait until a person approves it. The zero value has the defaults.
 type ApprovalRule struct {
-	Role         string   `json:"role,omitzero"`          // each run waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true' (run, write, admin)
-	SecondPerson bool     `json:"second_person,omitzero"` // who started the run or last edited the job cannot approve it
-	Within       Duration `json:"within,omitzero"`        // skip a run that nobody has approved or rejected in this time. Default: 24h
+	Role         string   `json:"role,omitzero"`          // each execution waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true' (run, write, admin)
+	SecondPerson bool     `json:"second_person,omitzero"` // the person who started the execution or last edited the job cannot approve it
+	Within       Duration `json:"within,omitzero"`        // skip an execution that nobody has approved or rejected in this time. Default: 24h
 }
 
 // Backoff is the delay between attempts.

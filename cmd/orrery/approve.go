@@ -188,7 +188,10 @@ func questionOf(x api.Execution) api.Fields {
 }
 
 // approvedKeys are those that say what a job runs, and where.
-var approvedKeys = strings.Fields("command executor executor_config scope tags targets member_of parallel stop_after")
+var approvedKeys = slices.Concat(
+	strings.Fields("command executor executor_config scope tags targets member_of parallel stop_after"),
+	api.CommandKeys(), api.ExecutorKeys(),
+)
 
 // definitionAt returns the [approvedKeys] of a version, or a sentence if it is not among some.
 func definitionAt(versions []api.Version, version uint64) any {

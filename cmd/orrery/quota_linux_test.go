@@ -23,7 +23,7 @@ func TestQuotasRefuseAndAreShown_long(t *testing.T) {
 		"{scope: shop, run_as: any, quotas: {job: 1}}",
 		"job apply -f -",
 		exitUsage,
-		`quotas.*"job".*expected jobs, runs, bookings or tokens`,
+		`quotas.*"job".*expected jobs, executions, bookings or tokens`,
 	)
 	admin.pipe(
 		"{scope: shop, run_as: any, quotas: {jobs: 2GB}}",

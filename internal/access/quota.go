@@ -37,7 +37,7 @@ func (s Scope) checkQuotas() (all []error) {
 	for _, q := range slices.Sorted(maps.Keys(s.Quotas)) {
 		n := s.Quotas[q]
 		if !slices.Contains(Quotas(), q) {
-			all = append(all, check.Entryf("quotas", string(q), "expected jobs, runs, bookings or tokens"))
+			all = append(all, check.Entryf("quotas", string(q), "expected jobs, executions, bookings or tokens"))
 		} else if n < 0 || n > maxQuota {
 			all = append(all,
 				check.Valuef("quotas."+string(q), "%d: expected 0 to %d; leave it out for no limit", n, maxQuota))

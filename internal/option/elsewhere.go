@@ -18,7 +18,7 @@ var elsewhereSet = &Set{
 	Name:     ExecutorElsewhere,
 	About:    "runs nothing: something else runs the job and reports by pings",
 	together: checkUUID,
-	Options:  []Option{{Name: UUID, About: "lets anyone who knows it report runs at /ping/UUID, without a key"}},
+	Options:  []Option{{Name: UUID, About: "lets anyone who knows it report executions at /ping/UUID, without a key"}},
 }
 
 // UUID is the name of the only option of ExecutorElsewhere.

@@ -16,9 +16,9 @@ import (
 
 // ApprovalRule says who approves the runs of a job. It is also written as true for the defaults, or false for none.
 type ApprovalRule struct {
-	Role         string   `json:"role,omitempty" enum:"run,write,admin" doc:"each run waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true'"`
-	SecondPerson bool     `json:"second_person,omitempty" doc:"who started the run or last edited the job cannot approve it"`
-	Within       Duration `json:"within,omitempty" doc:"skip a run that nobody has approved or rejected in this time. Default: 24h"`
+	Role         string   `json:"role,omitempty" enum:"run,write,admin" doc:"each execution waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true'"`
+	SecondPerson bool     `json:"second_person,omitempty" doc:"the person who started the execution or last edited the job cannot approve it"`
+	Within       Duration `json:"within,omitempty" doc:"skip an execution that nobody has approved or rejected in this time. Default: 24h"`
 
 	Off bool `json:"-"` // it was written as false
 }

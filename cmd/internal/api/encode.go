@@ -146,31 +146,6 @@ func (j Job) Definition() Fields {
 	return fields
 }
 
-// AsWritten is Definition with the short keys that the docs use, wherever they say the same: command,
-// overlap and needs.
-func (j Job) AsWritten() Fields {
-	command := j.ExecutorConfig["command"]
-	if j.Executor == orrery.ExecutorShell && j.ExecutorConfig["shell"] == "true" &&
-		command != "" && len(j.ExecutorConfig) == 2 {
-		j.Command = command
-		j.Executor = ""
-		j.ExecutorConfig = nil
-	}
-	if j.Concurrency == "forbid" {
-		j.Concurrency = ""
-		j.Overlap = "skip"
-	}
-	if j.ParentJob != "" && j.Schedule == "" {
-		j.ParentJob, j.Needs = "", []Need{{Job: j.ParentJob}}
-	}
-	fields := j.Definition()
-	if i := slices.IndexFunc(fields, func(f Field) bool { return f.Name == "description" }); i > 0 {
-		// It belongs to the name.
-		fields = slices.Concat(fields[:1], fields[i:i+1], fields[1:i], fields[i+1:])
-	}
-	return fields
-}
-
 // asWritten converts the options in a field to their natural types: switches to booleans, variables and headers
 // to maps. An option that would not survive the round trip stays a string.
 func asWritten(value any, executor string) any {
@@ -193,13 +168,13 @@ func asWritten(value any, executor string) any {
 	return value
 }
 
-func optionsAsWritten(set *orrery.OptionSet, options map[string]string) any {
-	if set == nil { // a plugin
-		return options
-	}
+func optionsAsWritten(set *orrery.OptionSet, options map[string]string) map[string]any {
 	all := map[string]any{}
 	for name, text := range options {
 		all[name] = text
+	}
+	if set == nil { // a plugin
+		return all
 	}
 	for _, o := range set.Options {
 		text, given := options[o.Name]

@@ -26,7 +26,7 @@ type Job struct {
 	Name           string            `json:"name" doc:"letters and digits of any script, '_', '-' and '.'; at most 128 bytes"`
 	DisplayName    string            `json:"displayname" doc:"display name"`
 	Timezone       string            `json:"timezone" doc:"time zone of the schedule, such as Europe/Berlin. Default: the zone named in the schedule, or the cluster's"`
-	Schedule       string            `json:"schedule" doc:"when the job runs. Required unless parent_job, needs, params or triggers is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs"`
+	Schedule       string            `json:"schedule" doc:"when the job runs. Required unless needs, params or triggers is set. With needs, the job runs both on its schedule and after the jobs it needs"`
 	Owner          string            `json:"owner" doc:"person or team responsible"`
 	OwnerEmail     string            `json:"owner_email" doc:"email addresses of the owner, comma-separated"`
 	SuccessCount   uint64            `json:"success_count" readOnly:"true" doc:"number of executions that succeeded"`
@@ -35,14 +35,14 @@ type Job struct {
 	LastError      Time              `json:"last_error" readOnly:"true" doc:"time of the last failure"`
 	Disabled       bool              `json:"disabled" doc:"do not schedule the job; it can still be run manually"`
 	Tags           map[string]string `json:"tags" nullable:"true" doc:"run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member"`
-	Metadata       map[string]string `json:"metadata" nullable:"true" doc:"your own key-value pairs, by which jobs can be filtered"`
+	Metadata       map[string]string `json:"metadata" nullable:"true" doc:"a second set of labels, which Dkron's clients see"`
 	Retries        int               `json:"retries" minimum:"0" doc:"number of retries after a failure"`
 	DependentJobs  []string          `json:"dependent_jobs" readOnly:"true" nullable:"true" doc:"jobs that run after this one"`
 	ParentJob      string            `json:"parent_job" doc:"run after each success of this job instead of on a schedule"`
 	Processors     Processors        `json:"processors" nullable:"true" doc:"output processors and their options"`
 	Concurrency    string            `json:"concurrency" enum:",allow,forbid" doc:"Dkron's name for overlap: allow, or forbid for skip. Empty if overlap is queue or replace"`
-	Executor       string            `json:"executor" doc:"name of a built-in executor or a plugin"`
-	ExecutorConfig Options           `json:"executor_config" nullable:"true" doc:"options of the executor"`
+	Executor       string            `json:"executor" doc:"name of a plugin or a built-in executor, such as elsewhere"`
+	ExecutorConfig Options           `json:"executor_config" nullable:"true" doc:"options of the executor. A definition needs it only for a plugin"`
 	Status         string            `json:"status" readOnly:"true" enum:",success,failed,partially_failed,cancelled" doc:"outcome of the last execution"`
 	Next           time.Time         `json:"next" readOnly:"true" doc:"next due time; 0001-01-01T00:00:00Z if there is none"`
 	Ephemeral      bool              `json:"ephemeral" doc:"run until the first success, then delete the job"`
@@ -50,15 +50,15 @@ type Job struct {
 	StartsAt       Time              `json:"starts_at" doc:"before this time, neither the schedule nor other jobs trigger the job; @every counts from it"`
 
 	Description   string            `json:"description,omitempty" doc:"what the job does"`
-	Scope         string            `json:"scope,omitempty" doc:"the team or repository that the job belongs to. Default: the list's, else the one that it has, else the only one in which its author may write"`
-	Labels        map[string]string `json:"labels,omitempty" doc:"like metadata, but not shown to Dkron's clients"`
+	Scope         string            `json:"scope,omitempty" doc:"the scope that the job belongs to. Without it, the job gets the scope of its list, or keeps its own. A new job gets its author's scope, if the author may write in only one"`
+	Labels        map[string]string `json:"labels,omitempty" doc:"your own key-value pairs, by which jobs can be filtered"`
 	DST           *DST              `json:"dst,omitempty" doc:"how fixed times are handled at DST transitions"`
 	Days          *Days             `json:"days,omitempty" doc:"days on which the schedule applies"`
-	ForDate       string            `json:"for_date,omitempty" enum:"same,previous,next" doc:"the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it"`
+	ForDate       string            `json:"for_date,omitempty" enum:"same,previous,next" doc:"the date that an execution is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it"`
 	Targets       string            `json:"targets,omitempty" enum:"one,all" doc:"run on one matching member or on all of them"`
-	Each          *Each             `json:"each,omitempty" doc:"do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter, or a job in needs whose items it follows"`
-	Parallel      Steps             `json:"parallel,omitempty" doc:"how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all"`
-	StopAfter     Threshold         `json:"stop_after,omitempty" minimum:"0" doc:"start no more items or members of a run once this many have failed, or a percentage such as '10%'; 0 is never"`
+	Each          *Each             `json:"each,omitempty" doc:"run once for each item. Give a number of shards, or a parameter's name with a list of items. In place of the list, 'from' names a result, a parameter, or a job in needs that has the items"`
+	Parallel      Steps             `json:"parallel,omitempty" doc:"how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all"`
+	StopAfter     Threshold         `json:"stop_after,omitempty" minimum:"0" doc:"start no more items or members of an execution once this many have failed, or a percentage such as '10%'; 0 is never"`
 	Overlap       string            `json:"overlap,omitempty" enum:"allow,skip,queue,replace" doc:"if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it"`
 	QueueLimit    CountOrDefault    `json:"queue_limit,omitempty" doc:"maximum number of waiting executions with overlap queue; 0 means overlap skip"`
 	Priority      int               `json:"priority,omitempty" doc:"when members are full, executions with a higher priority are placed first; -100 to 100"`
@@ -76,22 +76,22 @@ type Job struct {
 	Delivery      string            `json:"delivery,omitempty" enum:"default,exclusive,at_least_once" doc:"if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive"`
 	Needs         []Need            `json:"needs,omitempty" doc:"jobs after which this one runs"`
 	Join          string            `json:"join,omitempty" enum:"all,any" doc:"run after all of the needed jobs or after any of them"`
-	WaitFor       []Need            `json:"wait_for,omitempty" doc:"jobs that must have ended for the same date before a due run starts"`
+	WaitFor       []Need            `json:"wait_for,omitempty" doc:"jobs that must have ended for the same date before a due execution starts"`
 	FinishBy      string            `json:"finish_by,omitempty" doc:"time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that"`
-	Params        Params            `json:"params,omitempty" doc:"parameters of a run, by name; forms keep their order"`
+	Params        Params            `json:"params,omitempty" doc:"parameters of an execution, by name; forms keep their order"`
 	Triggers      []Trigger         `json:"triggers,omitempty" doc:"calls, files and messages that start the job"`
-	Uses          map[string]Amount `json:"uses,omitempty" doc:"amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'"`
+	Uses          map[string]Amount `json:"uses,omitempty" doc:"amounts that an execution holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'"`
 	ResourceQueue int               `json:"resource_queue,omitempty" minimum:"0" doc:"with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline"`
 	PauseAfter    int               `json:"pause_after,omitempty" minimum:"0" doc:"pause the job after this many failures in a row; 0 is never"`
-	History       CountOrDefault    `json:"history,omitempty" doc:"number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age"`
+	History       CountOrDefault    `json:"history,omitempty" doc:"number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age"`
 	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
 	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`
 	Rules         int               `json:"rules,omitempty" minimum:"0" maximum:"8" doc:"the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed"`
 	Legacy        bool              `json:"legacy,omitempty" doc:"the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference"`
-	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"shorthand for executor shell with this command"`
+	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"command or script to run on the member"`
 
 	MemberOf         string        `json:"member_of,omitempty" doc:"a job in needs: run on the member on which that job has run"`
-	Approval         *ApprovalRule `json:"approval,omitempty" doc:"each run waits until a person approves it: 'true', or these settings"`
+	Approval         *ApprovalRule `json:"approval,omitempty" doc:"each execution waits until a person approves it: 'true', or these settings"`
 	Canary           []Amount      `json:"canary,omitempty" doc:"how the API returns the steps of parallel before the last"`
 	StopAfterPercent int           `json:"stop_after_percent,omitempty" minimum:"0" doc:"how the API returns a percentage in stop_after"`
 
@@ -148,8 +148,8 @@ type Need struct {
 
 // Notify configures the webhooks of a job.
 type Notify struct {
-	On        string   `json:"on,omitempty" enum:"default,always,failure,never" doc:"predecessor of when: notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings"`
-	When      Words    `json:"when,omitempty" enum:"failure,recovery,missed,slow,late" doc:"instead of on: notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met"`
+	On        string   `json:"on,omitempty" enum:"default,always,failure,never" doc:"notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings"`
+	When      Words    `json:"when,omitempty" enum:"failure,recovery,missed,slow,late" doc:"notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met. It cannot be combined with on"`
 	SlowAfter Duration `json:"slow_after,omitempty" doc:"an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes"`
 	Before    *Webhook `json:"before,omitempty" doc:"called when an execution starts"`
 	After     *Webhook `json:"after,omitempty" doc:"called when an execution ends, is missed, or is slow"`
@@ -347,4 +347,7 @@ type Version struct {
 	Rules   uint32    `json:"rules,omitempty" doc:"the rules that it was written under; absent if an earlier release wrote it, and they make no difference"`
 	Changed []string  `json:"changed,omitempty" doc:"fields that differ from the previous version; absent for the oldest version kept"`
 	Job     Job       `json:"job" doc:"its definition"`
+
+	Definition  map[string]any `json:"definition,omitempty" doc:"job in the keys of the manual, without defaults"`
+	ChangedKeys []string       `json:"changed_keys,omitempty" doc:"changed in the keys of the manual"`
 }

@@ -46,11 +46,11 @@ type Named struct {
 	Jobs     Words             `json:"jobs,omitempty" kind:"pause" doc:"pause the jobs with these names; '*' and '?' are wildcards. Without jobs, scope and members: all jobs"`
 	Members  map[string]string `json:"members,omitempty" kind:"scope or pause" doc:"tags of members. A scope's jobs run only on these; a pause starts nothing on them, instead of holding jobs"`
 	Missed   string            `json:"missed,omitempty" kind:"pause" enum:",skip,once,all" doc:"which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire"`
-	Holds    string            `json:"holds,omitempty" kind:"pause" enum:",all,due" doc:"all: due times, bookings, and runs that have not started. due: only due times and bookings, so chains continue. Default: all"`
+	Holds    string            `json:"holds,omitempty" kind:"pause" enum:",all,due" doc:"all: due times, bookings, and executions that have not started. due: only due times and bookings, so chains continue. Default: all"`
 
 	Capacity Amount `json:"capacity,omitempty" kind:"resource" doc:"how much of it the cluster has; 0 stops all jobs that use it"`
 
-	Quotas map[string]Amount `json:"quotas,omitempty" kind:"scope" doc:"the most that it may have of jobs, concurrent runs, waiting bookings and tokens, by the keys jobs, runs, bookings and tokens. Default: no limit"`
+	Quotas map[string]Amount `json:"quotas,omitempty" kind:"scope" doc:"limits on its 'jobs', concurrent 'executions', waiting 'bookings' and 'tokens'. Default: no limit"`
 
 	RunAs      Words  `json:"run_as,omitempty" kind:"scope" doc:"system users that its jobs may run as, the default first; or 'any': as the member allows. Required"`
 	Secrets    Words  `json:"secrets,omitempty" kind:"scope" doc:"secrets without a scope that its jobs may use"`

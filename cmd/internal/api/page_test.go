@@ -56,11 +56,11 @@ func TestDocTablesMatchCode(t *testing.T) {
 			t.Errorf("docs/%s is stale: go test ./cmd/internal/api -run DocTables -update", name)
 		}
 	}
-	dkron := readPage(t, "dkron.md")
-	for _, name := range schema.DkronSynonyms() {
+	_, others, _ := strings.Cut(readPage(t, "reference.md"), "\n## Other spellings\n")
+	for _, name := range schema.OtherSpellings() {
 		p.documented[name] = true
-		if !strings.Contains(dkron, "\n| `"+name) {
-			t.Errorf("docs/dkron.md has no row for the field %s", name)
+		if !strings.Contains(others, "\n| `"+name) {
+			t.Errorf("the other spellings in docs/reference.md have no row for the field %s", name)
 		}
 	}
 	for i := range reflect.TypeFor[api.Job]().NumField() {
@@ -211,7 +211,7 @@ func (p *page) fields(all []reflect.StructField) string {
 // field returns the row of a field, or the rows of its subfields.
 func (p *page) field(f reflect.StructField, path string) string {
 	path += jsonName(f)
-	if jsonName(f) == "-" || schema.IsDkronSynonym(path) {
+	if jsonName(f) == "-" {
 		return ""
 	}
 	doc := schema.Doc(f)
@@ -219,6 +219,9 @@ func (p *page) field(f reflect.StructField, path string) string {
 		p.t.Errorf("field %s has no doc tag", path)
 	}
 	t := f.Type
+	if path == "retries" {
+		t = reflect.TypeFor[api.Retries]()
+	}
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		t = t.Elem()
 	}
@@ -265,8 +268,13 @@ func options(sets []*orrery.OptionSet) string {
 				set.Name,
 			)
 		}
+		listed := set.Options
+		if set.Name == orrery.ExecutorShell {
+			text += " Its options stand beside `command`. To limit its time, use the job's `timeout`."
+			listed = schema.CommandOptions()
+		}
 		text += "\n\n| option | meaning | type | default |\n|---|---|---|---|\n"
-		for _, o := range set.Options {
+		for _, o := range listed {
 			fallback := ""
 			form := o.Form()
 			name := "`" + o.Name + "`"

@@ -9,7 +9,7 @@ type Declaration struct {
 	Jobs       []Job   `json:"jobs"`
 	Named      []Named `json:"-"` // written before the jobs, and never pruned
 	Prune      bool    `json:"prune,omitempty" doc:"delete all jobs that are not in the list, except those with a scope"`
-	Scope      string  `json:"scope,omitempty" doc:"scope that the jobs belong to, such as a team or a repository"`
+	Scope      string  `json:"scope,omitempty" doc:"scope that the jobs belong to"`
 	PruneScope bool    `json:"prune_scope,omitempty" doc:"delete all jobs of the scope that are not in the list"`
 }
 
@@ -53,6 +53,7 @@ type Change struct {
 	WarningParts []WarningParts `json:"warning_parts,omitempty" doc:"the parts of some warnings that name a field or a position"`
 
 	Changes      []FieldChange `json:"changes,omitempty" doc:"changes of an update, by field"`
+	KeyChanges   []FieldChange `json:"key_changes,omitempty" doc:"the same in the keys of the manual, without defaults"`
 	Version      uint64        `json:"version,omitempty" doc:"current version of the job; absent if there is none"`
 	ScheduleText string        `json:"schedule_text,omitempty" doc:"human-readable description of the schedule"`
 	Next         []Occurrence  `json:"next,omitempty" doc:"next due times, if requested"`

@@ -11,6 +11,9 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
 
+// QuotaExecutions is the manual's key for [orrery.QuotaRuns]. The state and the API's responses have the latter.
+const QuotaExecutions = "executions"
+
 // QuotaUse says how much of one of its quotas a scope uses.
 type QuotaUse struct {
 	Quota   string `json:"quota" enum:"jobs,runs,bookings,tokens"`
@@ -39,7 +42,14 @@ func (c *conversion) quotas(written map[string]Amount) (all map[orrery.Quota]int
 		if all == nil {
 			all = map[orrery.Quota]int64{}
 		}
-		all[orrery.Quota(name)] = n
+		quota := orrery.Quota(name)
+		if name == QuotaExecutions {
+			quota = orrery.QuotaRuns
+		}
+		if other, both := all[quota]; both && other != n {
+			c.fail(check.Fieldf("quotas", "executions and runs disagree: set only one of them"))
+		}
+		all[quota] = n
 	}
 	return all
 }

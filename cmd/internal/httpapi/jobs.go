@@ -31,7 +31,7 @@ var jobRoutes = []operation{{
 	needs:   readScope,
 	common:  plainRead,
 	media:   "text/yaml",
-	handler: plain(showDefinition),
+	handler: withParams(showDefinition),
 }, {
 	method:   "GET",
 	path:     "/v1/jobs/{job}/versions",
@@ -60,14 +60,18 @@ func getJob(c *call, q fieldsParams) error {
 	return c.jsonText(http.StatusOK, encode(nil, view))
 }
 
+type keysParams struct {
+	Keys string `query:"keys" enum:"orrery,dkron" doc:"the keys of the manual, or the fields of the API. Default: dkron"`
+}
+
 // showDefinition responds with a job in YAML, without defaults.
-func showDefinition(c *call) error {
+func showDefinition(c *call, q keysParams) error {
 	client := c.client()
 	view, err := client.Job(c.r.PathValue("job"))
 	if err != nil {
 		return err
 	}
-	text, err := yaml.Marshal(client.Show(view).Definition())
+	text, err := yaml.Marshal(api.Keys(q.Keys).Job(client.Show(view)))
 	if err != nil {
 		return err
 	}

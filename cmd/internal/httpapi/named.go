@@ -68,7 +68,7 @@ func namedRoutes(kind string) []operation {
 		needs:   readScope,
 		common:  plainRead,
 		media:   "text/yaml",
-		handler: plain(showNamedDefinition),
+		handler: withParams(showNamedDefinition),
 	}, {
 		method:   "GET",
 		path:     one + "/versions",
@@ -120,12 +120,12 @@ func getNamed(c *call) error {
 	return c.json(http.StatusOK, all[0])
 }
 
-func showNamedDefinition(c *call) error {
+func showNamedDefinition(c *call, q keysParams) error {
 	all, err := readNamed(c, false)
 	if err != nil {
 		return err
 	}
-	text, err := yaml.Marshal(all[0].Definition)
+	text, err := yaml.Marshal(api.Keys(q.Keys).Named(all[0].Definition))
 	if err != nil {
 		return err
 	}

@@ -47,11 +47,11 @@ export interface Approval {
 }
 
 export interface ApprovalRule {
-  /** each run waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true' */
+  /** each execution waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true' */
   role?: "run" | "write" | "admin";
-  /** who started the run or last edited the job cannot approve it */
+  /** the person who started the execution or last edited the job cannot approve it */
   second_person?: boolean;
-  /** skip a run that nobody has approved or rejected in this time. Default: 24h */
+  /** skip an execution that nobody has approved or rejected in this time. Default: 24h */
   within?: string;
 }
 
@@ -395,6 +395,8 @@ export interface Change {
   warning_parts?: Array<WarningParts>;
   /** changes of an update, by field */
   changes?: Array<FieldChange>;
+  /** the same in the keys of the manual, without defaults */
+  key_changes?: Array<FieldChange>;
   /** current version of the job; absent if there is none */
   version?: number;
   /** human-readable description of the schedule */
@@ -932,7 +934,7 @@ export interface Job {
   displayname: string;
   /** time zone of the schedule, such as Europe/Berlin. Default: the zone named in the schedule, or the cluster's */
   timezone: string;
-  /** when the job runs. Required unless parent_job, needs, params or triggers is set; ignored with parent_job. With needs, the job runs both on its schedule and after the jobs it needs */
+  /** when the job runs. Required unless needs, params or triggers is set. With needs, the job runs both on its schedule and after the jobs it needs */
   schedule: string;
   /** person or team responsible */
   owner: string;
@@ -950,7 +952,7 @@ export interface Job {
   disabled: boolean;
   /** run on members with all of these tags; 'value:n' runs on n members. Empty: on any one member */
   tags: Record<string, string>;
-  /** your own key-value pairs, by which jobs can be filtered */
+  /** a second set of labels, which Dkron's clients see */
   metadata: Record<string, string>;
   /** number of retries after a failure */
   retries: number;
@@ -962,9 +964,9 @@ export interface Job {
   processors: Record<string, Record<string, string>>;
   /** Dkron's name for overlap: allow, or forbid for skip. Empty if overlap is queue or replace */
   concurrency: "" | "allow" | "forbid";
-  /** name of a built-in executor or a plugin */
+  /** name of a plugin or a built-in executor, such as elsewhere */
   executor: string;
-  /** options of the executor */
+  /** options of the executor. A definition needs it only for a plugin */
   executor_config: Record<string, string>;
   /** outcome of the last execution */
   status: "" | "success" | "failed" | "partially_failed" | "cancelled";
@@ -978,23 +980,23 @@ export interface Job {
   starts_at: string | null;
   /** what the job does */
   description?: string;
-  /** the team or repository that the job belongs to. Default: the list's, else the one that it has, else the only one in which its author may write */
+  /** the scope that the job belongs to. Without it, the job gets the scope of its list, or keeps its own. A new job gets its author's scope, if the author may write in only one */
   scope?: string;
-  /** like metadata, but not shown to Dkron's clients */
+  /** your own key-value pairs, by which jobs can be filtered */
   labels?: Record<string, string>;
   /** how fixed times are handled at DST transitions */
   dst?: DST | null;
   /** days on which the schedule applies */
   days?: Days | null;
-  /** the date that a run is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it */
+  /** the date that an execution is for, seen from the day on which it is due. It is in 'ORRERY_DATE', and days and wait_for refer to it */
   for_date?: "same" | "previous" | "next";
   /** run on one matching member or on all of them */
   targets?: "one" | "all";
-  /** do the work once for each item: a number of shards, or the name of the parameter that gets the item, with a list or with 'from' and the path to one in a result or parameter, or a job in needs whose items it follows */
+  /** run once for each item. Give a number of shards, or a parameter's name with a list of items. In place of the list, 'from' names a result, a parameter, or a job in needs that has the items */
   each?: number | Record<string, unknown> | null;
-  /** how many items or members of a run are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all */
+  /** how many items or members of an execution are in progress at once: a number, or a percentage such as '10%'. In a list such as [1, 25%], each step but the last is a batch that must succeed first. Default: all */
   parallel?: number | string;
-  /** start no more items or members of a run once this many have failed, or a percentage such as '10%'; 0 is never */
+  /** start no more items or members of an execution once this many have failed, or a percentage such as '10%'; 0 is never */
   stop_after?: number;
   /** if an earlier execution is still open: run concurrently, skip, wait in a queue, or replace it */
   overlap?: "allow" | "skip" | "queue" | "replace";
@@ -1030,21 +1032,21 @@ export interface Job {
   needs?: Array<Need>;
   /** run after all of the needed jobs or after any of them */
   join?: "all" | "any";
-  /** jobs that must have ended for the same date before a due run starts */
+  /** jobs that must have ended for the same date before a due execution starts */
   wait_for?: Array<Need>;
   /** time of day, such as '07:00', by which the job should have succeeded; notifies as soon as its chain is too late for that */
   finish_by?: string;
-  /** parameters of a run, by name; forms keep their order */
+  /** parameters of an execution, by name; forms keep their order */
   params?: Record<string, Param>;
   /** calls, files and messages that start the job */
   triggers?: Array<Trigger>;
-  /** amounts that a run holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB' */
+  /** amounts that an execution holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB' */
   uses?: Record<string, string>;
   /** with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline */
   resource_queue?: number;
   /** pause the job after this many failures in a row; 0 is never */
   pause_after?: number;
-  /** number of latest runs to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age */
+  /** number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age */
   history?: number;
   /** webhooks of the job, and when to send notifications */
   notify?: Notify | null;
@@ -1054,11 +1056,11 @@ export interface Job {
   rules?: number;
   /** the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference */
   legacy?: boolean;
-  /** shorthand for executor shell with this command */
+  /** command or script to run on the member */
   command?: string;
   /** a job in needs: run on the member on which that job has run */
   member_of?: string;
-  /** each run waits until a person approves it: 'true', or these settings */
+  /** each execution waits until a person approves it: 'true', or these settings */
   approval?: ApprovalRule | null;
   /** how the API returns the steps of parallel before the last */
   canary?: Array<string>;
@@ -1261,11 +1263,11 @@ export interface Named {
   members?: Record<string, string>;
   /** which due times to run when the pause ends: none, the latest, or all. Default: the job's misfire */
   missed?: "" | "skip" | "once" | "all";
-  /** all: due times, bookings, and runs that have not started. due: only due times and bookings, so chains continue. Default: all */
+  /** all: due times, bookings, and executions that have not started. due: only due times and bookings, so chains continue. Default: all */
   holds?: "" | "all" | "due";
   /** how much of it the cluster has; 0 stops all jobs that use it */
   capacity?: string;
-  /** the most that it may have of jobs, concurrent runs, waiting bookings and tokens, by the keys jobs, runs, bookings and tokens. Default: no limit */
+  /** limits on its 'jobs', concurrent 'executions', waiting 'bookings' and 'tokens'. Default: no limit */
   quotas?: Record<string, string>;
   /** system users that its jobs may run as, the default first; or 'any': as the member allows. Required */
   run_as?: Array<string>;
@@ -1332,9 +1334,9 @@ export interface Need {
 }
 
 export interface Notify {
-  /** predecessor of when: notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings */
+  /** notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings */
   on?: "default" | "always" | "failure" | "never";
-  /** instead of on: notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met */
+  /** notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met. It cannot be combined with on */
   when?: ("failure" | "recovery" | "missed" | "slow" | "late")[];
   /** an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes */
   slow_after?: string;
@@ -1471,7 +1473,7 @@ export interface Param {
   from?: string;
   /** encrypt the value, and mask it wherever it is shown */
   secret?: boolean;
-  /** whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the run */
+  /** whether a value may have a '/' in the middle of a URL's path. Default: refuse, which fails the execution */
   slash?: "default" | "allow" | "refuse";
   /** description, shown in forms */
   about?: string;
@@ -2262,6 +2264,10 @@ export interface Version {
   changed?: Array<string>;
   /** its definition */
   job: Job;
+  /** job in the keys of the manual, without defaults */
+  definition?: Record<string, unknown>;
+  /** changed in the keys of the manual */
+  changed_keys?: Array<string>;
 }
 
 export interface Wait {

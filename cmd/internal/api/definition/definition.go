@@ -319,7 +319,7 @@ func fromYAML(v *yaml.Value) *Definition {
 	}
 	d := &Definition{Source: Source{value: v}}
 	joinSchedules(v, false)
-	d.setErrors(v.DecodeAll(&d.Job))
+	d.setErrors(readJob(v, &d.Job, (*yaml.Value).DecodeAll))
 	return d
 }
 
@@ -347,16 +347,11 @@ func joinSchedules(job *yaml.Value, strict bool) {
 	}
 }
 
-// setErrors stores the decoder's report. For an unknown field, it suggests the field or executor option that has the
-// same meaning, rather than one with a similar name.
+// setErrors stores the decoder's report.
 func (d *Definition) setErrors(r yaml.Report) {
 	d.Errors = r.Errors
 	for _, field := range r.Unknown {
-		name := strings.ToLower(field.Name)
-		if option := optionName(d.Job.Executor, name); option != "" && field.Name == field.Path {
-			field.Suggestion = "executor_config." + option
-		}
-		field.Suggestion = cmp.Or(synonyms[name], field.Suggestion)
+		field.Suggestion = d.suggest(field)
 		if !strings.HasPrefix(field.Name, "x-") {
 			d.Unknown = append(d.Unknown, field.Err())
 		}
@@ -367,7 +362,7 @@ func (d *Definition) setErrors(r yaml.Report) {
 var synonyms = map[string]string{
 	"cron": "schedule", "crontab": "schedule", "cmd": "command", "script": "command", "run": "command",
 	"depends_on": "needs", "dependencies": "needs", "after": "needs",
-	"retry_delay": "retry.backoff.initial", "retry_interval": "retry.backoff.initial", "max_retries": "retries",
+	"retry_delay": "retries.backoff.initial", "retry_interval": "retries.backoff.initial", "max_retries": "retries",
 	"email": "owner_email", "mailto": "owner_email", "on_failure": "notify", "webhook": "notify.after.url",
 	"calendar": "days.only", "holidays": "days.except", "pause": "disabled", "sla": "finish_by",
 	"parameters": "params", "inputs": "params", "resource": "uses", "resources": "uses", "lock": "uses", "pool": "uses",

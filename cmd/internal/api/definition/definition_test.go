@@ -228,12 +228,18 @@ func TestAListOfSchedules(t *testing.T) {
 // A field name of another scheduler gets our name as its suggestion.
 func TestFieldSynonyms(t *testing.T) {
 	for written, want := range map[string]string{
-		"env: {A: b}":                  `unknown field "env": did you mean executor_config.env?`,
-		"User: root":                   `unknown field "User": did you mean executor_config.su?`,
-		"executor: http\nuri: x":       `unknown field "uri": did you mean executor_config.url?`,
+		"evn: {A: b}":                  `unknown field "evn": did you mean env?`,
+		"User: root":                   `unknown field "User": did you mean su?`,
+		"url: x":                       `unknown field "url": did you mean http.url?`,
+		"htpp: {}":                     `unknown field "htpp": did you mean http?`,
+		"docker: {}\nenv: {}":          `unknown field "env": did you mean docker.env?`,
+		"executor_config: {}\ndir: /":  `unknown field "dir": did you mean executor_config.cwd?`,
+		"concurency: allow":            `unknown field "concurency": did you mean overlap?`,
+		"retrys: 1":                    `unknown field "retrys": did you mean retries?`,
+		"retries: {node: same}":        `unknown field "node": did you mean member?`,
 		"executor: mine\nuri: x":       `unknown field "uri"`,
 		"cron: 0 2 * * *":              `unknown field "cron": did you mean schedule?`,
-		"retry_delay: 5s":              `unknown field "retry_delay": did you mean retry.backoff.initial?`,
+		"retry_delay: 5s":              `unknown field "retry_delay": did you mean retries.backoff.initial?`,
 		"executer: shell":              `unknown field "executer": did you mean executor?`,
 		"colour: red":                  `unknown field "colour"`,
 		"retry: {backoff: {start: 1}}": `unknown field "start"`,

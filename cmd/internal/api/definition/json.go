@@ -235,7 +235,11 @@ func (r rawValue) decode(into any) (*yaml.Value, yaml.Report) {
 			joinSchedules(job, true)
 		}
 	}
-	return v, v.DecodeJSON(into, r.path)
+	decode := func(v *yaml.Value, into any) yaml.Report { return v.DecodeJSON(into, r.path) }
+	if job, isJob := into.(*api.Job); isJob {
+		return v, readJob(v, job, decode)
+	}
+	return v, decode(v, into)
 }
 
 // first returns the first byte of the value, which determines its type.

@@ -85,6 +85,8 @@ func (s *Source) MistakeIn(job, field string, err error) api.Mistake {
 	if s.value == nil {
 		return m
 	}
+	m.Message = s.Respell(m.Message)
+	about = check.Field(s.Respell(field))
 	at := s.value.Position
 	if found, path := findValue(s.value, about.Path()); found != nil {
 		m.Field = path

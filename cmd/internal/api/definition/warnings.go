@@ -34,8 +34,16 @@ func (d *Definition) Warnings() (all []string) {
 		all = append(all, "jobs: is empty, so the pause covers all jobs; leave jobs out if you mean that")
 	}
 	all = append(all, d.zeroWarnings()...)
-	if config := child(v, "executor_config"); config != nil && config.Kind == yaml.Map {
-		for name, value := range config.Pairs() {
+	used := spellingOf(v)
+	if slices.Contains(used.options, "env") {
+		all = append(all, foldWarning("env", child(v, "env"), startsEntry["env"]))
+	}
+	for _, key := range append(used.executors, "executor_config") {
+		options := child(v, key)
+		if options == nil || options.Kind != yaml.Map {
+			continue
+		}
+		for name, value := range options.Pairs() {
 			if starts := startsEntry[optionName(d.Job.Executor, name.Text)]; starts != nil {
 				all = append(all, foldWarning(name.Text, value, starts))
 			}
@@ -63,8 +71,8 @@ func (d *Definition) zeroWarnings() (all []string) {
 			d.Job.Retries))
 	}
 	for _, key := range unsetZeros {
-		if isZero(d.value, key.path) {
-			all = append(all, key.path+": "+key.warning)
+		if path := d.Respell(key.path); isZero(d.value, path) {
+			all = append(all, path+": "+key.warning)
 		}
 	}
 	return all

@@ -30,9 +30,6 @@ var examples = map[string][]any{
 // describedDefaults are the paths of the fields that have a default, and whose description explains it.
 var describedDefaults = []string{"compat", "delivery", "params.slash"}
 
-// notOffered are the paths of the fields that the API writes, and people do not.
-var notOffered = []string{"legacy", "canary", "stop_after_percent"}
-
 // field describes a field of a struct. parent is the path of the struct with a dot at its end, or "". anchor is that of
 // its section in the reference.
 func field(f reflect.StructField, parent, anchor string) *node {
@@ -40,6 +37,10 @@ func field(f reflect.StructField, parent, anchor string) *node {
 	s := value(f.Type, path, anchor)
 	if path == "schedule" { // several may be given as a list
 		s = oneOrMore(s)
+	}
+	if path == "retries" { // a number, or the long form
+		s = value(reflect.TypeFor[api.Retries](), path, anchor)
+		s.Types = slices.Insert(s.Types, 0, "integer")
 	}
 	for _, one := range slices.DeleteFunc([]*node{s, s.Items}, func(n *node) bool { return n == nil }) {
 		if kind := names[path]; kind != "" {
@@ -51,7 +52,7 @@ func field(f reflect.StructField, parent, anchor string) *node {
 		restrict(s, strings.Split(words, ","))
 	}
 	if path == "quotas" {
-		s.PropertyNames = &node{Pattern: "^(jobs|runs|bookings|tokens)$"}
+		s.PropertyNames = &node{Pattern: "^(jobs|executions|runs|bookings|tokens)$"}
 	}
 	if f.Tag.Get("minimum") == "0" {
 		s.Minimum = new(0.0)
@@ -63,10 +64,7 @@ func field(f reflect.StructField, parent, anchor string) *node {
 		annotate(s, map[string]any{"x-default-described": true})
 	}
 	s.ReadOnly = f.Tag.Get("readOnly") != ""
-	if IsDkronSynonym(path) {
-		anchor = dkronAnchor
-	}
-	if s.ReadOnly || IsDkronSynonym(path) || slices.Contains(notOffered, path) {
+	if s.ReadOnly || slices.Contains(OtherSpellings(), path) {
 		hide(s)
 	}
 	return describe(s, Doc(f), anchor)

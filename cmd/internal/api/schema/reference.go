@@ -18,21 +18,21 @@ import (
 // docs is where the pages of docs are published.
 const docs = "https://github.com/orrery-scheduler/orrery/blob/main/docs/"
 
-// dkronAnchor is that of the only section in dkron.md. All others are in reference.md.
-const dkronAnchor = "field-synonyms"
+// otherAnchor is that of the section with the spellings that are accepted, but not offered.
+const otherAnchor = "other-spellings"
 
 // sections groups the fields of a job, by the anchors of the reference's headings.
 var sections = []struct {
 	anchor string
 	fields []string
 }{
-	{"what-to-run", strings.Fields("name command executor executor_config params processors description displayname owner owner_email scope metadata labels compat rules legacy")},
+	{"what-to-run", strings.Fields("name command executor params processors description displayname owner owner_email scope labels compat rules")},
 	{"when", strings.Fields("schedule timezone dst days for_date starts_at expires_at disabled ephemeral needs join wait_for finish_by triggers approval")},
-	{"where", strings.Fields("tags targets member_of each parallel canary stop_after stop_after_percent uses resource_queue")},
-	{"late-long-and-overlapping-runs", strings.Fields("overlap priority queue_limit queue_keep max_parallel misfire misfire_window misfire_max start_deadline deadline timeout kill_grace")},
-	{"failures-and-notifications", strings.Fields("retries retry pause_after on_lost delivery history notify")},
+	{"where", strings.Fields("tags targets member_of each parallel stop_after uses resource_queue")},
+	{"late-long-and-overlapping-executions", strings.Fields("overlap priority queue_limit queue_keep max_parallel misfire misfire_window misfire_max start_deadline deadline timeout kill_grace")},
+	{"failures-and-notifications", strings.Fields("retries pause_after on_lost delivery history notify")},
 	{"read-only-fields", strings.Fields("id schedule_text next paused_by paused_from paused_until pause_cause status success_count error_count skip_count last_success last_error last_skip dependent_jobs version created_at updated_at")},
-	{dkronAnchor, strings.Fields("concurrency parent_job")},
+	{otherAnchor, strings.Fields("executor_config parent_job concurrency metadata retry canary stop_after_percent legacy")},
 }
 
 // Section returns the fields of a job below the heading with an anchor, or nil if there is no such heading.
@@ -45,11 +45,24 @@ func Section(anchor string) []string {
 	return nil
 }
 
-// DkronSynonyms returns the paths of the fields that exist only for clients of Dkron.
-func DkronSynonyms() []string { return append(slices.Clone(Section(dkronAnchor)), "retry.max") }
+// OtherSpellings returns the fields of a job that are accepted, but not offered.
+func OtherSpellings() []string { return Section(otherAnchor) }
 
-// IsDkronSynonym reports whether a path is one of [DkronSynonyms].
-func IsDkronSynonym(path string) bool { return slices.Contains(DkronSynonyms(), path) }
+// CommandOptions returns the options of the executor shell as they stand beside the key command.
+func CommandOptions() (all []orrery.Option) {
+	set, _ := orrery.ExecutorOptions(orrery.ExecutorShell)
+	for _, o := range set.Options {
+		if o.Kind == orrery.OptionShell {
+			o.Default = "true"
+			o.About = "run the command in a shell; a path such as /bin/bash selects the shell. `false` splits it into " +
+				"words instead, and `" + api.ShellAuto + "` uses a shell only if the command has shell syntax"
+		}
+		if slices.Contains(api.CommandKeys(), o.Name) {
+			all = append(all, o)
+		}
+	}
+	return all
+}
 
 var quoted = regexp.MustCompile(`(^|[\s(])'(\S+?)'`)
 
@@ -59,9 +72,6 @@ func Doc(f reflect.StructField) string { return quoted.ReplaceAllString(f.Tag.Ge
 // describe adds the meaning of a key, and the link to its section.
 func describe(s *node, meaning, anchor string) *node {
 	url := docs + "reference.md#" + anchor
-	if anchor == dkronAnchor {
-		url = docs + "dkron.md#" + anchor
-	}
 	s.Description = meaning
 	return annotate(s, map[string]any{
 		"x-reference":         url,
@@ -69,10 +79,8 @@ func describe(s *node, meaning, anchor string) *node {
 	})
 }
 
-var zeroUnits = regexp.MustCompile(`([hm])0[ms](0s)?$`)
-
 // Default returns the default of a field as a string or a float64, or nil if it is the zero value. path is
-// that of the field in a job, such as retry.backoff.max.
+// that of the field in a job, such as retries.backoff.max.
 func Default(f reflect.StructField, path string) any {
 	var value any = defaults()
 	for key := range strings.SplitSeq(path, ".") {
@@ -86,7 +94,7 @@ func Default(f reflect.StructField, path string) any {
 		}
 	case string:
 		if d, err := time.ParseDuration(value); err == nil && d > 0 {
-			return zeroUnits.ReplaceAllString(d.String(), "$1")
+			return api.Duration(d).Short()
 		}
 	}
 	if first, _, _ := strings.Cut(f.Tag.Get("enum"), ","); first != "" && f.Type.Kind() == reflect.String {
@@ -106,5 +114,6 @@ var defaults = sync.OnceValue(func() (all map[string]any) {
 			panic("schema: " + err.Error())
 		}
 	}
+	all["retries"] = all["retry"]
 	return all
 })

@@ -85,6 +85,9 @@ func job() *node {
 	for _, section := range sections {
 		for _, name := range section.fields {
 			add(s, name, field(fieldNamed(t, name), "", section.anchor))
+			if name == "command" {
+				addExecutors(s)
+			}
 		}
 	}
 	byExecutor := func(condition *node, executor string) {
@@ -112,6 +115,18 @@ func job() *node {
 		}
 	}
 	return s
+}
+
+// addExecutors gives a job the options of its command, and a key for each other executor.
+func addExecutors(job *node) {
+	for _, o := range CommandOptions() {
+		add(job, o.Name, option(o, orrery.ExecutorShell))
+	}
+	for _, name := range api.ExecutorKeys() {
+		set, _ := orrery.ExecutorOptions(name)
+		key := &node{Types: []string{"object", "null"}, AllOf: []*node{ref("executor." + name)}}
+		add(job, name, describe(key, set.About, name))
+	}
 }
 
 // named describes one of [api.NamedKinds].

@@ -90,6 +90,7 @@ func (l *List) describe(j *listedJob) api.Change {
 	}
 	ch := l.compare(read, job)
 	shown := api.Change{Name: ch.name, Action: ch.action, Fields: ch.fields, Changes: ch.values, Version: ch.version}
+	shown.KeyChanges = ch.keys
 	var leftBehind []string
 	if ch.action == api.ActionUpdate {
 		view := l.existing[job.Name].view()
@@ -105,7 +106,14 @@ func (l *List) describe(j *listedJob) api.Change {
 		api.ChainWarnings(job, cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job),
 		l.withheld.Warnings(l.client, ch.job),
 		scopeWarnings(l.members, l.catalog, ch.job), workerWarnings(l.members, l.catalog, ch.job))
+	shown.Cautions = read.RespellAll(shown.Cautions)
+	shown.Warnings = read.RespellAll(shown.Warnings)
 	_, shown.WarningParts = unknownFields(read)
+	for _, warning := range shown.Warnings {
+		if parts := read.Reword(warning); parts.Line > 0 {
+			shown.WarningParts = append(shown.WarningParts, parts)
+		}
+	}
 	l.existing[job.Name].addWaiting(&shown, job)
 	l.existing[job.Name].addUndone(&shown, ch.job.Scope())
 	shown.ScheduleText, shown.Next = l.schedule(ch.job)

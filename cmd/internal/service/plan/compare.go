@@ -28,6 +28,7 @@ type change struct {
 
 	fields   []string // that an update changes
 	values   []api.FieldChange
+	keys     []api.FieldChange // values in the keys of the manual
 	warnings []string
 }
 
@@ -88,7 +89,18 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 		}
 		ch.values = append(ch.values, value)
 	}
+	ch.keys = keyChanges(current, desired, show)
 	return ch
+}
+
+// keyChanges returns the keys in which two jobs differ, with the values that show leaves of them.
+func keyChanges(current, desired orrery.Job, show func(orrery.Job) orrery.Job) (all []api.FieldChange) {
+	before := api.FromDomain(show(current)).AsWritten().Values()
+	after := api.FromDomain(show(desired)).AsWritten().Values()
+	for _, key := range api.DifferingKeys(api.FromDomain(current), api.FromDomain(desired)) {
+		all = append(all, api.FieldChange{Field: key, Before: before[key], After: after[key]})
+	}
+	return all
 }
 
 // detached returns a copy of a field's value, since the original keeps the whole job in memory.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -48,9 +49,8 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
 	}
 	if err != nil {
-		return j, invalidJob(
-			read.Job.Name, err, check.FieldOf(err), mistakesOf(read, problemsOf(members, &read.Job, k.Config, err)),
-		)
+		mistakes := mistakesOf(read, problemsOf(members, &read.Job, k.Config, err))
+		return j, invalidJob(read.Job.Name, errors.New(read.Respell(err.Error())), check.FieldOf(err), mistakes)
 	}
 	if mayKeepRules(j.Job) {
 		stored, _ := c.PeekJob(j.Name) // a new job has none
@@ -63,7 +63,8 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		}
 	}
 	c.Warn(j.Name, slices.Concat(
-		warnings, useWarnings(k, j.Job), agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job),
+		read.RespellAll(warnings), useWarnings(k, j.Job),
+		agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job),
 	)...)
 	if name != "" && name != j.Name {
 		c.Warn(j.Name, "created as a copy: job "+name+", named in the path, is unchanged")
@@ -72,7 +73,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	if err := assignOwnScope(c, &j.Job, k); err != nil {
 		return j, err
 	}
-	c.Warn(j.Name, cautions(c, &read.Job, j.Job, k.Config)...)
+	c.Warn(j.Name, read.RespellAll(cautions(c, &read.Job, j.Job, k.Config))...)
 	c.Warn(j.Name, slices.Concat(scopeWarnings(members, k, j.Job), workerWarnings(members, k, j.Job))...)
 	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, members.alive).Warnings(c, j.Job)...)
 	return j, nil
@@ -211,6 +212,7 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 		versions[i].Job.ID = versions[0].Job.ID
 		if i > 0 { // it repeats the name
 			versions[i-1].Changed = api.Differing(versions[i].Job, versions[i-1].Job)
+			versions[i-1].ChangedKeys = api.DifferingKeys(versions[i].Job, versions[i-1].Job)
 		}
 	}
 	for i := range versions { // otherwise restoring one from before a rename would create another job
@@ -219,6 +221,7 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 			// Or it would keep those of the job.
 			versions[i].Job.Rules = int(schedule.CurrentRules)
 		}
+		versions[i].Definition = versions[i].Job.AsWritten().Values()
 	}
 	return versions, nil
 }

@@ -152,6 +152,10 @@ func (p *Planner) compareNamed(
 			ch.Cautions = []string{holdsCaution}
 			ch.Warnings = append(ch.Warnings, holdsCaution)
 		}
+		if ch.Changes != nil {
+			before := api.KeysOrrery.Named(api.FromNamed(k.Redact(current.GetNamed())))
+			ch.KeyChanges = before.ChangesTo(api.KeysOrrery.Named(view.Definition))
+		}
 		for _, field := range ch.Changes {
 			ch.Action = api.ActionUpdate
 			ch.Fields = append(ch.Fields, field.Field)

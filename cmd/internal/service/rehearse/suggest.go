@@ -232,18 +232,21 @@ func Shift(schedule string, minutes int) (shifted string, ok bool) {
 	return strings.Join(fields, " "), 0 <= minute && minute < 60
 }
 
-// MoveKey is the metadata key that says how much later a job may start.
+// MoveKey is the label that says how much later a job may start.
 const MoveKey = "orrery/move"
 
-// ReadLater sets Later from the job's metadata, if that has MoveKey. The error is Invalid.
+// ReadLater sets Later from MoveKey in the job's metadata or labels. The error is Invalid.
 func (j *Job) ReadLater() error {
-	text := j.Metadata[MoveKey]
+	field, text := "metadata", j.Metadata[MoveKey]
+	if text == "" {
+		field, text = "labels", j.Labels[MoveKey]
+	}
 	if text == "" {
 		return nil
 	}
 	later, err := orrery.ParseDuration(text)
 	if err != nil || later <= 0 {
-		return orrery.Invalidf("job %q: metadata %s %q: expected a duration such as 2h", j.Name, MoveKey, text)
+		return orrery.Invalidf("job %q: %s %s %q: expected a duration such as 2h", j.Name, field, MoveKey, text)
 	}
 	j.Later = later
 	return nil

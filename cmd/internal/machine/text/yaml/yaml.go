@@ -72,6 +72,26 @@ func (v *Value) Names() (names []string) {
 	return names
 }
 
+// Only returns a copy of a map with the pairs whose names are selected. If that is one pair, the copy has its position.
+func (v *Value) Only(selected func(name string) bool) *Value {
+	size := 0 // a slice that grows would allocate several times as much
+	for name := range v.Pairs() {
+		if selected(name.Text) {
+			size += 2
+		}
+	}
+	part := &Value{Position: v.Position, Kind: Map, items: make([]Value, 0, size)}
+	for name, value := range v.Pairs() {
+		if selected(name.Text) {
+			part.items = append(part.items, *name, *value)
+		}
+	}
+	if part.Len() == 1 {
+		part.Position = part.items[0].Position
+	}
+	return part
+}
+
 // Len returns the number of items or pairs.
 func (v *Value) Len() int {
 	if v.Kind == Map {

@@ -109,7 +109,8 @@ export function preview(o) {
   function one(change, alone, text) {
     const { name, action, held } = change;
     const kind = change.kind || "job";
-    const count = change.changes?.length ?? change.fields?.length ?? 0;
+    const changed = change.key_changes ?? change.changes;
+    const count = changed?.length ?? change.fields?.length ?? 0;
     return h("section", { "data-key": `${kind} ${name}` },
       h("h2", null,
         action === "create" ? `Creates ${name}`
@@ -122,8 +123,8 @@ export function preview(o) {
       alone && !o.subject.name && action !== "create"
         && h("p", { class: "amber" }, `A ${kind} with this name already exists. `,
           h("a", { href: editAddress(kind, name) }, "Edit it"), ", or choose another name."),
-      action === "update" && change.changes?.length
-        && changes(change.changes.map(
+      action === "update" && changed?.length
+        && changes(changed.map(
           (c) => ({ field: c.field, before: byLine(c.field, c.before), after: byLine(c.field, c.after) }))),
       change.schedule_text
         && h("h3", null, kind === "job" ? "Runs " : kind === "scope" && name !== "*" && "A job ", change.schedule_text),

@@ -47,7 +47,7 @@ async function keys(root, names, text, { entry, role, from, inline }, typed) {
   const outer = schemaOf(root, map);
   const dash = typeOf(outer) === "array" && role === "word" && !inline ? "- " : ""; // the key begins an item
   const schema = dash ? outer.items : outer;
-  if (role === "word" && typeOf(schema) !== "object") return null;
+  if (role === "word" && typeOf(schema) !== "object" && !schema.properties) return null;
   const indent = " ".repeat(from - text.lastIndexOf("\n", from - 1) - 1 + dash.length);
   const parent = dash ? { parent: map, key: null, text: "", children: [] } : map;
   /** @param {Schema} value */

@@ -16,20 +16,17 @@ owner: ""
 /** templates maps a name in the URL to a label and a text. JOB stands for the parent job. */
 export const templates = /** @type {Record<string, [name: string, text: string]>} */ ({
   "": [
-    "A shell command", `${head}executor: shell
-executor_config:
-  shell: true           # for pipes, variables and several lines
-  command: |
-    set -e
-    echo "hello from $(hostname)"
+    "A shell command", `${head}command: |
+  set -e
+  echo "$GREETING from $(hostname)"
+env: {GREETING: hello}  # a value may be "secret://NAME"
 retries: 1              # further attempts after one that failed
 timeout: 30m            # of one attempt
 overlap: skip           # while it still runs: allow, skip, queue, replace
 `
   ],
   http: [
-    "An HTTP call", `${head}executor: http
-executor_config:
+    "An HTTP call", `${head}http:
   method: POST
   url: https://example.com/hook
   headers: {Content-Type: application/json}
@@ -40,8 +37,7 @@ retries: 2              # further attempts after one that failed
 `
   ],
   container: [
-    "A container", `${head}executor: docker        # Docker or Podman, on a member that has it enabled
-executor_config:
+    "A container", `${head}docker:                 # or Podman, on a member that has it enabled
   image: registry.example.com/report:3
   command: report --all # passed to the image's entrypoint
   env: {LOG_LEVEL: info}  # a value may be "secret://NAME"
@@ -57,27 +53,21 @@ needs:                  # it runs after all of these
   on: success           # or failure, lost, always
 join: all               # any: after the first of them
 owner: ""
-executor: shell
-executor_config:
-  shell: true
-  command: echo "$ORRERY_PARENT_JOB is done"
+command: echo "$ORRERY_PARENT_JOB is done"
 `
   ],
   each: [
     "On each member", `${head}targets: all            # every member that is alive and has the tags
 tags: {}                # such as {role: web}
-executor: shell
-executor_config:
-  shell: true
-  command: df -h /
+command: df -h /
 `
   ],
   days: [
     "On working days", `${head}days:
   except: ["SAT,SUN", 12-25]  # weekdays, dates, or names of calendars
   instead: next         # or previous, skip
-for_date: same          # previous: each run is for the day before
-command: echo "the run for $ORRERY_DATE"
+for_date: same          # previous: it runs for the day before
+command: echo "running for $ORRERY_DATE"
 `
   ],
   waits: [
@@ -85,7 +75,7 @@ command: echo "the run for $ORRERY_DATE"
 - job: JOB
 start_deadline: 3h      # it waits no longer
 finish_by: "07:00"      # notifies as soon as this cannot hold
-command: echo "the run for $ORRERY_DATE"
+command: echo "running for $ORRERY_DATE"
 `
   ],
   params: [
@@ -134,16 +124,16 @@ command: echo "deploying $commit"
   ],
   elsewhere: [
     "A job elsewhere", `${head}executor: elsewhere     # another machine runs it, and reports by pings
-start_deadline: 15m     # without a ping by then, the run is missed
+start_deadline: 15m     # without a ping by then, it is missed
 deadline: 6h            # without an end by then, it has failed
 `
   ],
   scope: [
-    "A team’s scope", `scope: my-team
+    "A scope", `scope: my-team
 description: ""
 run_as: [my-team]       # system users of its jobs; members list them in run-as
 members: {}             # tags of the members that run its jobs
-quotas: {}              # at most so many jobs, runs, bookings, tokens
+quotas: {}              # at most so many jobs, executions, bookings, tokens
 admin: []               # groups or email addresses of people who log in
 write: []
 run: []
@@ -169,7 +159,7 @@ from: ${addDays(today, 1)}T22:00:00Z
 until: ${addDays(today, 2)}T02:00:00Z
 jobs: ["*"]             # names or patterns; or scope: shop
 missed: once            # due times in the pause: skip, run once, or all
-holds: all              # due: chains and waiting runs continue
+holds: all              # due: chains and waiting executions continue
 `
   ],
   weekly: [
