@@ -213,15 +213,16 @@ func (all definitions) withPositions(err error) error {
 	for _, d := range all.each() {
 		defined[[2]string{d.Kind(), d.Name()}] = d
 	}
-	positions := map[string]string{} // by line
+	located := map[string]string{} // what replaces a line
 	for _, m := range client.Mistakes(err) {
 		if d := defined[[2]string{cmp.Or(m.Kind, api.KindJob), m.Job}]; d != nil {
-			positions[label(d)+": "+m.Message] = d.Locate(errors.New(m.Message)) + ": "
+			position := d.Locate(errors.New(m.Message))
+			located[label(d)+": "+m.Message] = position + ": " + label(d) + ": " + d.Reword(m.Message).Message
 		}
 	}
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
-		lines[i] = positions[line] + line
+		lines[i] = cmp.Or(located[line], line)
 	}
 	return orrery.Errorf(orrery.CodeOf(err), "%s", strings.Join(lines, "\n"))
 }

@@ -133,7 +133,7 @@ func TestExportRoundTrip(t *testing.T) {
 		}
 		for _, format := range []string{"yaml", "json"} {
 			var file bytes.Buffer
-			if err := export(&file, format, want); err != nil {
+			if err := export(&file, format, api.KeysDkron, want); err != nil {
 				t.Fatal(err)
 			}
 			for _, saved := range []string{file.String(), "\ufeff" + strings.ReplaceAll(file.String(), "\n", "\r\n")} {

@@ -101,7 +101,7 @@ func TestApplyCountsWhatStaysTheSame_long(t *testing.T) {
 // What a terminal shows of a job is what its author wrote, and means the same. A pipe gets all fields, as released.
 func TestJobGetShowsWhatWasWritten_long(t *testing.T) {
 	s := newSession(t)
-	const written = "name: load\ndescription: Loads the orders\noverlap: skip\nneeds:\n- job: export\ncommand: echo loaded\n"
+	const written = "name: load\ndescription: Loads the orders\nneeds:\n- job: export\ncommand: echo loaded\noverlap: skip\n"
 	s.apply(`{name: export, schedule: "@daily", executor: shell, executor_config: {command: "true", cwd: /tmp}}`)
 	s.apply(written)
 	get := func(flags ...string) string {

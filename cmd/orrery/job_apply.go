@@ -17,6 +17,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
@@ -40,6 +41,7 @@ type applyFlags struct {
 
 func (d *applyFlags) addFlags(cmd *cobra.Command, prune string) {
 	fileFlag(cmd, &d.files)
+	addKeysFlag(cmd)
 	cmd.Flags().StringVar(
 		&d.scope, "scope", "", "scope of these jobs, such as a team; --prune deletes only jobs of this scope",
 	)
@@ -69,7 +71,7 @@ func jobApplyCommand() *cobra.Command {
 		Long: "Create and update jobs so that they match the definitions. A file is YAML or JSON and holds one job,\n" +
 			"several separated by ---, a list of jobs, or a map with the list under `jobs`. Top-level keys that\n" +
 			"start with x- are ignored, so that they can hold YAML anchors:\n\n" +
-			"    x-defaults: &defaults {executor: shell, retries: 3}\n" +
+			"    x-defaults: &defaults {overlap: skip, retries: 3}\n" +
 			"    jobs:\n" +
 			"    - <<: *defaults\n" +
 			"      name: backup\n" +
@@ -89,7 +91,7 @@ func jobApplyCommand() *cobra.Command {
 		if err := confirmPlan(cmd, c, wanted, yes); err != nil {
 			return d.all.withPositions(err)
 		}
-		return d.all.withPositions(applyJobs(cmd, c, s, wanted))
+		return d.all.withPositions(applyJobs(cmd, c, s, wanted, d.all.jobs...))
 	})
 	s.addFlags(cmd, false)
 	d.addFlags(cmd, "delete jobs of the scope that the files do not define")
@@ -98,8 +100,12 @@ func jobApplyCommand() *cobra.Command {
 }
 
 // applyJobs creates and updates jobs, and shows what changed.
-func applyJobs(cmd *cobra.Command, c *client.Client, s outputFlags, wanted api.Declaration) error {
-	plan, err := showChanges(cmd, s, func(ctx context.Context) (api.Plan, error) { return c.Apply(ctx, wanted) })
+// written is as in [showChanges].
+func applyJobs(
+	cmd *cobra.Command, c *client.Client, s outputFlags, wanted api.Declaration, written ...definition.Definition,
+) error {
+	apply := func(ctx context.Context) (api.Plan, error) { return c.Apply(ctx, wanted) }
+	plan, err := showChanges(cmd, s, written, apply)
 	if err == nil && !plan.Applied {
 		err = exitError{exitFailed, errors.New("some changes failed")}
 	}
@@ -145,22 +151,28 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, wanted api.Declaration, y
 }
 
 // showChanges shows the plan that fetch returns, with its effects on due times and its warnings.
+// These name the keys of the jobs as they are written, if they come from files.
 func showChanges(
-	cmd *cobra.Command, s outputFlags, fetch func(context.Context) (api.Plan, error),
+	cmd *cobra.Command, s outputFlags, written []definition.Definition, fetch func(context.Context) (api.Plan, error),
 ) (plan api.Plan, err error) {
 	err = show(cmd, s, func(ctx context.Context) (_ api.Plan, err error) {
 		plan, err = fetch(ctx)
 		return plan, err
-	}, planTable)
+	}, func(p api.Plan) printer.Table { return planTable(p, shownKeys(cmd)) })
 	if same := countUnchanged(plan); err == nil && s.format == "table" && same > 0 {
 		// Scripts take each row for a change.
 		fmt.Fprintln(cmd.ErrOrStderr(), "unchanged:", printer.Plural(same, "definition"))
+	}
+	sources := map[string]definition.Source{}
+	for i := range written {
+		sources[written[i].Name()] = written[i].Source
 	}
 	for _, change := range plan.Changes {
 		if err == nil && s.format == "table" {
 			printEffects(cmd.OutOrStdout(), change)
 		}
-		printWarnings(cmd.ErrOrStderr(), cmp.Or(change.Kind, "job"), change.Name, change.Warnings)
+		reword := func(warning string) string { return sources[change.Name].Reword(warning).Message }
+		printWarnings(cmd.ErrOrStderr(), cmp.Or(change.Kind, "job"), change.Name, namesOf(change.Warnings, reword))
 	}
 	return plan, err
 }
@@ -201,7 +213,7 @@ func countUnchanged(p api.Plan) int {
 }
 
 // planTable has a row for each definition that changes, or cannot. It is empty if all stay the same.
-func planTable(p api.Plan) (t printer.Table) {
+func planTable(p api.Plan, keys api.Keys) (t printer.Table) {
 	if len(p.Changes) == 0 || countUnchanged(p) < len(p.Changes) {
 		t.Columns = []string{"ACTION", "JOB", "FIELDS", "ERROR"}
 	}
@@ -213,7 +225,7 @@ func planTable(p api.Plan) (t printer.Table) {
 			t.Columns[1] = "NAME"
 			c.Name = c.Kind + " " + c.Name
 		}
-		t.Add(c.Action, c.Name, orDash(strings.Join(c.Fields, ",")), orDash(c.Error))
+		t.Add(c.Action, c.Name, orDash(strings.Join(changedKeys(c, keys), ",")), orDash(c.Error))
 	}
 	return t
 }
@@ -241,8 +253,9 @@ func jobExportCommand() *cobra.Command {
 				return err
 			}
 		}
-		return export(cmd.OutOrStdout(), format, jobs, named...)
+		return export(cmd.OutOrStdout(), format, shownKeys(cmd), jobs, named...)
 	})
+	addKeysFlag(cmd)
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
 	cmd.Flags().StringVar(&scope, "scope", "", "export only what belongs to this scope")
 	return cmd
@@ -295,13 +308,13 @@ func currentNamed(ctx context.Context, c *client.Client, scope string) (named []
 }
 
 // export prints definitions in a form that apply accepts.
-func export(w io.Writer, format string, jobs []api.Job, named ...api.Named) error {
+func export(w io.Writer, format string, keys api.Keys, jobs []api.Job, named ...api.Named) error {
 	all := []any{}
 	for _, n := range named {
-		all = append(all, n)
+		all = append(all, keys.Named(n))
 	}
 	for _, job := range jobs {
-		all = append(all, job.Definition())
+		all = append(all, keys.Job(job))
 	}
 	switch format {
 	case "json":
@@ -354,7 +367,8 @@ func showPlan(cmd *cobra.Command, c *client.Client, s outputFlags, d applyFlags,
 	if err != nil {
 		return false, err
 	}
-	plan, err := showChanges(cmd, s, func(ctx context.Context) (api.Plan, error) { return c.Plan(ctx, wanted) })
+	fetch := func(ctx context.Context) (api.Plan, error) { return c.Plan(ctx, wanted) }
+	plan, err := showChanges(cmd, s, d.all.jobs, fetch)
 	for _, change := range plan.Changes {
 		changes = changes || change.Action != api.ActionNone
 		if change.Error != "" && err == nil {
@@ -369,11 +383,12 @@ func showPlan(cmd *cobra.Command, c *client.Client, s outputFlags, d applyFlags,
 
 // diffPlan prints how each update changes its definition.
 func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan) error {
+	keys := shownKeys(cmd)
 	for _, change := range p.Changes {
 		if len(change.Changes) == 0 {
 			continue
 		}
-		before, after, err := beforeAndAfter(cmd.Context(), c, change)
+		before, after, err := beforeAndAfter(cmd.Context(), c, change, keys)
 		if err != nil {
 			return err
 		}
@@ -383,7 +398,8 @@ func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan) error {
 			return err
 		}
 		if len(text) == 0 {
-			text = fmt.Appendf(nil, "%s: only a secret changes, in %s\n", name, strings.Join(change.Fields, " or "))
+			text = fmt.Appendf(nil, "%s: only a secret changes, in %s\n", name,
+				strings.Join(changedKeys(change, keys), " or "))
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "\n%s", text)
 	}
@@ -391,7 +407,12 @@ func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan) error {
 }
 
 // beforeAndAfter returns a job's definition before and after a change, or the changed fields of another kind.
-func beforeAndAfter(ctx context.Context, c *client.Client, change api.Change) (before, after any, err error) {
+func beforeAndAfter(
+	ctx context.Context, c *client.Client, change api.Change, keys api.Keys,
+) (before, after any, err error) {
+	if keys == api.KeysOrrery && change.Kind != "" && change.KeyChanges != nil {
+		change.Changes = change.KeyChanges
+	}
 	now, then := map[string]any{}, map[string]any{} // as in the plan, which omits secrets
 	for _, f := range change.Changes {
 		now[f.Field] = f.Before
@@ -403,7 +424,7 @@ func beforeAndAfter(ctx context.Context, c *client.Client, change api.Change) (b
 	job, err := c.Job(ctx, change.Name)
 	old, oldErr := withFields(job, now)
 	new, newErr := withFields(job, then)
-	return old.Definition(), new.Definition(), cmp.Or(err, oldErr, newErr)
+	return keys.Job(old), keys.Job(new), cmp.Or(err, oldErr, newErr)
 }
 
 // withFields returns a copy of job with some fields changed. values has their JSON names.

@@ -63,7 +63,7 @@ func printDropped(cmd *cobra.Command, c *client.Client, name string) error {
 			name,
 		)
 	}
-	return writeYAML(cmd.OutOrStdout(), all[i].Definition.Definition())
+	return writeYAML(cmd.OutOrStdout(), shownKeys(cmd).Job(*all[i].Definition))
 }
 
 func droppedTable(all []api.DroppedWrite) printer.Table {

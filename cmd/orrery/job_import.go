@@ -68,7 +68,7 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 			return errors.New("found nothing to import")
 		}
 		if !apply {
-			return export(cmd.OutOrStdout(), format, found.jobs, found.named...)
+			return export(cmd.OutOrStdout(), format, shownKeys(cmd), found.jobs, found.named...)
 		}
 		if err := found.keepAdditions(cmd, c); err != nil {
 			return err
@@ -85,6 +85,7 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 		false,
 		"apply the definitions to the cluster instead of printing them; existing ones keep what the files cannot say",
 	)
+	addKeysFlag(cmd)
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
 	return cmd
 }
@@ -118,7 +119,7 @@ func importCrontabCommand() *cobra.Command {
 			"decision goes to stderr. FILE can be a folder such as /etc/cron.d, or - for stdin.\n\n" +
 			"With --watch, cron keeps running the commands, and the cluster reports late, missed and failed runs.\n" +
 			"To move such a job later, import it again without --watch: it keeps its name and history.",
-		Example: "  crontab -l | orrery job import crontab - > jobs.yml\n" +
+		Example: "  crontab -l | orrery job import crontab - --keys orrery > jobs.yml\n" +
 			"  orrery job import crontab /etc/crontab /etc/cron.d --tag role=db --apply\n" +
 			"  orrery job import crontab /etc/crontab --watch new/ --ping https://orrery.example.com/ping/KEY",
 		Args: checkArgs(cobra.MinimumNArgs(1)),

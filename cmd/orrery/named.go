@@ -73,7 +73,7 @@ func (k namedKind) getCommand() *cobra.Command {
 		if format == "json" {
 			return writeJSON(cmd.OutOrStdout(), all[i].Definition)
 		}
-		return export(cmd.OutOrStdout(), format, nil, all[i].Definition)
+		return export(cmd.OutOrStdout(), format, shownKeys(cmd), nil, all[i].Definition)
 	})
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
 	return cmd
@@ -116,7 +116,7 @@ func (k namedKind) deleteCommand() *cobra.Command {
 
 // putNamed writes a definition, and shows what that changes.
 func putNamed(cmd *cobra.Command, c *client.Client, s outputFlags, n api.Named, dryRun bool) error {
-	_, err := showChanges(cmd, s, func(ctx context.Context) (api.Plan, error) {
+	_, err := showChanges(cmd, s, nil, func(ctx context.Context) (api.Plan, error) {
 		change, err := c.PutNamed(ctx, n, dryRun)
 		return api.Plan{Changes: []api.Change{change}, Applied: !dryRun}, err
 	})

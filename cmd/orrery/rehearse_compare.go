@@ -74,7 +74,7 @@ func writeCompared(w io.Writer, c comparison) error {
 	return writeAnswer(w, c.After)
 }
 
-// setMoves sets by how much jobs may be moved: from --move, such as NAME*=1h, or else from their metadata.
+// setMoves sets by how much jobs may be moved: from --move, such as NAME*=1h, or else from their labels.
 func setMoves(jobs []rehearse.Job, given []string) error {
 	for i := range jobs {
 		if err := jobs[i].ReadLater(); err != nil {
@@ -124,7 +124,7 @@ func (r *rehearseFlags) suggest(cmd *cobra.Command, day rehearse.Rehearsal) erro
 		return exitError{code: exitFailed}
 	}
 	fmt.Fprintf(stderr, "jobs that start later: %d; orrery job plan shows what would change\n", len(moved))
-	return export(cmd.OutOrStdout(), "yaml", moved)
+	return export(cmd.OutOrStdout(), "yaml", shownKeys(cmd), moved)
 }
 
 func (r *rehearseFlags) compare(cmd *cobra.Command, before, after rehearse.Rehearsal) (both comparison, err error) {

@@ -1,0 +1,52 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+)
+
+// keysFlag is the value of --keys; "" if it is not given.
+type keysFlag api.Keys
+
+func (k *keysFlag) String() string { return string(*k) }
+func (k *keysFlag) Type() string   { return "string" }
+
+func (k *keysFlag) Set(text string) error {
+	if keys := api.Keys(text); keys != api.KeysOrrery && keys != api.KeysDkron {
+		return errors.New("expected orrery or dkron")
+	}
+	*k = keysFlag(text)
+	return nil
+}
+
+// addKeysFlag lets the user choose the result of [shownKeys].
+func addKeysFlag(cmd *cobra.Command) {
+	cmd.Flags().Var(new(keysFlag), "keys",
+		"keys to print: orrery as in the manual, or dkron as in the API (default: orrery on a terminal, else dkron)")
+	completeFlag(cmd, "keys", string(api.KeysOrrery), string(api.KeysDkron))
+}
+
+// shownKeys returns the keys in which a command prints definitions. Programs that read its output expect Dkron's.
+func shownKeys(cmd *cobra.Command) api.Keys {
+	if flag := cmd.Flag("keys"); flag != nil && flag.Changed {
+		return api.Keys(flag.Value.String())
+	}
+	if printer.Terminal(cmd.OutOrStdout()) != nil {
+		return api.KeysOrrery
+	}
+	return api.KeysDkron
+}
+
+// changedKeys returns the keys that an update changes. An older agent reports only Dkron's.
+func changedKeys(c api.Change, keys api.Keys) []string {
+	if keys == api.KeysOrrery && c.KeyChanges != nil {
+		return namesOf(c.KeyChanges, func(f api.FieldChange) string { return f.Field })
+	}
+	return c.Fields
+}

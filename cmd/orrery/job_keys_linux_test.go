@@ -1,0 +1,28 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestATerminalGetsTheKeysOfTheManual(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "crontab")
+	if err := os.WriteFile(file, []byte("A=b\n0 2 * * * date\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"job", "import", "crontab", file}
+	piped, _, _ := run(t, "", args...)
+	asked, _, _ := run(t, "", append(args, "--keys", "orrery")...)
+	for name, c := range map[string]struct{ got, want string }{
+		"a pipe":                   {piped, "\nexecutor_config:"},
+		"a pipe with the flag":     {asked, "\nenv:"},
+		"a terminal":               {onScreen(t, args...), "\nenv:"},
+		"a terminal with the flag": {onScreen(t, append(args, "--keys", "dkron")...), "\nexecutor_config:"},
+	} {
+		if !strings.Contains(c.got, c.want) {
+			t.Errorf("%s lacks %q:\n%s", name, c.want, c.got)
+		}
+	}
+}
