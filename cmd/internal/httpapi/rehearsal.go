@@ -51,7 +51,7 @@ type rehearsalParams struct {
 	Faults   []string      `query:"fault" doc:"a fault to inject, such as 02:10 power-loss db1,db2 for 30m, 02:10 slow-runs db1 x3 or 04:00 rolling-restart all: $faults. Repeatable"`
 	Score    bool          `query:"score" doc:"rehearse a past day, by default yesterday, with the jobs as they were at its start, and compare it with the history: see score in the response. Cannot be combined with changes"`
 	Suggest  bool          `query:"suggest" doc:"search for better start times for the jobs that may be moved: see suggestion in the response. Cannot be combined with other changes"`
-	Moves    []string      `query:"move" doc:"with suggest: maximum delay for jobs without $moveKey in their metadata, such as backup-*=2h, or 1h for all. Repeatable"`
+	Moves    []string      `query:"move" doc:"with suggest: maximum delay for jobs without $moveKey in their labels, such as backup-*=2h, or 1h for all. Repeatable"`
 	Takes    time.Duration `query:"takes" max:"168h" doc:"assumed duration of jobs that have never run; default 1m"`
 	Progress bool          `query:"progress" doc:"respond with server-sent events: progress, in the schema RehearsalProgress, and finally answer or error"`
 	pruneParams

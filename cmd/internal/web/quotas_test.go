@@ -19,10 +19,10 @@ func TestATeamSeesItsQuotasFill_long(t *testing.T) {
 `)
 	o.as(t, "write", o.issue("shop", "write"), "teams", func(_ *testing.T, b *browsertest.Tab) {
 		b.Says("4 of 12 jobs")
-		b.Says("0 of 1 runs")
+		b.Says("0 of 1 executions")
 		o.ask("POST", "v1/jobs/shop-slow/run", "")
 		o.ask("POST", "v1/jobs/shop-slow/run", "")
-		b.Says("1 of 1 runs, 1 waiting")
+		b.Says("1 of 1 executions, 1 waiting")
 		b.Check("the full ones stand out", `document.querySelectorAll(".quotas .amber").length === 2`)
 		inspect(b, "team-quotas")
 	})

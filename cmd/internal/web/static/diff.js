@@ -101,7 +101,7 @@ export function fields(before, after, above = "") {
 }
 
 /** setWhenEmpty matches the fields that say something by being there, such as a parameter without settings. */
-const setWhenEmpty = /^(approval$|(params|processors|tags|members|metadata|labels|values)\.)/;
+const setWhenEmpty = /^(approval$|(params|env|processors|tags|members|metadata|labels|values)\.)/;
 
 /**
  * meant returns the value of a field, or undefined if it is the same as none.

@@ -124,8 +124,8 @@ export function preview(o) {
         && h("p", { class: "amber" }, `A ${kind} with this name already exists. `,
           h("a", { href: editAddress(kind, name) }, "Edit it"), ", or choose another name."),
       action === "update" && changed?.length
-        && changes(changed.map(
-          (c) => ({ field: c.field, before: byLine(c.field, c.before), after: byLine(c.field, c.after) }))),
+        && changes(
+          changed.map((c) => ({ field: c.field, before: byLine(c.field, c.before), after: byLine(c.field, c.after) }))),
       change.schedule_text
         && h("h3", null, kind === "job" ? "Runs " : kind === "scope" && name !== "*" && "A job ", change.schedule_text),
       kind === "calendar" && action === "update" && moves(change),

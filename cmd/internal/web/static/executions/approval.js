@@ -80,7 +80,7 @@ export function questionView(refresh) {
 
 /** @param {Question} question */
 const comparable = ({ x, approval, version }) => ({
-  ...version.job,
+  ...(version.definition ?? version.job),
   values: Object.fromEntries((x.values ?? []).map(({ name, text }) => [name, text])),
   items: itemsOf(approval)
 });

@@ -10,6 +10,12 @@ import {action, time} from "../parts.js";
 /** @typedef {import("../../api").Version} Version */
 
 /**
+ * keysOf returns a version in the keys of the manual, unless an older member has answered.
+ * @param {Version} version
+ */
+const keysOf = (version) => version.definition ?? {...version.job };
+
+/**
  * versions lists the versions. The URL names the open one, and the one to compare it with.
  * @param {import("../navigation.js").Page} page
  * @param {string} job
@@ -35,7 +41,7 @@ export function versions(page, job) {
             h("span", { class: "soft" }, time(one.written_at, { ago: true }),
               one.by && one.by !== "anonymous" && ` by ${one.by}`),
             h("span", { class: "why" },
-              one.changed?.length ? one.changed.map((field) => [h("code", null, field), " "])
+              one.changed_keys?.length ? one.changed_keys.map((field) => [h("code", null, field), " "])
                 : i === all.length - 1
                 ? (one.version === 1 ? "created" : "oldest version kept")
                 : "nothing changed"),
@@ -60,7 +66,7 @@ export function versions(page, job) {
     const other = all.find((v) => v.version === Number(query.get("with"))) ?? all[at + 1] ?? all[at - 1];
     if (!other) return h("div", { class: "compared soft" }, "There is no other version to compare it with.");
     const [older, newer] = other.version < one.version ? [other, one] : [one, other];
-    const differ = fields(/** @type {any} */ (older.job), /** @type {any} */ (newer.job));
+    const differ = fields(keysOf(older), keysOf(newer));
     return h("div", { class: "compared" },
       h("label", null, "Compared with ",
         h("select", {
@@ -78,7 +84,7 @@ export function versions(page, job) {
    * @param {Version} now
    */
   async function restore(old, now) {
-    const differ = fields(/** @type {any} */ (now.job), /** @type {any} */ (old.job));
+    const differ = fields(keysOf(now), keysOf(old));
     if (!differ.length) return toast(`Version ${old.version} is the same as the current one.`);
     if (!(await confirm(`Restore version ${old.version} of ${job}?`,
           [h("p", null, "This creates a new version. The current one can be restored later."), changes(differ)],

@@ -101,7 +101,7 @@ async function more(page, query) {
       },
     },
       h("h2", null, "Filter jobs"), field("Owner", "owner", "exact name"), field("Executor", "executor", "shell"),
-      field("Label", "labels", "team=payments"), field("Metadata", "metadata", "source=git"),
+      field("Label", "labels", "team=payments"),
       h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"),
         h("button", { type: "submit", class: "primary" }, "Filter"))));
   if (!(given instanceof FormData)) return;

@@ -353,7 +353,8 @@ function draftOf(key) {
  * @returns {Promise<Definition>}
  */
 async function definitionOf({ kind, name }, signal) {
-  const { data, headers } = await request("GET", pathOf(kind, name, "/definition"), { signal });
+  const { data, headers } =
+    await request("GET", pathOf(kind, name, "/definition"), { query: { keys: "orrery" }, signal });
   return { text: data ?? "", version: headers.get("ETag") ?? "" };
 }
 

@@ -206,7 +206,7 @@ function definition(page, name) {
   return panel({
     signal: page.signal,
     when: (digest) => digest.more || digest.jobs.includes(name),
-    load: (signal) => get(jobPath(name, "/definition"), null, signal),
+    load: (signal) => get(jobPath(name, "/definition"), { keys: "orrery" }, signal),
     view: (/** @type {string} */ text) => h("div", { class: "definition" }, yaml(text),
       h("button", {
         class: "small",

@@ -16,11 +16,10 @@ export const open = (page) => section(page, {
   tab: "scopes",
   path: "v1/scopes",
   followsRuns: true,
-  about: () =>
-    ["A scope says who may see and change its jobs, and where they run. Each role includes those below it.",
-      !me.tokens
-        && " To define one, first add an admin’s token to the members’ configuration: with scopes, " +
-          "every request needs a token."],
+  about: () => ["A scope says who may see and change its jobs, and where they run. Each role includes those below it.",
+    !me.tokens
+      && " To define one, first add an admin’s token to the members’ configuration: with scopes, " +
+        "every request needs a token."],
   none: "No scope is defined. Until one is, a job’s scope is only a label.",
   create: () => me.tokens && may("admin", "*") && h("a", {class: "button", href: newAddress("scope")}, "New scope"),
   view: (/** @type {NamedView[]} */ all) => h("div", {class: "teams"}, all.map(card)),
@@ -60,7 +59,8 @@ function card({ name, definition, text, quotas, by, written_at: written }) {
 }
 
 /** @param {import("../../api").QuotaUse} use */
-function quota({ quota: name, limit, used, waiting }) {
+function quota({ quota: key, limit, used, waiting }) {
+  const name = key === "runs" ? "executions" : key;
   const full = used >= limit;
   return h("li", { class: full && (used > 0 || waiting) ? "amber" : null },
     h("meter", { value: full ? 1 : used / limit, "aria-hidden": "true" }),

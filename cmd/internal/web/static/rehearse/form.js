@@ -81,7 +81,7 @@ export function form({query, members, defaults, setQuery, submit, signal}) {
       if (event.key !== "Enter") return;
       event.preventDefault();
       try {
-        const definition = await get(jobPath(add.value.trim(), "/definition"));
+        const definition = await get(jobPath(add.value.trim(), "/definition"), { keys: "orrery" });
         text.replace(text.text().trim() ? `${text.text().trimEnd()}\n---\n${definition}` : definition);
         add.value = "";
       } catch (error) {

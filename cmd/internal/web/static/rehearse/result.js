@@ -190,7 +190,7 @@ export function search(submit) {
         h("label", { class: "field" }, h("span", null, "Later by at most (min)"), later),
         h("button", null, "Suggest better times")),
       h("p", { class: "soft" }, "A job with ", h("code", null, "orrery/move"),
-        " in its metadata has its own limit. Nothing changes until you accept.")));
+        " in its labels has its own limit. Nothing changes until you accept.")));
 }
 
 /**
