@@ -15,7 +15,7 @@ import (
 type ExecutionQuery struct {
 	Job      string
 	From, To time.Time         // created at or after From, and before To
-	States   []string          // any of these, such as failed and lost
+	States   []string          // any of these, such as failed, lost and waiting; or only unrepaired
 	Date     string            // that they run for, such as 2027-05-06
 	Key      string            // of their booking
 	By       string            // the person or token that started, booked, retried or marked them; case is ignored

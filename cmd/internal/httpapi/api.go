@@ -105,6 +105,7 @@ type API struct {
 	shares     shares
 	requests   *pool
 	longLists  *pool
+	exports    *pool
 	testRuns   *pool
 	rehearsals rehearsals
 
@@ -125,6 +126,7 @@ func New(b Backend, o Options) *API {
 		Auth: newAuthenticator(b, o), backend: b, self: b.Self().Name, opts: o, log: o.Log, mux: http.NewServeMux(),
 		rates: newRates(o.Rate, 2*o.Rate), shares: shares{open: map[string]int{}}, rehearsals: newRehearsals(),
 		requests: newPool(maxRequests), longLists: newPool(maxLists), testRuns: newPool(maxTestRuns),
+		exports:  newPool(maxExports),
 		document: sync.OnceValues(func() ([]byte, error) { return marshalDocument(b.Self().Version) }),
 	}
 	a.gateway = gateway.New(b, gateway.Options{

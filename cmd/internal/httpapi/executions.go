@@ -23,6 +23,15 @@ var executionRoutes = []operation{{
 	response: typeOf[[]api.Execution](),
 	handler:  withParams(listAllExecutions),
 }, {
+	method:  "GET",
+	path:    "/v1/executions:export",
+	id:      "exportExecutions",
+	summary: "all executions that match, as CSV",
+	needs:   readScope,
+	common:  plainRead,
+	media:   "text/csv",
+	handler: withParams(exportExecutions),
+}, {
 	method:   "GET",
 	path:     "/v1/jobs/{job}/executions",
 	id:       "listExecutionsOfJob",
@@ -89,24 +98,14 @@ var executionRoutes = []operation{{
 
 type executionListParams struct {
 	Sort    string `query:"_sort" values:"id,started_at,finished_at,due,attempt"`
-	State   string `query:"state" values:"queued,running,backoff,cancelling,succeeded,failed,lost,cancelled,skipped"`
+	State   string `query:"state" values:"queued,running,backoff,cancelling,succeeded,failed,lost,cancelled,skipped,waiting,unrepaired" doc:"waiting is queued or backoff. unrepaired, which needs limit, selects the failures whose work is still not done"`
 	Skipped *bool  `query:"skipped" doc:"include skipped executions; the default for the list of all jobs, with state, and for clients that accept application/problem+json"`
 	Waiting *bool  `query:"waiting" doc:"include executions that have not started or were cancelled before they did; same default"`
 	createdParams
-	Limit       *int              `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason, cause, search, date, key, by, param, items and item. The header X-Orrery-More has the value of before for the next page"`
-	Before      int               `query:"before" doc:"only executions older than this one"`
-	Archive     *bool             `query:"archive" doc:"with limit: continue in the archive where the state ends; the default"`
-	Member      string            `query:"member" doc:"only executions with an attempt on this member"`
-	Reasons     commaList         `query:"reason" doc:"only executions that ended for one of these comma-separated reasons"`
-	Causes      commaList         `query:"cause" doc:"only executions with one of these comma-separated causes: $causes"`
-	Search      string            `query:"search" doc:"only executions with this text in a parameter (as name=value), the name of an item, the key of their booking, or who started them; ignores case"`
-	Date        string            `query:"date" doc:"only executions that run for this date, such as 2027-05-06"`
-	Key         string            `query:"key" doc:"only the execution of the booking with this key, and its repairs"`
-	By          string            `query:"by" doc:"only executions that this person or token started, booked, retried or marked; ignores case"`
-	Params      map[string]string `query:"param" doc:"only executions with these values of parameters: param[name]=value. Secret values never match"`
-	Items       bool              `query:"items" doc:"list each item of an execution that has items, instead of the whole; state and member then select items"`
-	Item        string            `query:"item" doc:"list only the items of this name"`
-	OutputLimit int               `query:"output_size_limit" default:"2147483647" max:"2147483647" doc:"maximum bytes of output"`
+	Limit  *int `query:"limit" default:"10000" max:"10000" doc:"return only this many of the latest executions; allows several comma-separated states, and before, member, reason, cause, search, date, key, by, param, items and item. The header X-Orrery-More has the value of before for the next page"`
+	Before int  `query:"before" doc:"only executions older than this one"`
+	executionFilters
+	OutputLimit int `query:"output_size_limit" default:"2147483647" max:"2147483647" doc:"maximum bytes of output"`
 	listParams
 }
 
@@ -129,11 +128,15 @@ func listJobExecutions(c *call, q executionListParams) error {
 // Dkron's clients would mistake executions that never ran for failures. So by default those are only in the list of all
 // jobs, in lists filtered by state, and in lists for Orrery's own clients.
 func listExecutions(c *call, job, jobs string, q executionListParams) error {
+	from, to, err := q.during(c, q.During)
+	if err != nil {
+		return err
+	}
 	neverRan := c.r.PathValue("job") == "" || q.State != "" || c.acceptsProblems()
 	filter := runs.Filter{
 		Job:     job,
-		From:    q.From.Time,
-		To:      q.To.Time,
+		From:    from,
+		To:      to,
 		Skipped: valueOr(q.Skipped, neverRan),
 		Waiting: valueOr(q.Waiting, neverRan),
 	}
@@ -142,10 +145,11 @@ func listExecutions(c *call, job, jobs string, q executionListParams) error {
 	}
 	i := slices.Index([]bool{
 		q.Search != "", q.Date != "", q.Key != "", q.By != "", len(q.Params) > 0, q.Items, q.Item != "", jobs != "",
+		q.State == api.StateUnrepaired,
 	}, true)
 	if i >= 0 {
 		return orrery.Invalidf("%s: expected limit too, such as limit=20",
-			[]string{"search", "date", "key", "by", "param", "items", "item", "jobs"}[i])
+			[]string{"search", "date", "key", "by", "param", "items", "item", "jobs", "state unrepaired"}[i])
 	}
 	client := c.client()
 	page := runs.Page{Filter: filter, Range: q.page(), State: q.State, Sort: q.Sort, Ascending: !q.descending("DESC")}
@@ -178,26 +182,11 @@ func searchExecutions(c *call, filter runs.Filter, jobs string, q executionListP
 		return orrery.Invalidf("%s and limit: expected only one of them; with limit the newest come first",
 			[]string{"_start", "_end", "_sort", "_order"}[i])
 	}
-	var states commaList
-	_ = states.UnmarshalText([]byte(q.State)) // never fails
-	list, err := runs.Search(c.client(), runs.Query{
-		Filter:    filter,
-		Jobs:      jobs,
-		Limit:     *q.Limit,
-		Before:    uint64(q.Before),
-		Member:    q.Member,
-		Text:      q.Search,
-		States:    states,
-		Causes:    q.Causes,
-		Reasons:   q.Reasons,
-		Date:      q.Date,
-		Key:       q.Key,
-		By:        q.By,
-		Params:    q.Params,
-		Items:     q.Items,
-		Item:      q.Item,
-		NoArchive: !valueOr(q.Archive, true),
-	})
+	query := q.search(filter, q.State)
+	query.Jobs = jobs
+	query.Limit = *q.Limit
+	query.Before = uint64(q.Before)
+	list, err := runs.Search(c.client(), query)
 	if list.More != 0 {
 		c.w.Header().Set(headerMore, strconv.FormatUint(list.More, 10))
 	}
@@ -256,7 +245,7 @@ func getParts(c *call, q executionParams) error {
 }
 
 type itemListParams struct {
-	States      commaList `query:"state" doc:"only those in one of these comma-separated states; waiting means queued"`
+	States      commaList `query:"state" doc:"only those in one of these comma-separated states, or values of item_state; waiting means queued"`
 	All         bool      `query:"all" doc:"also the items that earlier executions of the run have settled"`
 	Search      string    `query:"search" doc:"only those with this text in their name; ignores case"`
 	Limit       int       `query:"limit" default:"10000" max:"10000" doc:"return only the first; the header X-Total-Count has the number of all that match"`

@@ -352,6 +352,7 @@ var cells = map[string]cell{
 	"busy":               {},
 	"listJobs":           {path: "/v1/jobs?fields=name,command,recent,dependent_jobs"},
 	"listExecutions":     {},
+	"exportExecutions":   {},
 	"upcoming":           {path: "/v1/upcoming?names=100"},
 	"rehearse":           {},
 	"checkSchedule":      {path: "/v1/schedules:check?schedule=@daily"},

@@ -360,13 +360,8 @@ func (h history) parseDue(text string) (dueTime, error) {
 // at which the job was due.
 func (h history) resolveLocal(wall time.Time, zone *time.Location) dueTime {
 	var candidates []time.Time
-	// No zone has two transitions within two days.
-	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
-		_, offset := wall.Add(near).In(zone).Zone()
-		at := wall.Add(-time.Duration(offset) * time.Second)
-		if _, then := at.In(zone).Zone(); then == offset {
-			candidates = append(candidates, h.inMinute(at))
-		}
+	for _, at := range api.InstantsOf(wall, zone) {
+		candidates = append(candidates, h.inMinute(at.UTC()))
 	}
 	if len(candidates) == 0 {
 		return h.inDSTGap(wall, zone)

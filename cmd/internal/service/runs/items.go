@@ -28,8 +28,26 @@ var byUrgency = []string{
 	"failed", "lost", "backoff", "cancelling", "running", "cancelled", "queued", "skipped", "succeeded",
 }
 
-// stateWaiting is what people call an item that is queued.
-const stateWaiting = "waiting"
+// onlyOfItems are the values of ItemState that are no State.
+var onlyOfItems = []string{"open", "done", "not_started", "awaited", "away"}
+
+// itemStates translates the words of a query. The error is Invalid for an unknown one.
+func itemStates(words []string) (states []string, err error) {
+	for _, word := range words {
+		state := api.StatesOf(word)[0] // an item is waiting only while it is queued
+		if !slices.Contains(byUrgency, state) && !slices.Contains(onlyOfItems, state) {
+			return nil, orrery.Invalidf("state %q: expected any of %s", word, strings.Join(byUrgency, ", "))
+		}
+		states = append(states, state)
+	}
+	return states, nil
+}
+
+// isIn reports whether an item has one of some results of [itemStates].
+func isIn(x api.Execution, states []string) bool {
+	return slices.Contains(states, x.State) ||
+		(slices.Contains(onlyOfItems, x.ItemState) && slices.Contains(states, x.ItemState))
+}
 
 // Items returns the items of an execution, or else its members: first those that have failed, last those
 // that have succeeded.
@@ -38,13 +56,9 @@ func Items(c *gateway.Client, id string, q ItemQuery) ([]api.Execution, error) {
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(q.States, stateWaiting) {
-		q.States = append(slices.Clone(q.States), "queued")
-	}
-	for _, state := range q.States {
-		if state != stateWaiting && !slices.Contains(byUrgency, state) {
-			return nil, orrery.Invalidf("state %q: expected any of %s", state, strings.Join(byUrgency, ", "))
-		}
+	states, err := itemStates(q.States)
+	if err != nil {
+		return nil, err
 	}
 	record, err := c.Execution(execution)
 	if err != nil {
@@ -56,7 +70,7 @@ func Items(c *gateway.Client, id string, q ItemQuery) ([]api.Execution, error) {
 		list = api.AllItems(record)
 	}
 	all := slices.DeleteFunc(list, func(x api.Execution) bool {
-		return (len(q.States) > 0 && !slices.Contains(q.States, x.State)) ||
+		return (len(states) > 0 && !isIn(x, states)) ||
 			!strings.Contains(strings.ToLower(cmp.Or(x.Item, x.NodeName)), text)
 	})
 	slices.SortStableFunc(all, func(a, b api.Execution) int {

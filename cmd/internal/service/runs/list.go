@@ -60,8 +60,9 @@ func List(c *gateway.Client, p Page) (all []api.Execution, total int, err error)
 	req.Sort = p.Sort
 	req.Ascending = p.Ascending
 	req.Real = !p.Skipped
+	states := api.StatesOf(p.State) // if there are several, all are open
 	if p.State != "" {
-		outcome, known := executionStates[p.State]
+		outcome, known := executionStates[states[0]]
 		if !known {
 			return nil, 0, orrery.Invalidf("state %q: expected queued, running, backoff, cancelling, succeeded, failed, lost, cancelled or skipped", p.State)
 		}
@@ -78,7 +79,7 @@ func List(c *gateway.Client, p Page) (all []api.Execution, total int, err error)
 	}
 	for _, r := range records {
 		parts := api.FromExecution(r)
-		if !req.Open || slices.ContainsFunc(parts, func(x api.Execution) bool { return x.State == p.State }) {
+		if !req.Open || slices.ContainsFunc(parts, func(x api.Execution) bool { return slices.Contains(states, x.State) }) {
 			all = append(all, slices.DeleteFunc(parts, p.hides)...)
 		}
 	}
@@ -99,7 +100,7 @@ func List(c *gateway.Client, p Page) (all []api.Execution, total int, err error)
 // archive.
 func MissingFrom(c *gateway.Client, p Page, warn bool) (gateway.Missing, error) {
 	req := p.request()
-	outcome := executionStates[p.State]
+	outcome := executionStates[api.StatesOf(p.State)[0]]
 	req.Real = !p.Skipped
 	req.Outcome = uint32(outcome)
 	req.Open = p.State != "" && outcome == orrery.OutcomeNone

@@ -43,6 +43,7 @@ type Query struct {
 
 	renamed     map[uint64]bool // see [Query.renamedJobs]
 	aliases     gateway.Names   // see [Query.otherNames]
+	only        *unrepaired     // nil: any
 	mayMeanItem *atomic.Bool    // see [Query.noteItemParam]
 }
 
@@ -50,7 +51,12 @@ type Query struct {
 // failures does not read a year of it. It continues in the archive, and warns of what cannot be read there.
 func Search(c *gateway.Client, q Query) (api.ExecutionList, error) {
 	q.mayMeanItem = new(atomic.Bool)
-	list, err := q.search(c)
+	q.States = api.StatesOf(q.States...)
+	search := q.search
+	if slices.Contains(q.States, api.StateUnrepaired) {
+		search = q.searchUnrepaired
+	}
+	list, err := search(c)
 	if err == nil && len(list.Executions) == 0 && q.Before == 0 && q.mayMeanItem.Load() {
 		c.Warn("", "a filter by parameter does not match the items of a job with each; filter by item (--item) for those")
 	}
@@ -104,7 +110,7 @@ func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsReques
 	for ; !full(); scanned += gateway.ScanPerRequest {
 		req.Limit = uint64(min(q.Limit-len(records), gateway.PageSize))
 		if slices.Contains(req.Outcomes, uint32(orrery.OutcomeNone)) ||
-			q.Text != "" || len(q.Params) > 0 || q.Item != "" || q.Jobs != "" {
+			q.Text != "" || len(q.Params) > 0 || q.Item != "" || q.Jobs != "" || q.only != nil {
 			req.Limit = max(req.Limit, minSiftedPage)
 		}
 		found, next, err := c.SearchExecutions(req)
@@ -112,7 +118,7 @@ func (q Query) searchState(c *gateway.Client, req *orrerypb.ListExecutionsReques
 			return kept, err
 		}
 		for i, r := range found {
-			if !q.selectsJob(r.GetJobName(), r.GetUid(), r.GetCreatedNs()) {
+			if !q.selectsJob(r.GetJobName(), r.GetUid(), r.GetCreatedNs()) || (q.only != nil && !q.only.has(r)) {
 				continue
 			}
 			if q.needsSlots(r) {
