@@ -47,6 +47,7 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 		"2 of 6 runs did not succeed",
 		`check .* 2024-03-01,2024-03-03`,
 	)
+	s.do("job backfill check", "check did not succeed for 2024-03-01, 2024-03-03", "job backfill load --failed")
 	s.write("mended", "")
 	s.do("job backfill load --failed --wait")
 	s.untilFile("load", "x2024-03-01", "x2024-03-02", "x2024-03-03", "x2024-03-01", "x2024-03-03")

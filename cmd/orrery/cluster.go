@@ -177,7 +177,7 @@ func auditCommand() *cobra.Command {
 			"`orrery job versions` to see who wrote a job.",
 		Args: noArgs("did you mean --job %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		if err := written.check(); err != nil {
+		if err := written.resolve(cmd, c); err != nil {
 			return err
 		}
 		query.From, query.To = written.bounds(time.Now())
@@ -192,7 +192,7 @@ func auditCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&query.Job, "job", "", "show only changes to this job")
 	f.StringVar(&query.Who, "who", "", "show only actions of this person or token")
-	written.addFlags(f, "show only entries written")
+	written.addFlags(cmd, "show only entries written")
 	f.BoolVarP(
 		&follow,
 		"follow",

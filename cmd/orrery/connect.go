@@ -54,6 +54,7 @@ func (t *connection) withClient(
 		if err != nil {
 			return withHint(err)
 		}
+		defer showClusterTimes(cmd, c)()
 		warnOfUnknownScope(cmd, c, scope)
 		return withHint(run(cmd, c.Within(scope), args))
 	}

@@ -48,14 +48,13 @@ func executionListCommand() *cobra.Command {
 	return cmd
 }
 
-var executionStates = enumOf[api.Execution]("State")
-
 // executionList lists executions. It omits skipped ones unless they are requested, because a job
 // that takes longer than its period has more skips than runs.
 type executionList struct {
 	output  outputFlags
 	query   client.ExecutionQuery
 	created period
+	state   stateFlags
 	skipped bool
 }
 
@@ -65,7 +64,7 @@ func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
 	f := cmd.Flags()
 	f.IntVar(&l.query.Limit, "limit", limit, "maximum number to show; 0 shows all, which is the default with -o csv")
 	f.BoolVar(&l.skipped, "skipped", false, "include skipped runs; consecutive ones share a record")
-	f.StringVar(&l.query.State, "state", "", "filter by state, comma-separated: "+strings.Join(executionStates, ", "))
+	l.state.addFlags(cmd)
 	f.StringVar(&l.query.Member, "member", "", "filter by the member that ran them")
 	f.StringVar(
 		&l.query.Reason,
@@ -90,7 +89,7 @@ func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
 	f.StringVar(&l.query.By, "by", "", "filter by the person or token that started, booked, retried or marked them")
 	f.StringVar(&l.query.Item, "item", "", "list the item of this `name` in each execution, of jobs with each")
 	l.query.Params = addValuesFlag(cmd, "filter by the value of a parameter that is not secret")
-	l.created.addFlags(f, "show only executions created")
+	l.created.addFlags(cmd, "show only executions created")
 }
 
 // currentQuery returns the query with its period relative to the current time.
@@ -101,7 +100,12 @@ func (l *executionList) currentQuery() client.ExecutionQuery {
 }
 
 func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
-	if err := l.created.check(); err != nil {
+	states, err := l.state.states()
+	if err != nil {
+		return err
+	}
+	l.query.State = states
+	if err := l.created.resolve(cmd, c); err != nil {
 		return err
 	}
 	l.query.NoSkips = !l.skipped && l.query.State == "" && l.query.Reason == ""
@@ -110,12 +114,15 @@ func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 	}
 	var list api.ExecutionList
 	l.output.after = func() { printOmissions(cmd.ErrOrStderr(), list) }
-	err := show(cmd, l.output, func(ctx context.Context) (_ []api.Execution, err error) {
+	err = show(cmd, l.output, func(ctx context.Context) (_ []api.Execution, err error) {
 		list, err = c.ListExecutions(ctx, l.currentQuery())
 		return list.Executions, err
 	}, executionTable)
 	if err == nil && l.output.format == "table" && !l.output.watch {
 		l.printHiddenSkips(cmd, c)
+		if states == api.StateUnrepaired && len(list.Executions) > 0 {
+			fmt.Fprintln(cmd.ErrOrStderr(), "to repair one, run orrery execution retry ID; all of a job, orrery job retry JOB --all")
+		}
 	}
 	return err
 }
@@ -255,6 +262,12 @@ func executionWhyCommand() *cobra.Command {
 		if len(names) == 2 && cmd.Flags().Changed("due") {
 			return usagef("expected an ID or --due TIME, not both")
 		}
+		times := timesOfJob(cmd, c, names[0])
+		times.isDue = true
+		due, err := times.read("due", due)
+		if err != nil {
+			return err
+		}
 		return show(cmd, s, func(ctx context.Context) (api.Why, error) {
 			_, _, notID := api.ParseExecutionID(names[0])
 			if len(names) == 1 && (due != "" || notID != nil) {
@@ -264,14 +277,14 @@ func executionWhyCommand() *cobra.Command {
 		}, whyTable)
 	})
 	s.addFlags(cmd, false)
-	cmd.Flags().StringVar(
-		&due, "due", "", "explain this due time: 02:30 is the latest one in the job's time zone, 02:30Z in UTC",
-	)
+	cmd.Flags().StringVar(&due, "due", "",
+		"explain this due time: 02:30 is the latest one, 02:30Z in UTC"+zoneHelp("the job's zone"))
 	return cmd
 }
 
 func whyTable(why api.Why) printer.Table {
 	t := printer.Table{Columns: []string{"WHY"}, NoTruncate: true}
+	why.Text = withShownTimes(why)
 	for _, line := range explain.Lines(why) {
 		t.Add(line)
 	}

@@ -51,7 +51,8 @@ func executionItemsCommand() *cobra.Command {
 	s.addFlags(cmd, true)
 	cmd.Flags().BoolVar(&wholeRun, "all", false, "for a repair, also those that were done or skipped before it")
 	cmd.Flags().StringVar(
-		&states, "state", "", "filter by state, comma-separated: waiting, "+strings.Join(executionStates, ", "),
+		&states, "state", "", "filter by state, comma-separated: "+strings.Join(executionStates, ", ")+
+			", not-started, awaited, away, done",
 	)
 	return cmd
 }

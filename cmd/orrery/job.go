@@ -265,6 +265,10 @@ func jobDisableCommand() *cobra.Command {
 		Example: "  orrery job disable backup\n  orrery job disable 'web-*' --until 2027-01-31T08:00\n  orrery job disable backup --until 3d",
 	}, func(cmd *cobra.Command, c *client.Client, name string) error {
 		if cmd.Flags().Changed("until") {
+			until, err := timesOfJob(cmd, c, name).read("until", until)
+			if err != nil {
+				return err
+			}
 			pause, err := c.PauseJob(cmd.Context(), name, until)
 			printPause(cmd.OutOrStdout(), pause.Window)
 			return err
@@ -275,9 +279,8 @@ func jobDisableCommand() *cobra.Command {
 		fmt.Fprintln(cmd.OutOrStdout(), name, "is disabled")
 		return nil
 	})
-	cmd.Flags().StringVar(
-		&until, "until", "", "skip due times only until this time in the job's time zone, or for this duration",
-	)
+	cmd.Flags().StringVar(&until, "until", "",
+		"skip due times only until this time, or for this duration"+zoneHelp("the job's zone"))
 	return cmd
 }
 

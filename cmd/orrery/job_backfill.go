@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -73,6 +74,9 @@ func jobBackfillCommand() *cobra.Command {
 			}
 			return all, err
 		}, backfillTable)
+		if err == nil && s.format == "table" {
+			printFailedDates(cmd.ErrOrStderr(), all, b.Jobs)
+		}
 		if sum := sumBackfills(all); err == nil && wait && sum.Succeeded < sum.Total {
 			return exitError{
 				exitFailed,
@@ -86,7 +90,7 @@ func jobBackfillCommand() *cobra.Command {
 	s.addFlags(cmd, false)
 	values = addValuesFlag(cmd, "value of a parameter, for the jobs that declare it")
 	f := cmd.Flags()
-	f.StringVar(&b.From, "from", "", "first date, such as 2027-03-01")
+	f.StringVar(&b.From, "from", "", "first date in the job's zone, such as 2027-03-01")
 	f.StringVar(&b.To, "to", "", "last date, included")
 	f.IntVar(&b.Parallel, "parallel", 1, "runs of each job at a time; more than 1 needs overlap: allow")
 	f.BoolVar(&b.LatestFirst, "latest-first", false, "begin with the last date")
@@ -107,6 +111,30 @@ func jobBackfillCommand() *cobra.Command {
 	f.BoolVar(&cancel, "cancel", false, "cancel the runs that have not started, of all jobs in the same backfill")
 	f.BoolVar(&running, "running", false, "with --cancel: also cancel the runs in progress")
 	return cmd
+}
+
+// printFailedDates lists all dates that did not succeed, of which a table shows only the first. Once the backfill has
+// ended, it says how to repeat them. named are the jobs that the user has asked about.
+func printFailedDates(w io.Writer, all []api.BackfillJob, named []string) {
+	var failed []api.BackfillJob
+	for _, b := range all {
+		if len(b.FailedDates) > 0 {
+			failed = append(failed, b)
+			fmt.Fprintf(w, "%s did not succeed for %s\n", b.Job, strings.Join(b.FailedDates, ", "))
+		}
+	}
+	advised := map[string]bool{}
+	for _, b := range failed {
+		if b.Open || advised[b.ID] || len(b.Jobs) == 0 {
+			continue
+		}
+		advised[b.ID] = true
+		jobs := slices.DeleteFunc(slices.Clone(b.Jobs), func(job string) bool { return !slices.Contains(named, job) })
+		if !slices.Contains(jobs, b.Jobs[0]) { // they may only follow that one
+			jobs = b.Jobs[:1]
+		}
+		fmt.Fprintf(w, "to repeat exactly those dates, run orrery job backfill %s --failed\n", strings.Join(jobs, " "))
+	}
 }
 
 // eachBackfill returns the results of ask for each job. It stops at the first error.

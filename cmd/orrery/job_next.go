@@ -57,6 +57,7 @@ func jobNextCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer showClusterTimes(cmd, c)()
 			job, err := c.Job(cmd.Context(), names[0])
 			if err != nil {
 				return err
@@ -91,7 +92,8 @@ func jobNextCommand() *cobra.Command {
 	f.StringVar(
 		&spec.Zone, "timezone", "", "with --schedule or --file: time zone of a schedule that names none (default: UTC)",
 	)
-	f.StringVar(&after, "after", "", "with --schedule or --file: show due times after this time (default: now)")
+	f.StringVar(&after, "after", "",
+		"with --schedule or --file: show due times after this time"+zoneHelp("the schedule's zone")+" (default: now)")
 	return cmd
 }
 
@@ -160,13 +162,12 @@ func printSchedule(cmd *cobra.Command, description string, s *orrery.Schedule) {
 func preview(cmd *cobra.Command, s outputFlags, spec orrery.ScheduleSpec, after string, count int) error {
 	from := time.Now()
 	if after != "" {
-		var t api.Time
-		if err := t.UnmarshalText([]byte(after)); err != nil {
-			return usagef("--after %w", err)
+		times := timesOfSchedule(cmd, nil, spec.Text, spec.Zone)
+		t, err := times.parse("after", after)
+		if err != nil {
+			return err
 		}
-		// ParseSchedule reports an invalid zone.
-		zone, _ := orrery.Job{Schedule: spec.Text, Timezone: spec.Zone}.Location(orrery.ClusterConfig{})
-		from = t.In(cmp.Or(zone, time.UTC))
+		from = t.In(cmp.Or(times.zone(), time.UTC)) // ParseSchedule reports an invalid zone
 	}
 	spec.Anchor = from.Truncate(time.Second).UnixNano()
 	parsed, err := orrery.ParseSchedule(spec)

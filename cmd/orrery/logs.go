@@ -62,18 +62,21 @@ func logsCommand() *cobra.Command {
 		if err := l.check(cmd); err != nil {
 			return err
 		}
+		if err := l.created.resolve(cmd, c); err != nil {
+			return err
+		}
 		return l.run(cmd, c)
 	})
 	f := cmd.Flags()
 	f.BoolVarP(&l.follow, "follow", "f", false, "follow new output until interrupted")
 	f.StringArrayVar(&l.jobs, "job", nil, "show only this job, or jobs that match this pattern; repeatable")
 	_ = f.MarkHidden("job") // the released spelling of JOB
-	l.created.addFlags(f, "show only executions created")
+	l.created.addFlags(cmd, "show only executions created")
 	f.IntVar(
 		&l.limit,
 		"limit",
 		0,
-		"number of executions, from the latest; the default is 10, or 1000 with --since, --until or --grep",
+		"number of executions, from the latest; the default is 10, or 1000 with a period or --grep",
 	)
 	f.StringVar(&l.text, "grep", "", "show only the lines that match this regular `expression`")
 	f.BoolVarP(&l.ignoreCase, "ignore-case", "i", false, "with --grep: ignore case")
@@ -104,6 +107,8 @@ func (l *logsFlags) check(cmd *cobra.Command) (err error) {
 		return usagef("--limit %d: expected 1 to %d", l.limit, maxLimit)
 	case given("until") && l.follow:
 		return usagef("--until and --follow: expected only one of them")
+	case given("during") && l.follow:
+		return usagef("--during and --follow: expected only one of them")
 	case given("tail") && given("grep") && !l.follow:
 		return usagef("--tail and --grep: expected only one of them, except with --follow")
 	case given("grep"):
@@ -114,7 +119,7 @@ func (l *logsFlags) check(cmd *cobra.Command) (err error) {
 	case l.ignoreCase:
 		return usagef("--ignore-case: expected --grep too")
 	}
-	return l.created.check()
+	return nil
 }
 
 func (l *logsFlags) run(cmd *cobra.Command, c *client.Client) error {

@@ -126,7 +126,7 @@ func (l *lineMerger) line(name, id string, at time.Time, text []byte) {
 		line.WriteString("\x1b[m")
 	}
 	if l.timed {
-		line.WriteString(" " + at.UTC().Format("2006-01-02T15:04:05.000Z"))
+		line.WriteString(" " + at.In(printer.Zone()).Format("2006-01-02T15:04:05.000Z07:00"))
 	}
 	line.WriteByte(' ')
 	line.Write(text)

@@ -75,7 +75,7 @@ var tools = []tool{
 		name:    "logs",
 		command: "logs",
 		job:     "name of a job, or a pattern such as backup-*; default: all jobs",
-		flags:   "failed item since until limit grep tail timestamps ids",
+		flags:   "failed item since until during limit grep tail timestamps ids",
 		narrow:  "set job, failed, since or limit",
 		tail:    true,
 	},

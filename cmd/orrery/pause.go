@@ -122,6 +122,7 @@ func describeWindow(w api.Window) string {
 func pauseSetCommand() *cobra.Command {
 	var s outputFlags
 	var p api.Named
+	var from, until string
 	var dryRun bool
 	cmd := withClient(&cobra.Command{
 		Use:   "set NAME",
@@ -133,8 +134,17 @@ func pauseSetCommand() *cobra.Command {
 			"  orrery pause set patching --schedule '0 1 * * SUN' --for 4h --members role=db",
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeFirst(pauseKind.names),
-	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+	}, func(cmd *cobra.Command, c *client.Client, names []string) (err error) {
 		p.Pause = names[0]
+		times := timesOfSchedule(cmd, c, p.Schedule, p.Timezone)
+		p.From, err = times.parse("from", from)
+		if err != nil {
+			return err
+		}
+		p.Until, err = times.parse("until", until)
+		if err != nil {
+			return err
+		}
 		if p.Schedule == "" && p.From.IsZero() {
 			beginNow(cmd.Context(), c, &p)
 		}
@@ -147,8 +157,9 @@ func pauseSetCommand() *cobra.Command {
 	})
 	s.addFlags(cmd, false)
 	f := cmd.Flags()
-	f.TextVar(&p.From, "from", api.Time{}, "when it begins (default: now; a pause that is in force keeps its start)")
-	f.TextVar(&p.Until, "until", api.Time{}, "when it ends")
+	inZone := zoneHelp("the zone of --timezone")
+	f.StringVar(&from, "from", "", "when it begins"+inZone+" (default: now; a pause that is in force keeps its start)")
+	f.StringVar(&until, "until", "", "when it ends"+inZone)
 	f.Var((*daysFlag)(&p.For), "for", "how long it lasts, such as 30m or 2d")
 	f.Lookup("for").DefValue = ""
 	f.StringVar(&p.Schedule, "schedule", "", "repeat it at the due times of this schedule; needs --for")

@@ -4,29 +4,48 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"time"
 
-	"github.com/spf13/pflag"
+	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 )
 
-// period holds --since and --until, which limit a list to a span of the past.
-type period struct{ since, until pastFlag }
-
-// addFlags adds both. usage begins their descriptions, such as "show only executions created".
-func (p *period) addFlags(f *pflag.FlagSet, usage string) {
-	f.Var(&p.since, "since", usage+" from this time on, such as 2027-03-01 or '2027-03-01 08:00' in UTC, or within this duration, such as 12h or 7d")
-	f.Var(&p.until, "until", usage+" before this time, or more than this duration ago")
+// period holds --since, --until and --during, which limit a list to a span of the past.
+type period struct {
+	since, until pastFlag
+	during       string
 }
 
-// bounds returns the start and the end of the period; a missing one is zero.
+// addFlags adds all three. usage begins their descriptions, such as "show only executions created".
+func (p *period) addFlags(cmd *cobra.Command, usage string) {
+	f := cmd.Flags()
+	f.Var(&p.since, "since", usage+" from this time on, or within this duration, such as 7d"+zoneHelp("the zone UTC"))
+	f.Var(&p.until, "until", usage+" before this time, or more than this duration ago"+zoneHelp("the zone UTC"))
+	f.StringVar(&p.during, "during", "", usage+" in this `period`, in the cluster's zone: "+
+		strings.Join(api.PeriodNames, ", ")+", a month such as 2027-03, or a date")
+	completeFlag(cmd, "during", api.PeriodNames...)
+}
+
+// bounds returns the start and the end of a period that was resolved; a missing one is zero.
 func (p *period) bounds(now time.Time) (from, to time.Time) { return p.since.at(now), p.until.at(now) }
 
-// check rejects a period that does not end after its start.
-func (p *period) check() error {
+// resolve reads the times in their zones. It rejects a period that does not end after its start.
+func (p *period) resolve(cmd *cobra.Command, c *client.Client) error {
+	if cmd.Flags().Changed("during") {
+		return p.resolveDuring(cmd, c)
+	}
+	if err := p.since.resolve(cmd, c, "since"); err != nil {
+		return err
+	}
+	if err := p.until.resolve(cmd, c, "until"); err != nil {
+		return err
+	}
 	if from, to := p.bounds(time.Now()); !to.IsZero() && !from.Before(to) {
 		return usagef("--until %s: expected a time after --since, %s; a date alone means the start of that day",
 			printer.Time(to), printer.Time(from))
@@ -34,23 +53,92 @@ func (p *period) check() error {
 	return nil
 }
 
-// pastFlag is a time, or a duration before now. A time without an offset is in UTC, like those in tables.
-type pastFlag struct {
-	text string
-	time api.Time
-	ago  time.Duration
+func (p *period) resolveDuring(cmd *cobra.Command, c *client.Client) error {
+	if p.since.text+p.until.text != "" {
+		return usagef("--during cannot be combined with --since or --until")
+	}
+	from, to, err := readPeriod(cmd, c, "during", p.during)
+	if err != nil {
+		return err
+	}
+	p.since.time, p.until.time = from, to
+	fmt.Fprintf(cmd.ErrOrStderr(), "note: --during %s is from %s until %s in %s, the cluster's zone\n",
+		p.during, from.Format("2006-01-02 15:04"), to.Format("2006-01-02 15:04"), from.Location())
+	return nil
 }
+
+// readPeriod is [api.ParsePeriod] in the cluster's zone.
+func readPeriod(cmd *cobra.Command, c *client.Client, flag, text string) (from, to time.Time, err error) {
+	if _, _, err := api.ParsePeriod(text, time.Now()); err != nil {
+		return from, to, usagef("--%s %v", flag, err)
+	}
+	zone, err := clusterZone(cmd.Context(), c)
+	if err != nil {
+		return from, to, err
+	}
+	return api.ParsePeriod(text, time.Now().In(zone))
+}
+
+// pastFlag is a time, a duration before now, or the start of a period such as yesterday.
+type pastFlag struct {
+	text     string
+	time     time.Time // only right once it is resolved
+	ago      time.Duration
+	isPeriod bool
+}
+
+var errNotPast = errors.New("expected a duration such as 90m, 8h or 7d, a word such as yesterday or last-month, " +
+	"or a time from 1970 to 2200, such as 2027-03-01 or 2027-03-01T08:00:00+01:00")
 
 func (p *pastFlag) String() string { return p.text }
 func (p *pastFlag) Type() string   { return "time" }
-func (p *pastFlag) Set(text string) (err error) {
+func (p *pastFlag) Set(text string) error {
 	*p = pastFlag{text: text}
-	p.ago, err = orrery.ParseDuration(text)
-	if err != nil {
-		err = p.time.UnmarshalText([]byte(text))
+	if ago, err := orrery.ParseDuration(text); err == nil && ago >= 0 {
+		p.ago = ago
+		return nil
 	}
-	if err != nil || p.ago < 0 || (!p.time.IsZero() && (p.time.Year() < 1970 || p.time.Year() > 2200)) {
-		return errors.New("expected a duration such as 90m, 8h or 7d, or a time from 1970 to 2200, such as 2027-03-01 or 2027-03-01T08:00:00+01:00")
+	var t api.Time
+	if err := t.UnmarshalText([]byte(text)); err != nil {
+		return p.setWords(text)
+	}
+	return p.setTime(t)
+}
+
+// setWords accepts a time with the name of a zone, or a period.
+func (p *pastFlag) setWords(text string) error {
+	if wall, zone := cutZone(text); zone != "" {
+		return p.setTime(wall)
+	}
+	if _, _, err := api.ParsePeriod(text, time.Now()); err != nil {
+		return errNotPast
+	}
+	p.isPeriod = true
+	return nil
+}
+
+func (p *pastFlag) setTime(t api.Time) error {
+	if !t.IsZero() && (t.Year() < 1970 || t.Year() > 2200) {
+		return errNotPast
+	}
+	p.time = t.In(time.UTC)
+	return nil
+}
+
+func (p *pastFlag) resolve(cmd *cobra.Command, c *client.Client, flag string) error {
+	switch {
+	case p.isPeriod:
+		start, _, err := readPeriod(cmd, c, flag, p.text)
+		if err != nil {
+			return err
+		}
+		p.time = start
+		noteZone(cmd, flag, p.text, start.Location().String()+", the cluster's zone",
+			fmt.Sprintf("write '%s %s'", start.Format(time.DateOnly), timesInUTC(cmd, c).otherZone(start.Location())))
+	case !p.time.IsZero():
+		t, err := timesInUTC(cmd, c).parse(flag, p.text)
+		p.time = t.In(time.UTC)
+		return err
 	}
 	return nil
 }
@@ -60,5 +148,5 @@ func (p *pastFlag) at(now time.Time) time.Time {
 	if p.ago > 0 {
 		return now.Add(-p.ago)
 	}
-	return p.time.In(time.UTC)
+	return p.time
 }

@@ -83,7 +83,7 @@ func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
 	f.BoolVar(&r.source.score, "score", false, "rehearse a past day, and report the forecast's accuracy")
 	f.Float64Var(&r.agree, "agree", 0, "with --check or --score: exit with 1 if less than this `percentage` of the runs matched the forecast to within --late")
 	f.StringVar(&r.day, "day", "tomorrow", "day to rehearse: yesterday, today, tomorrow or a date such as 2027-03-28; --check and --score default to yesterday")
-	f.StringVar(&r.start, "from", "00:00", "start time on that day")
+	f.StringVar(&r.start, "from", "00:00", "start time on that day, in the zone of --timezone")
 	f.Var((*daysFlag)(&r.length), "for", "length of the rehearsal, such as 8h or 7d; at most 366d")
 	f.DurationVar(&r.late, "late", time.Minute, "delay after which a run counts as late")
 	f.IntVar(&r.seeds, "seeds", 1, "number of rehearsals with different random durations; the median one is shown")
@@ -222,7 +222,7 @@ func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err er
 		return day, usagef("--timezone: %w", err)
 	}
 	day.Late = r.late
-	day.From, err = startOf(r.day, r.start, time.Now().In(zone))
+	day.From, err = startOf(cmd, r.day, r.start, time.Now().In(zone))
 	if err != nil {
 		return day, err
 	}
@@ -252,7 +252,7 @@ func reportOnly(scope string, jobs []rehearse.Job) error {
 }
 
 // startOf returns the start of the rehearsal, in the time zone of now.
-func startOf(day, clock string, now time.Time) (time.Time, error) {
+func startOf(cmd *cobra.Command, day, clock string, now time.Time) (time.Time, error) {
 	date := now
 	switch strings.ToLower(day) {
 	case "yesterday":
@@ -270,7 +270,14 @@ func startOf(day, clock string, now time.Time) (time.Time, error) {
 	if err != nil {
 		return date, usagef("--from %q: expected a time of day such as 22:00", clock)
 	}
-	return time.Date(date.Year(), date.Month(), date.Day(), at.Hour(), at.Minute(), 0, 0, now.Location()), nil
+	in := func(zone *time.Location) time.Time {
+		return time.Date(date.Year(), date.Month(), date.Day(), at.Hour(), at.Minute(), 0, 0, zone)
+	}
+	if cmd.Flags().Changed("from") && !cmd.Flags().Changed("timezone") {
+		noteZone(cmd, "from", clock, now.Location().String(), "set --timezone")
+	}
+	warnOfDST(cmd, "from", in(time.UTC), in(now.Location()))
+	return in(now.Location()), nil
 }
 
 // rehearseDay runs the rehearsal, and shows its progress on a terminal.

@@ -51,7 +51,7 @@ func (r *rehearseFlags) runRemote(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return usagef("--timezone: %w", err)
 	}
-	q.From, err = startOf(r.day, r.start, time.Now().In(zone))
+	q.From, err = startOf(cmd, r.day, r.start, time.Now().In(zone))
 	if err != nil {
 		return err
 	}

@@ -72,7 +72,7 @@ func jobRunCommand() *cobra.Command {
 		"the date that the run is for, such as 2027-01-31 (default: today, moved by the job's for_date)",
 	)
 	itemsFlag(cmd, &chosen, "run")
-	f.StringVar(&at, "at", "", "book the run for this time in the job's time zone, or after this duration")
+	f.StringVar(&at, "at", "", "book it for this time, or after this duration"+zoneHelp("the job's zone"))
 	f.StringVar(&key, "key", "", "book the run under this key (default: with --at, a new one)")
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		switch {
@@ -91,6 +91,10 @@ func jobRunCommand() *cobra.Command {
 			}
 			return showStarted(cmd, c, names[0], id, wait)
 		case at+key != "":
+			at, err := timesOfJob(cmd, c, names[0]).read("at", at)
+			if err != nil {
+				return err
+			}
 			b, err := c.Book(cmd.Context(), names[0], at, key, values)
 			if err != nil {
 				return err

@@ -43,6 +43,7 @@ func topCommand() *cobra.Command {
 			return usagef("--every %s: expected at least 500ms", every)
 		}
 		if terminal := printer.Terminal(cmd.OutOrStdout()); terminal != nil && !once {
+			printer.Zone() // it is needed once the cluster no longer answers
 			return watchTop(cmd, c, terminal, every)
 		}
 		v, err := loadTopView(cmd.Context(), c)
@@ -279,7 +280,7 @@ func (v *topView) summary(now time.Time) []styledLine {
 		verdict = styledLine{needAttention(len(v.Problems)), bad}
 	}
 	if v.err != nil {
-		since := v.loaded.Format(time.TimeOnly)
+		since := v.loaded.In(printer.Zone()).Format("15:04:05 MST")
 		verdict = styledLine{fmt.Sprintf("Nothing is known since %s, %s ago", since, api.Ago(v.loaded, now)), bad}
 	}
 	if v.paused {

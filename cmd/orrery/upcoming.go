@@ -47,9 +47,9 @@ func upcomingCommand() *cobra.Command {
 		}
 		q.From = time.Now().Truncate(q.Step)
 		if from != "" {
-			var t api.Time
-			if err := t.UnmarshalText([]byte(from)); err != nil {
-				return usagef("--from %w", err)
+			t, err := timesInUTC(cmd, c).parse("from", from)
+			if err != nil {
+				return err
 			}
 			q.From = t.Time
 		}
@@ -64,7 +64,7 @@ func upcomingCommand() *cobra.Command {
 	})
 	s.addFlags(cmd, false)
 	f := cmd.Flags()
-	f.StringVar(&from, "from", "", "start time (default: now)")
+	f.StringVar(&from, "from", "", "start time"+zoneHelp("the zone UTC")+" (default: now)")
 	f.Var((*daysFlag)(&length), "for", "length of the period, such as 8h or 7d")
 	f.DurationVar(&step, "step", 0, "interval per row (default: chosen to fit a screen)")
 	f.StringVar(&job, "job", "", "count only jobs whose name matches this pattern")

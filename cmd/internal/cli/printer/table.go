@@ -15,7 +15,6 @@ const (
 	minWidth     = 12 // columns are never cut below this width
 	legibleWidth = 24 // optional columns are dropped before a column is cut below this width
 	gap          = "  "
-	timeLayout   = "2006-01-02 15:04:05Z"
 )
 
 // Table is text in aligned columns. Control characters in its cells are printed as spaces.
@@ -113,8 +112,8 @@ func columnWidths(rows [][]string, width int) (widths []int, tooNarrow bool) {
 	for i := range widths {
 		for _, row := range rows {
 			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
-			if _, err := time.Parse(timeLayout, row[i]); err == nil {
-				least[i] = len(row[i])
+			if timeCell.MatchString(row[i]) {
+				least[i] = max(least[i], len(row[i]))
 			}
 		}
 		total += widths[i]
@@ -141,14 +140,6 @@ func Truncate(text string, width int) string {
 		return string(runes[:width-1]) + "…"
 	}
 	return text
-}
-
-// Time formats a time in UTC, or as "-" if it is zero.
-func Time(t time.Time) string {
-	if t.IsZero() {
-		return "-"
-	}
-	return t.UTC().Format(timeLayout)
 }
 
 // Plural formats a count with a regular noun: "1 job", "2 jobs".
