@@ -21,7 +21,7 @@ func TestAHistoryThatIsCutShortSaysSo_long(t *testing.T) {
 	b.Says("The history is complete only since")
 	b.Says("Earlier executions are not counted")
 	b.Picture(*pictures, "history-cut")
-	b.Press("More filters")
+	b.Press("More filters and CSV")
 	b.Says("4 executions")
 	b.Says("The history is complete only since")
 	b.Wait(`(() => {

@@ -1,28 +1,47 @@
-// The filters of the list of executions. They live in the URL's query; times are in the display zone.
+// The filters of the list of executions. They live in the URL's query; typed times are in the display zone.
 
 import {h} from "../dom.js";
 import {causeChoices, reasonText} from "../parts.js";
-import {instant, zone} from "../time.js";
+import {addDays, fields, instant, instantOf, midnight, wallClock, zone} from "../time.js";
 
 /** @typedef {{from: Date | null, to: Date | null}} Period null: it is open at that end */
 
 /** periods are the named periods. They are relative to now, also in a saved URL. */
-export const periods =
-  /** @type {[string, string][]} */ ([["hour", "Last hour"], ["night", "Last night"], ["yesterday", "Yesterday"]]);
-
-const utc = () => zone.choice === "UTC";
+const periods = /** @type {[string, string][]} */ ([
+  ["hour", "Last hour"], ["night", "Last night"], ["today", "Today"], ["yesterday", "Yesterday"],
+  ["this-month", "This month"], ["last-month", "Last month"]
+]);
 
 /**
- * at returns an hour of today, or of an earlier day.
- * @param {number} hour
+ * datesOf returns the first date of a named day or month, and of the next. They are those of the cluster's zone, so
+ * that all readers and the command line get the same list.
+ * @param {URLSearchParams} query
+ * @returns {string[] | undefined}
+ */
+export function datesOf(query) {
+  const today = fields(Date.now(), zone.cluster).date;
+  const firstOf = (/** @type {string} */ date) => `${date.slice(0, 7)}-01`;
+  const month = firstOf(today);
+  switch (query.get("when")) {
+    case "today":
+      return [today, addDays(today, 1)];
+    case "yesterday":
+      return [addDays(today, -1), today];
+    case "this-month":
+      return [month, firstOf(addDays(month, 31))];
+    case "last-month":
+      return [firstOf(addDays(month, -1)), month];
+  }
+  return undefined;
+}
+
+/**
+ * at returns a time of today, or of an earlier day, in the display zone.
+ * @param {string} time such as 08:00
  * @param {number} [daysAgo]
  */
-function at(hour, daysAgo = 0) {
-  const now = new Date();
-  return utc()
-    ? new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth(), now.getUTCDate() - daysAgo, hour))
-    : new Date(now.getFullYear(), now.getMonth(), now.getDate() - daysAgo, hour);
-}
+const at = (time, daysAgo = 0) =>
+  instantOf(`${addDays(fields(Date.now(), zone.of()).date, -daysAgo)}T${time}`, zone.of());
 
 /**
  * periodOf returns the period that a query names.
@@ -34,10 +53,10 @@ export function periodOf(query) {
     case "hour":
       return { from: new Date(Date.now() - 3600_000), to: null };
     case "night":
-      return { from: at(18, 1), to: at(8) };
-    case "yesterday":
-      return { from: at(0, 1), to: at(0) };
+      return { from: at("18:00", 1), to: at("08:00") };
   }
+  const dates = datesOf(query);
+  if (dates) return { from: midnight(dates[0], zone.cluster), to: midnight(dates[1], zone.cluster) };
   return { from: instant(query.get("from")), to: instant(query.get("to")) };
 }
 
@@ -45,22 +64,23 @@ export function periodOf(query) {
  * toField formats an instant for a datetime-local input.
  * @param {Date | null} instant
  */
-export const toField = (instant) => (instant
-    ? new Date(instant.getTime() - (utc() ? 0 : instant.getTimezoneOffset() * 60_000)).toISOString().slice(0, 16)
-    : "");
+const toField = (instant) => (instant ? wallClock(instant, zone.of()) : "");
 
 /**
  * fromField parses such an input; null if it is empty.
  * @param {string} text
  */
-export const fromField = (text) =>
-  (text ? new Date(utc() ? `${text}Z` : text).toISOString().replace(/:\d\d\.000Z/, "Z") : null);
+const fromField = (text) => (text ? instantOf(text, zone.of()).toISOString().replace(/:\d\d\.000Z/, "Z") : null);
 
 /** @typedef {import("../navigation.js").Page} Page */
 
 export const states = /** @type {[string, string][]} */ ([
   ["Failed", "failed,lost"], ["Skipped", "skipped"], ["Waiting", "queued,backoff"], ["Running", "running,cancelling"]
 ]);
+
+/** unrepaired selects the failures whose work is not done. Only the server knows which those are. */
+export const unrepaired = "unrepaired";
+
 const reasons = [
   "exit",
   "timeout",
@@ -131,7 +151,7 @@ export function pastFilter(page, query) {
   const iso = (/** @type {Date | null} */ at) => at && at.toISOString();
   return [
     presets(page, query, "When", "when", periods.map(([value, words]) => [words, value])),
-    presets(page, query, "State", "state", states),
+    presets(page, query, "State", "state", [["Not repaired", unrepaired], ...states]),
     h("input", {
       type: "search",
       value: query.get("grep") ?? "",

@@ -121,6 +121,11 @@ export function feed() {
       return digest.more || digest.executions.length > 0;
     },
 
+    /** forget makes the next load read the whole list again. */
+    forget() {
+      asked = "";
+    },
+
     /**
      * load reads the list, or only its changes.
      * @param {Record<string, unknown>} filter

@@ -25,8 +25,9 @@ const filters = /** @type {[string, [string, string][]][]} */ ([
   [
     "state",
     [
-      ["succeeded", "Succeeded"], ["failed,lost", "Failed"], ["running,cancelling", "Running"],
-      ["queued,backoff", "Waiting"], ["cancelled", "Cancelled"], ["skipped", "Skipped"]
+      ["succeeded", "Succeeded"], ["failed,lost", "Failed"], ["unrepaired", "Not repaired"],
+      ["running,cancelling", "Running"], ["queued,backoff", "Waiting"], ["cancelled", "Cancelled"],
+      ["skipped", "Skipped"]
     ]
   ],
   ["cause", causeChoices.map(([cause, text]) => [cause, text[0].toUpperCase() + text.slice(1)])],
@@ -148,7 +149,7 @@ export function history(page, job) {
       text("search", "Find an execution", "Find an execution",
         "By a value, an item, the key of its booking, or who started it"),
       ...filters.map(([name, choices]) => select(name, choices)), text("member", "Member", "Any member"),
-      h("a", { href: `#/executions?job=${encodeURIComponent(job)}` }, "More filters"));
+      h("a", { href: `#/executions?job=${encodeURIComponent(job)}` }, "More filters and CSV"));
   };
   /** @param {string} name @param {string} label @param {string} placeholder @param {string} [title] */
   const text = (name, label, placeholder, title) => h("input", {

@@ -11,6 +11,7 @@ import {paramFields} from "../params.js";
 import {action, jobAddress, notStartable, time, undoable} from "../parts.js";
 import {addDays, fields, instantOf, plural, zone, zoneName} from "../time.js";
 import {zoneOf} from "./due.js";
+import {failedDates, loadFailedDates} from "./failed.js";
 
 /** @typedef {import("../../api").Job} Job */
 /** @typedef {import("../../api").BackfillJob} Backfill */
@@ -20,19 +21,33 @@ import {zoneOf} from "./due.js";
  * @param {import("../navigation.js").Page} page
  * @param {string} name
  */
-export const outlook = (page, name) => panel({
-  signal: page.signal,
-  class: "outlook",
-  when: (digest) => digest.cluster || touches(digest, name),
-  load: (signal) => get(jobPath(name, "/outlook"), null, signal),
-  view: (/** @type {import("../../api").Outlook} */ {warnings,
-    pauses,
-    backfill}) => [warnings.map((warning) => h("p", {class: "banner amber"}, warning, " ",
-                                  h("a", {href: "#/calendar"}, "See the calendars"))),
-    pauses.map((window) => window.pause !== sharedPauses()[0]?.pause
-        && h("p", {class: `banner ${window.active ? "amber" : ""}`, "data-key": window.pause}, pauseNotice(window))),
-    backfill && backfill.waiting + backfill.running > 0 && progress(backfill)],
-});
+export function outlook(page, name) {
+  let watched = [name];
+  return panel({
+    signal: page.signal,
+    class: "outlook",
+    when: (digest) => digest.cluster || watched.some((job) => touches(digest, job)),
+    async load(signal) {
+      /** @type {[import("../../api").Outlook, Backfill]} */
+      const [ahead, latest] = await Promise.all(
+        [get(jobPath(name, "/outlook"), null, signal), get(jobPath(name, "/backfill"), null, signal)]);
+      watched = [name, ...latest.jobs ?? []];
+      return {...ahead, failed: await loadFailedDates(latest, signal) };
+    },
+    view({ warnings, pauses, backfill, failed }) {
+      const own = pauses.filter((window) => window.pause !== sharedPauses()[0]?.pause);
+      return [
+        warnings.map(
+          (warning) =>
+            h("p", { class: "banner amber" }, warning, " ", h("a", { href: "#/calendar" }, "See the calendars"))),
+        own.map((window) => h("p", { class: `banner ${window.active ? "amber" : ""}`, "data-key": window.pause },
+                  pauseNotice(window))),
+        backfill && backfill.waiting + backfill.running > 0 && progress(backfill),
+        failed.length > 0 && failedDates(failed),
+      ];
+    },
+  });
+}
 
 /**
  * dueActions are the buttons below a job's due times.

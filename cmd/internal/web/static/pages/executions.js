@@ -3,8 +3,9 @@
 import {jobPath, post} from "../api.js";
 import {confirm, toast} from "../dialog.js";
 import {h, show} from "../dom.js";
+import {downloads} from "../executions/csv.js";
 import {cutNote, warningNotes} from "../executions/cut.js";
-import {clear, filterOf, pastFilter, periodOf, states} from "../executions/filter.js";
+import {clear, datesOf, filterOf, pastFilter, periodOf, states, unrepaired} from "../executions/filter.js";
 import {byJob, feed, isLive} from "../executions/list.js";
 import {namedItems} from "../executions/named.js";
 import {chosenValues, origin} from "../executions/origin.js";
@@ -12,7 +13,8 @@ import {search} from "../executions/search.js";
 import {onlyAwaits} from "../executions/standing.js";
 import {panel} from "../panel.js";
 import {action, badge, empty, executionAddress, isBad, jobAddress, lasting, reasonText, time} from "../parts.js";
-import {instant, plural, span, when} from "../time.js";
+import {watch} from "../state.js";
+import {instant, plural, span, when, zone, zoneName} from "../time.js";
 
 /** @typedef {import("../executions/list.js").Run} Run */
 
@@ -42,7 +44,12 @@ export function open(page) {
   const list = panel({
     signal: page.signal,
     subject: () => String(query),
-    when: (digest) => all.onChange(digest),
+    when: (digest) => {
+      const changed = [...digest.jobs, ...digest.executions.map((x) => x.job_name)];
+      const maySettle = query.get("state") === unrepaired && all.runs.some((run) => changed.includes(run.job));
+      if (maySettle) all.forget();
+      return all.onChange(digest) || maySettle;
+    },
     load: async (signal) => {
       await all.load(filterOf(query), signal);
     },
@@ -67,7 +74,7 @@ export function open(page) {
         }))),
         h("div", { class: "executions-news", role: "status" },
           fresh > 0 && h("button", { class: "small", onclick: renew }, `Show ${fresh} new`), cancelChosen(),
-          retryChosen()),
+          retryChosen(), shown.length > 0 && downloads(() => filterOf(query))),
         shown.length > 0
           ? h("ul", { class: "rows all-runs", onpointerleave: () => fresh > 0 && renew() },
               shown.slice(0, rows).map((run) => row(run, chosen, list.redraw, named(run.part, query.get("search")))))
@@ -81,7 +88,10 @@ export function open(page) {
    * fits says whether a run is still in the state that was asked for.
    * @param {Run} run
    */
-  const fits = (run) => !query.get("state") || (query.get("state") ?? "").split(",").includes(run.state);
+  function fits(run) {
+    const state = query.get("state");
+    return !state || state === unrepaired || state.replace("waiting", "queued,backoff").split(",").includes(run.state);
+  }
 
   function renew() {
     drawn = new Set();
@@ -150,6 +160,14 @@ export function open(page) {
 
   page.signal.addEventListener("abort", () => searching.abort());
   drawQuery();
+  let clusterZone = zone.cluster; // it may arrive after the page has opened
+  watch(() => {
+    const moves = clusterZone !== zone.cluster && datesOf(query);
+    clusterZone = zone.cluster;
+    if (!moves) return;
+    drawQuery();
+    list.refresh();
+  }, page.signal);
   return {
     node: h("div", { class: "executions" }, bar, matches, list.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
@@ -163,21 +181,28 @@ export function open(page) {
 }
 
 /**
+ * describePeriod returns the end of a sentence, such as " last month (Europe/Berlin)".
+ * @param {URLSearchParams} query
+ */
+function describePeriod(query) {
+  if (datesOf(query)) return ` ${query.get("when")?.replace("-", " ")} (${zoneName(zone.cluster)})`;
+  const { from, to } = periodOf(query);
+  const day = (/** @type {Date} */ at) => when(at, undefined, false);
+  if (from && to) return ` from ${day(from)} to ${day(to)}`;
+  if (from) return ` since ${day(from)}`;
+  return to ? ` until ${day(to)}` : "";
+}
+
+/**
  * verdict summarizes the runs in a sentence.
  * @param {readonly Run[]} runs
  * @param {URLSearchParams} query
  * @param {boolean} more there are older ones
  */
 function verdict(runs, query, more) {
-  const { from, to } = periodOf(query);
-  const day = (/** @type {Date} */ at) => when(at, undefined, false);
-  const period = from && to ? ` from ${day(from)} to ${day(to)}`
-    : from ? ` since ${day(from)}`
-    : to
-    ? ` until ${day(to)}`
-    : "";
+  const period = describePeriod(query);
   const only = states.find(([, state]) => state === query.get("state"))?.[0].toLowerCase() ?? "";
-  const what = `${only} execution`.trim();
+  const what = query.get("state") === unrepaired ? "unrepaired failure" : `${only} execution`.trim();
   if (runs.length === 0) return `No ${what}s${period}`;
   const count = (/** @type {string} */ of) => runs.filter((run) => of.split(",").includes(run.state)).length;
   const counts = query.get("state")
