@@ -166,7 +166,7 @@ func TestEachCellOfTheGate(t *testing.T) {
 		}
 		tables = append(tables, strings.Join(rows, "\n")+"\n")
 	}
-	checkTables(t, "../docs/waiting.md", tables)
+	checkTables(t, "../docs/waiting-reference.md", tables)
 }
 
 func testCell(t *testing.T, source gate.Source, o obstacle, isEdit bool, slot uint32) {

@@ -41,7 +41,7 @@ func TestEachCellOfTheTableOfValues(t *testing.T) {
 			"put j after other params code=none from other.exit_code OPTIONS", "code", "[1-9]*", "none",
 		},
 	}
-	table := "| run |"
+	table := "| work |"
 	for _, change := range changes {
 		table += " " + change.title + " |"
 	}
@@ -59,9 +59,9 @@ func TestEachCellOfTheTableOfValues(t *testing.T) {
 			table += " " + got + " |"
 		}
 	}
-	page, err := os.ReadFile("../docs/waiting.md")
+	page, err := os.ReadFile("../docs/waiting-reference.md")
 	if err != nil || !strings.Contains(string(page), table) {
-		t.Errorf("docs/waiting.md does not say what the runs got (%v):\n%s", err, table)
+		t.Errorf("docs/waiting-reference.md does not say what the runs got (%v):\n%s", err, table)
 	}
 }
 

@@ -65,7 +65,7 @@ func TestListsAreComplete(t *testing.T) {
 		"events of a job":          {strings.Join(enumOf[api.Notify]("When"), " "), events},
 		"events in the forms":      {repoFile(t, "cmd/internal/web/static/notifications.js"), events},
 		"events in the manual":     {docSection(t, "docs/notifications.md", "Events"), events},
-		"events in the glossary":   {term("news"), events},
+		"events in the glossary":   {all("docs/dev/glossary.md", `^\| news \|(.*)`)[0], events},
 		"causes in the help":       {help("execution list", "cause"), runs.Causes},
 		"causes in the glossary":   {strings.ReplaceAll(term("cause"), "-", "_"), runs.Causes},
 		"outcomes in the help":     {help("execution list", "state"), outcomes},

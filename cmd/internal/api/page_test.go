@@ -22,7 +22,7 @@ var update = flag.Bool("update", false, "rewrite the generated tables in docs")
 const docsDir = "../../../docs/"
 
 // jobPages are the pages with generated tables and example jobs.
-var jobPages = []string{"jobs.md", "recipes.md", "reference.md"}
+var jobPages = []string{"jobs.md", "hangs.md", "recipes.md", "reference.md"}
 
 func readPage(t *testing.T, name string) string {
 	t.Helper()
