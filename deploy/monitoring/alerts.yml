@@ -149,7 +149,8 @@ groups:
             {{ else if eq $labels.cure "run" }}Run `orrery job run {{ $labels.cure_job }}`.
             {{ end }}`orrery job list --status attention` shows the cause and the cure, and `orrery job acknowledge {{ $labels.job_name }}` resolves the alert meanwhile.
 
-      - alert: OrreryJobLate
+      # Formerly OrreryJobLate, which is the name of the alert that Orrery itself sends for a finish_by.
+      - alert: OrreryJobNotScheduled
         expr: |
           time() - max by (job, job_name) (orrery_job_next_due_timestamp_seconds) > 60
             unless on (job) max by (job) (orrery_schedule_paused) == 1

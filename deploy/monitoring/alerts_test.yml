@@ -153,28 +153,28 @@ tests:
       - {series: 'orrery_job_next_due_timestamp_seconds{job="orrery", instance="s1:8080", job_name="backup"}', values: '120x20'}
       - {series: 'orrery_schedule_paused{job="orrery", instance="s1:8080"}', values: '0x20'}
     promql_expr_test:
-      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobLate", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryJobLate", alertstate="firing", severity="critical", job="orrery", job_name="backup"}', value: 1}]}
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobNotScheduled", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="OrreryJobNotScheduled", alertstate="firing", severity="critical", job="orrery", job_name="backup"}', value: 1}]}
   # a due time passes in a pause
   - interval: 1m
     input_series:
       - {series: 'orrery_job_next_due_timestamp_seconds{job="orrery", instance="s1:8080", job_name="backup"}', values: '120x20'}
       - {series: 'orrery_schedule_paused{job="orrery", instance="s1:8080"}', values: '1x20'}
     promql_expr_test:
-      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobLate", alertstate="firing"}', exp_samples: []}
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobNotScheduled", alertstate="firing"}', exp_samples: []}
   # a due time passes in a maintenance window of all jobs
   - interval: 1m
     input_series:
       - {series: 'orrery_job_next_due_timestamp_seconds{job="orrery", instance="s1:8080", job_name="backup"}', values: '120x20'}
       - {series: 'orrery_pauses_of_all_jobs{job="orrery", instance="s1:8080"}', values: '1x20'}
     promql_expr_test:
-      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobLate", alertstate="firing"}', exp_samples: []}
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobNotScheduled", alertstate="firing"}', exp_samples: []}
   # jobs fire on time
   - interval: 1m
     input_series:
       - {series: 'orrery_job_next_due_timestamp_seconds{job="orrery", instance="s1:8080", job_name="backup"}', values: '60+60x20'}
       - {series: 'orrery_schedule_paused{job="orrery", instance="s1:8080"}', values: '0x20'}
     promql_expr_test:
-      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobLate", alertstate="firing"}', exp_samples: []}
+      - {eval_time: 10m, expr: 'ALERTS{alertname="OrreryJobNotScheduled", alertstate="firing"}', exp_samples: []}
   # a run was skipped
   - interval: 1m
     input_series:
