@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -15,6 +16,8 @@ type Status struct {
 	Problems []string `json:"problems" doc:"problems that need attention, one sentence each, worst first"`
 	Warnings []string `json:"warnings,omitempty" doc:"what works, but is unsafe or will soon stop working"`
 	Member   string   `json:"member" doc:"source of this status: the leader, if reachable"`
+
+	AllProblems int `json:"all_problems,omitempty" doc:"number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several"`
 
 	ProblemKinds  []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource,scope,worker" doc:"what each problem is about, in the same order; older releases send none"`
 	OtherProblems []string `json:"other_problems,omitempty" doc:"the problems that do not repeat attention"`
@@ -53,6 +56,11 @@ type Status struct {
 	AllUnplaced int             `json:"all_unplaced_jobs,omitempty" doc:"total number of unplaced jobs"`
 	Early       []EarlyJob      `json:"early_jobs,omitempty" doc:"jobs that ran before their due times because the cluster's time was ahead"`
 	Next        []UpcomingStart `json:"next" doc:"next due times"`
+}
+
+// CountProblems returns AllProblems. For the status of an older release, which lacks it, it counts what that has.
+func (s *Status) CountProblems() int {
+	return cmp.Or(s.AllProblems, s.AllAttention+len(s.OtherProblems), len(s.Problems))
 }
 
 // Finding is a problem that is not in a job's attention.

@@ -159,14 +159,16 @@ func fromAcknowledgement(a *orrerypb.Acknowledgement) *api.Acknowledgement {
 	}
 }
 
-// word puts sentences about the findings that nobody has acknowledged around those about attention, and shortens the
-// list of findings.
+// word puts sentences about the findings that nobody has acknowledged around those about attention, counts both, and
+// shortens the list of findings.
 func word(s *api.Status) {
+	s.AllProblems = s.AllAttention
 	open := map[topic][]string{} // the names of the subjects
 	for _, f := range s.Findings {
 		if f.Acknowledged == nil {
 			t, name := topicOf(f)
 			open[t] = append(open[t], name)
+			s.AllProblems++
 		}
 	}
 	var before, after api.Status

@@ -27,6 +27,19 @@ func TestAcknowledgedFindingsMakeRoomForOthers(t *testing.T) {
 	}
 }
 
+func TestProblemsAreCountedAndNotTheirSentences(t *testing.T) {
+	s := api.Status{AllAttention: 3}
+	s.AttentionProblem(api.KindJob, "job a failed; also stranded: b, c")
+	for i := range 2 * maxFindings {
+		absentWorker.report(&s, subject{name: fmt.Sprint(i)}, "it is off")
+	}
+	s.Findings[0].Acknowledged = &api.Acknowledgement{}
+	word(&s)
+	if want := 3 + 2*maxFindings - 1; s.CountProblems() != want || len(s.Problems) != 2 {
+		t.Errorf("%d problems in %d sentences, want %d in 2", s.CountProblems(), len(s.Problems), want)
+	}
+}
+
 func TestAProblemKeepsItsStartUntilItEnds(t *testing.T) {
 	var s starts
 	first, later := time.Unix(100, 0), time.Unix(200, 0)

@@ -43,6 +43,7 @@ func (r *Reporter) Overview(c *gateway.Client) (api.Overview, error) {
 			r.settle(shared, &o.Status)
 		}
 		r.completeOlder(shared, &o.Status, true)
+		o.AllProblems = o.CountProblems()
 		o.Well = len(o.Problems) == 0
 		return o
 	})

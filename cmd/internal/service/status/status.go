@@ -90,6 +90,7 @@ func (r *Reporter) Status(c *gateway.Client) (s api.Status) {
 		r.settle(c, &s)
 	}
 	r.completeOlder(c, &s, false)
+	s.AllProblems = s.CountProblems()
 	s.Well = len(s.Problems) == 0
 	return s
 }
