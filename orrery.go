@@ -181,6 +181,9 @@ type Result = execution.Result
 // Handed is what only the jobs after an attempt get. See [execution.Handed].
 type Handed = execution.Handed
 
+// Cost is what the processes of one or more attempts have used. See [execution.Cost].
+type Cost = execution.Cost
+
 // MaxOutputTail is how many bytes of output a record keeps: enough for the error message, and small enough for a
 // hundred thousand records in memory. See [execution.MaxOutputTail].
 const MaxOutputTail = execution.MaxOutputTail

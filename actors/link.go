@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -150,6 +151,9 @@ func checkHeartbeat(h *orrerypb.Heartbeat, mayBeServer bool) error {
 // the link were closed instead, the worker would repeat it forever.
 func boundResult(reported *orrerypb.Result) *orrerypb.Result {
 	r := wire.FromResult(wire.ToResult(reported)) // without unknown fields
+	if !execution.IsPossibleCost(wire.ToCost(r.Cost)) {
+		r.Cost = nil // nothing depends on it, so the attempt need not fail
+	}
 	err := job.CheckReportedResults(r.Results)
 	longest := max(len(r.Output), len(r.Handed.GetOutput()), len(r.Handed.GetStdout()))
 	if size := proto.Size(r); size > maxWorkerResult || longest > 2*orrery.MaxChainOutput {

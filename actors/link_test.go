@@ -208,6 +208,21 @@ func TestAResultBeyondItsBoundsFailsItsAttempt(t *testing.T) {
 	}
 }
 
+func TestTheLinkFilterDropsAnImpossibleCost(t *testing.T) {
+	for cost, kept := range map[*orrerypb.Cost]bool{
+		{CpuNs: 1e15, MemoryBytes: 1 << 40}: true,
+		{CpuNs: -1}:                         false,
+		{CpuNs: 1 << 62}:                    false,
+		{MemoryBytes: -1}:                   false,
+		{MemoryBytes: 1 << 62}:              false,
+	} {
+		got := boundResult(&orrerypb.Result{Succeeded: true, Cost: cost})
+		if !got.Succeeded || proto.Equal(got.Cost, cost) != kept {
+			t.Errorf("%v becomes %v", cost, got)
+		}
+	}
+}
+
 func TestTheLinkFilterKeepsEveryKnownReason(t *testing.T) {
 	for _, reason := range orrery.Reasons {
 		if r := (&orrerypb.Result{Reason: string(reason)}); !proto.Equal(boundResult(r), r) {

@@ -365,6 +365,7 @@ func FromResult(r orrery.Result) *orrerypb.Result {
 		Truncated:  r.Truncated,
 		Results:    r.Results,
 		Handed:     fromHanded(r.Handed),
+		Cost:       FromCost(r.Cost),
 	}
 }
 
@@ -380,7 +381,21 @@ func ToResult(w *orrerypb.Result) orrery.Result {
 		Truncated: w.GetTruncated(),
 		Results:   w.GetResults(),
 		Handed:    toHanded(w.GetHanded()),
+		Cost:      ToCost(w.GetCost()),
 	}
+}
+
+// FromCost converts a cost to the wire. The zero value is nil.
+func FromCost(c orrery.Cost) *orrerypb.Cost {
+	if c == (orrery.Cost{}) {
+		return nil
+	}
+	return &orrerypb.Cost{CpuNs: int64(c.CPU), MemoryBytes: c.Memory, MemoryAtMost: c.MemoryAtMost}
+}
+
+// ToCost is the inverse of FromCost.
+func ToCost(w *orrerypb.Cost) orrery.Cost {
+	return orrery.Cost{CPU: time.Duration(w.GetCpuNs()), Memory: w.GetMemoryBytes(), MemoryAtMost: w.GetMemoryAtMost()}
 }
 
 // FromAttempt converts an attempt and its fence to the wire.

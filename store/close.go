@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -165,6 +167,7 @@ func (c *transaction) countEnd(j *job, x *execution) {
 	if !outdated {
 		j.LastOutcome = uint32(outcome)
 		j.Partly = successes > 0 && errors > 0
+		j.LastMemoryBytes = cmp.Or(largestProcess(x), j.LastMemoryBytes)
 	}
 	j.SuccessCount += successes
 	j.ErrorCount += errors

@@ -70,6 +70,7 @@ func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord,
 		x.StartedNs = result.StartedNs
 	}
 	c.emitAttempt(x, i, a, &orrerypb.Event{Kind: EventAttemptEnded})
+	c.countCost(x, i, result)
 	c.keepResults(x, c.slot(x, i))
 	keepHanded(x, c.slot(x, i), result)
 	if result.GetReason() != string(orrery.ReasonParameters) && x.Progress == nil {
@@ -78,13 +79,14 @@ func (c *transaction) endAttempt(x *execution, i int, a *orrerypb.AttemptRecord,
 	c.afterAttempt(x, i, how)
 }
 
-// attachLate records the result of an attempt that stays lost. It changes no outcome, counter or chain.
+// attachLate records the result of an attempt that stays lost. Only its cost counts: it changes no outcome or chain.
 func (c *transaction) attachLate(x *execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
 	a.Result = withTail(result)
 	a.Late = true
 	if a.Result == nil {
 		a.Result = &orrerypb.Result{}
 	}
+	c.countCost(x, i, result)
 	c.plantLateCount(x)
 	if x.Progress != nil {
 		boundLate(x.Progress, a)

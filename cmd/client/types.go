@@ -240,6 +240,7 @@ type Execution struct {
 	FollowUp        bool              `json:"follow_up,omitzero"`    // it is for items that have succeeded late in the job that it follows
 	Completes       bool              `json:"completes,omitzero"`    // it is for members that were away from a roll that has succeeded; no job runs after it
 	Approval        *Approval         `json:"approval,omitzero"`     // absent unless it has asked for one
+	Cost            *Cost             `json:"cost,omitzero"`         // of all ended attempts, and of all items if it stands for them; absent if none was measured
 }
 
 // Parent is an execution that triggered this one.
@@ -260,6 +261,7 @@ type Attempt struct {
 	Reason     string    `json:"reason,omitzero"`
 	ExitCode   int       `json:"exit_code,omitzero"`
 	Late       bool      `json:"late,omitzero"` // the result arrived after the attempt was declared lost, and was ignored
+	Cost       *Cost     `json:"cost,omitzero"` // absent unless it ran a command, and its member saw that end
 }
 
 // Child is an execution that this one triggered.
@@ -314,6 +316,13 @@ type Approval struct {
 	Note          string    `json:"note,omitzero"`
 	CannotApprove string    `json:"cannot_approve,omitzero"` // why the caller may not; only for a single execution that waits
 	CannotReject  string    `json:"cannot_reject,omitzero"`  // likewise
+}
+
+// Cost is what the processes of a command have used.
+type Cost struct {
+	CPUSeconds   float64 `json:"cpu_seconds,omitzero"`    // user and system time of all processes
+	MemoryBytes  int64   `json:"memory_bytes,omitzero"`   // peak resident size of the largest process
+	MemoryAtMost bool    `json:"memory_at_most,omitzero"` // the processes were too small to measure, and memory_bytes is an upper bound
 }
 
 // Failure is an item that has failed.

@@ -128,6 +128,7 @@ type Result struct {
 
 	Results map[string]string // see ParseResults; nil: none
 	Handed  *Handed           // nil: no job runs after it, or its member is of an earlier release
+	Cost    Cost              // zero unless it ran a command
 }
 
 // Handed is what only the jobs after an attempt get.

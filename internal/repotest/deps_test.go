@@ -80,11 +80,11 @@ var mayImport = map[string][]string{
 			"snapshot", "listing", "fired", "teams", "requests", "notices", "archive", "audit", "access", "secrets",
 		),
 		"internal/attention", "internal/gate", "internal/job", "internal/placement", "internal/schedule",
-		"internal/clusterid", "internal/items", "internal/restore", "internal/snapshotfile"),
+		"internal/clusterid", "internal/execution", "internal/items", "internal/restore", "internal/snapshotfile"),
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
 	"actors": {
-		"internal/gate",
+		"internal/execution", "internal/gate",
 		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
 		"internal/queue", "internal/schedule", "proto", "proto/orrerypb", "store",
 	},

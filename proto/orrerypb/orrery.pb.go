@@ -2167,16 +2167,18 @@ func (x *FireTime) GetDate() int32 {
 }
 
 type Result struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Succeeded     bool                   `protobuf:"varint,1,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
-	ExitCode      int64                  `protobuf:"varint,2,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"`
-	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	StartedNs     int64                  `protobuf:"varint,4,opt,name=started_ns,json=startedNs,proto3" json:"started_ns,omitempty"`
-	FinishedNs    int64                  `protobuf:"varint,5,opt,name=finished_ns,json=finishedNs,proto3" json:"finished_ns,omitempty"`
-	Output        []byte                 `protobuf:"bytes,6,opt,name=output,proto3" json:"output,omitempty"`
-	Truncated     bool                   `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
-	Results       map[string]string      `protobuf:"bytes,8,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 6
-	Handed        *Handed                `protobuf:"bytes,90,opt,name=handed,proto3" json:"handed,omitempty"`                                                                            // version 7: only if the attempt had a HandOver; records keep it in the slot
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Succeeded  bool                   `protobuf:"varint,1,opt,name=succeeded,proto3" json:"succeeded,omitempty"`
+	ExitCode   int64                  `protobuf:"varint,2,opt,name=exit_code,json=exitCode,proto3" json:"exit_code,omitempty"`
+	Reason     string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	StartedNs  int64                  `protobuf:"varint,4,opt,name=started_ns,json=startedNs,proto3" json:"started_ns,omitempty"`
+	FinishedNs int64                  `protobuf:"varint,5,opt,name=finished_ns,json=finishedNs,proto3" json:"finished_ns,omitempty"`
+	Output     []byte                 `protobuf:"bytes,6,opt,name=output,proto3" json:"output,omitempty"`
+	Truncated  bool                   `protobuf:"varint,7,opt,name=truncated,proto3" json:"truncated,omitempty"`
+	Results    map[string]string      `protobuf:"bytes,8,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 6
+	Handed     *Handed                `protobuf:"bytes,90,opt,name=handed,proto3" json:"handed,omitempty"`                                                                            // version 7: only if the attempt had a HandOver; records keep it in the slot
+	// Absent: not measured. Its number is above those that older servers know, so that they store the same bytes.
+	Cost          *Cost `protobuf:"bytes,91,opt,name=cost,proto3" json:"cost,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2274,6 +2276,74 @@ func (x *Result) GetHanded() *Handed {
 	return nil
 }
 
+func (x *Result) GetCost() *Cost {
+	if x != nil {
+		return x.Cost
+	}
+	return nil
+}
+
+// Cost is what the processes of one or more attempts have used.
+type Cost struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	CpuNs         int64                  `protobuf:"varint,1,opt,name=cpu_ns,json=cpuNs,proto3" json:"cpu_ns,omitempty"`
+	MemoryBytes   int64                  `protobuf:"varint,2,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`      // of the largest process
+	MemoryAtMost  bool                   `protobuf:"varint,3,opt,name=memory_at_most,json=memoryAtMost,proto3" json:"memory_at_most,omitempty"` // that is only an upper bound
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Cost) Reset() {
+	*x = Cost{}
+	mi := &file_orrery_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Cost) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Cost) ProtoMessage() {}
+
+func (x *Cost) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Cost.ProtoReflect.Descriptor instead.
+func (*Cost) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *Cost) GetCpuNs() int64 {
+	if x != nil {
+		return x.CpuNs
+	}
+	return 0
+}
+
+func (x *Cost) GetMemoryBytes() int64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
+func (x *Cost) GetMemoryAtMost() bool {
+	if x != nil {
+		return x.MemoryAtMost
+	}
+	return false
+}
+
 // HandOver says that jobs run after an execution.
 type HandOver struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2285,7 +2355,7 @@ type HandOver struct {
 
 func (x *HandOver) Reset() {
 	*x = HandOver{}
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2297,7 +2367,7 @@ func (x *HandOver) String() string {
 func (*HandOver) ProtoMessage() {}
 
 func (x *HandOver) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[22]
+	mi := &file_orrery_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2310,7 +2380,7 @@ func (x *HandOver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOver.ProtoReflect.Descriptor instead.
 func (*HandOver) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{22}
+	return file_orrery_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *HandOver) GetSecret() []string {
@@ -2341,7 +2411,7 @@ type Handed struct {
 
 func (x *Handed) Reset() {
 	*x = Handed{}
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2353,7 +2423,7 @@ func (x *Handed) String() string {
 func (*Handed) ProtoMessage() {}
 
 func (x *Handed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[23]
+	mi := &file_orrery_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2366,7 +2436,7 @@ func (x *Handed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Handed.ProtoReflect.Descriptor instead.
 func (*Handed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{23}
+	return file_orrery_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Handed) GetOutput() []byte {
@@ -2416,7 +2486,7 @@ type AttemptRef struct {
 
 func (x *AttemptRef) Reset() {
 	*x = AttemptRef{}
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2428,7 +2498,7 @@ func (x *AttemptRef) String() string {
 func (*AttemptRef) ProtoMessage() {}
 
 func (x *AttemptRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[24]
+	mi := &file_orrery_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2441,7 +2511,7 @@ func (x *AttemptRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRef.ProtoReflect.Descriptor instead.
 func (*AttemptRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{24}
+	return file_orrery_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AttemptRef) GetExecution() uint64 {
@@ -2486,7 +2556,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2498,7 +2568,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[25]
+	mi := &file_orrery_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2511,7 +2581,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{25}
+	return file_orrery_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Entry) GetNeedsVersion() uint32 {
@@ -2554,7 +2624,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2636,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[26]
+	mi := &file_orrery_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2649,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{26}
+	return file_orrery_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Ticket) GetMember() string {
@@ -2673,7 +2743,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2755,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[27]
+	mi := &file_orrery_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2768,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{27}
+	return file_orrery_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Command) GetRequestId() string {
@@ -3549,7 +3619,7 @@ type Author struct {
 
 func (x *Author) Reset() {
 	*x = Author{}
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3561,7 +3631,7 @@ func (x *Author) String() string {
 func (*Author) ProtoMessage() {}
 
 func (x *Author) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[28]
+	mi := &file_orrery_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3574,7 +3644,7 @@ func (x *Author) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Author.ProtoReflect.Descriptor instead.
 func (*Author) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{28}
+	return file_orrery_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Author) GetWho() string {
@@ -3680,7 +3750,7 @@ type PipelineRun struct {
 
 func (x *PipelineRun) Reset() {
 	*x = PipelineRun{}
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3692,7 +3762,7 @@ func (x *PipelineRun) String() string {
 func (*PipelineRun) ProtoMessage() {}
 
 func (x *PipelineRun) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[29]
+	mi := &file_orrery_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3705,7 +3775,7 @@ func (x *PipelineRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRun.ProtoReflect.Descriptor instead.
 func (*PipelineRun) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{29}
+	return file_orrery_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PipelineRun) GetActor() string {
@@ -3743,7 +3813,7 @@ type JobBase struct {
 
 func (x *JobBase) Reset() {
 	*x = JobBase{}
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3755,7 +3825,7 @@ func (x *JobBase) String() string {
 func (*JobBase) ProtoMessage() {}
 
 func (x *JobBase) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[30]
+	mi := &file_orrery_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3768,7 +3838,7 @@ func (x *JobBase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBase.ProtoReflect.Descriptor instead.
 func (*JobBase) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{30}
+	return file_orrery_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *JobBase) GetUid() uint64 {
@@ -3801,7 +3871,7 @@ type PutJob struct {
 
 func (x *PutJob) Reset() {
 	*x = PutJob{}
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3813,7 +3883,7 @@ func (x *PutJob) String() string {
 func (*PutJob) ProtoMessage() {}
 
 func (x *PutJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[31]
+	mi := &file_orrery_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3826,7 +3896,7 @@ func (x *PutJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJob.ProtoReflect.Descriptor instead.
 func (*PutJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{31}
+	return file_orrery_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PutJob) GetJob() *Job {
@@ -3898,7 +3968,7 @@ type WriteNamed struct {
 
 func (x *WriteNamed) Reset() {
 	*x = WriteNamed{}
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3910,7 +3980,7 @@ func (x *WriteNamed) String() string {
 func (*WriteNamed) ProtoMessage() {}
 
 func (x *WriteNamed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[32]
+	mi := &file_orrery_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3923,7 +3993,7 @@ func (x *WriteNamed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteNamed.ProtoReflect.Descriptor instead.
 func (*WriteNamed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{32}
+	return file_orrery_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *WriteNamed) GetNamed() *Named {
@@ -3966,7 +4036,7 @@ type WriteJobs struct {
 
 func (x *WriteJobs) Reset() {
 	*x = WriteJobs{}
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3978,7 +4048,7 @@ func (x *WriteJobs) String() string {
 func (*WriteJobs) ProtoMessage() {}
 
 func (x *WriteJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3991,7 +4061,7 @@ func (x *WriteJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobs.ProtoReflect.Descriptor instead.
 func (*WriteJobs) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{33}
+	return file_orrery_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WriteJobs) GetPuts() []*PutJob {
@@ -4028,7 +4098,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4040,7 +4110,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4053,7 +4123,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{34}
+	return file_orrery_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Tally) GetSuccesses() uint64 {
@@ -4096,7 +4166,7 @@ type DeleteJob struct {
 
 func (x *DeleteJob) Reset() {
 	*x = DeleteJob{}
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4108,7 +4178,7 @@ func (x *DeleteJob) String() string {
 func (*DeleteJob) ProtoMessage() {}
 
 func (x *DeleteJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4121,7 +4191,7 @@ func (x *DeleteJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJob.ProtoReflect.Descriptor instead.
 func (*DeleteJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{35}
+	return file_orrery_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *DeleteJob) GetName() string {
@@ -4166,7 +4236,7 @@ type SetEnabled struct {
 
 func (x *SetEnabled) Reset() {
 	*x = SetEnabled{}
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4178,7 +4248,7 @@ func (x *SetEnabled) String() string {
 func (*SetEnabled) ProtoMessage() {}
 
 func (x *SetEnabled) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4191,7 +4261,7 @@ func (x *SetEnabled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabled.ProtoReflect.Descriptor instead.
 func (*SetEnabled) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{36}
+	return file_orrery_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SetEnabled) GetName() string {
@@ -4245,7 +4315,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4257,7 +4327,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4270,7 +4340,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{37}
+	return file_orrery_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Fire) GetItems() []*FireItem {
@@ -4295,7 +4365,7 @@ type FireItem struct {
 
 func (x *FireItem) Reset() {
 	*x = FireItem{}
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4307,7 +4377,7 @@ func (x *FireItem) String() string {
 func (*FireItem) ProtoMessage() {}
 
 func (x *FireItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4320,7 +4390,7 @@ func (x *FireItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireItem.ProtoReflect.Descriptor instead.
 func (*FireItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{38}
+	return file_orrery_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FireItem) GetUid() uint64 {
@@ -4371,7 +4441,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4383,7 +4453,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4396,7 +4466,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{39}
+	return file_orrery_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Place) GetMember() string {
@@ -4443,7 +4513,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4455,7 +4525,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4468,7 +4538,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{40}
+	return file_orrery_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Trigger) GetCause() isTrigger_Cause {
@@ -4555,7 +4625,7 @@ type Boot struct {
 
 func (x *Boot) Reset() {
 	*x = Boot{}
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4567,7 +4637,7 @@ func (x *Boot) String() string {
 func (*Boot) ProtoMessage() {}
 
 func (x *Boot) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4580,7 +4650,7 @@ func (x *Boot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boot.ProtoReflect.Descriptor instead.
 func (*Boot) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{41}
+	return file_orrery_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Boot) GetPlace() *Place {
@@ -4625,7 +4695,7 @@ type Manual struct {
 
 func (x *Manual) Reset() {
 	*x = Manual{}
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4637,7 +4707,7 @@ func (x *Manual) String() string {
 func (*Manual) ProtoMessage() {}
 
 func (x *Manual) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4650,7 +4720,7 @@ func (x *Manual) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manual.ProtoReflect.Descriptor instead.
 func (*Manual) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{42}
+	return file_orrery_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Manual) GetJob() string {
@@ -4708,7 +4778,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4720,7 +4790,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4733,7 +4803,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Backfill) GetJob() string {
@@ -4775,7 +4845,7 @@ type StartBackfill struct {
 
 func (x *StartBackfill) Reset() {
 	*x = StartBackfill{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4787,7 +4857,7 @@ func (x *StartBackfill) String() string {
 func (*StartBackfill) ProtoMessage() {}
 
 func (x *StartBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4800,7 +4870,7 @@ func (x *StartBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfill.ProtoReflect.Descriptor instead.
 func (*StartBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *StartBackfill) GetJobs() []*Backfill {
@@ -4829,7 +4899,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4841,7 +4911,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4854,7 +4924,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CancelBackfill) GetId() uint64 {
@@ -4896,7 +4966,7 @@ type Repair struct {
 
 func (x *Repair) Reset() {
 	*x = Repair{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4908,7 +4978,7 @@ func (x *Repair) String() string {
 func (*Repair) ProtoMessage() {}
 
 func (x *Repair) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4921,7 +4991,7 @@ func (x *Repair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repair.ProtoReflect.Descriptor instead.
 func (*Repair) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Repair) GetExecution() uint64 {
@@ -5001,7 +5071,7 @@ type CheckFinish struct {
 
 func (x *CheckFinish) Reset() {
 	*x = CheckFinish{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5013,7 +5083,7 @@ func (x *CheckFinish) String() string {
 func (*CheckFinish) ProtoMessage() {}
 
 func (x *CheckFinish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5026,7 +5096,7 @@ func (x *CheckFinish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFinish.ProtoReflect.Descriptor instead.
 func (*CheckFinish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CheckFinish) GetUid() uint64 {
@@ -5070,7 +5140,7 @@ type Book struct {
 
 func (x *Book) Reset() {
 	*x = Book{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5082,7 +5152,7 @@ func (x *Book) String() string {
 func (*Book) ProtoMessage() {}
 
 func (x *Book) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5095,7 +5165,7 @@ func (x *Book) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Book.ProtoReflect.Descriptor instead.
 func (*Book) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Book) GetRequest() *BookRequest {
@@ -5139,7 +5209,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5151,7 +5221,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5164,7 +5234,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Ping) GetRequest() *PingRequest {
@@ -5206,7 +5276,7 @@ type CancelBooking struct {
 
 func (x *CancelBooking) Reset() {
 	*x = CancelBooking{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5218,7 +5288,7 @@ func (x *CancelBooking) String() string {
 func (*CancelBooking) ProtoMessage() {}
 
 func (x *CancelBooking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5231,7 +5301,7 @@ func (x *CancelBooking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBooking.ProtoReflect.Descriptor instead.
 func (*CancelBooking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CancelBooking) GetJob() string {
@@ -5260,7 +5330,7 @@ type SettleHeld struct {
 
 func (x *SettleHeld) Reset() {
 	*x = SettleHeld{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5272,7 +5342,7 @@ func (x *SettleHeld) String() string {
 func (*SettleHeld) ProtoMessage() {}
 
 func (x *SettleHeld) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5285,7 +5355,7 @@ func (x *SettleHeld) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleHeld.ProtoReflect.Descriptor instead.
 func (*SettleHeld) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SettleHeld) GetJob() string {
@@ -5321,7 +5391,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5333,7 +5403,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5346,7 +5416,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -5374,7 +5444,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5386,7 +5456,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5399,7 +5469,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -5421,7 +5491,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5433,7 +5503,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5446,7 +5516,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -5488,7 +5558,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5500,7 +5570,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5513,7 +5583,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -5546,7 +5616,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5558,7 +5628,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5571,7 +5641,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -5593,7 +5663,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5605,7 +5675,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5618,7 +5688,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -5658,7 +5728,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5670,7 +5740,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5683,7 +5753,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -5704,7 +5774,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5716,7 +5786,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5729,7 +5799,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -5765,7 +5835,7 @@ type MarkOrphan struct {
 
 func (x *MarkOrphan) Reset() {
 	*x = MarkOrphan{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5777,7 +5847,7 @@ func (x *MarkOrphan) String() string {
 func (*MarkOrphan) ProtoMessage() {}
 
 func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5790,7 +5860,7 @@ func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkOrphan.ProtoReflect.Descriptor instead.
 func (*MarkOrphan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *MarkOrphan) GetAttempt() *AttemptRef {
@@ -5818,7 +5888,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5830,7 +5900,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5843,7 +5913,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Resume) GetAttempt() *AttemptRef {
@@ -5873,7 +5943,7 @@ type RerunEarly struct {
 
 func (x *RerunEarly) Reset() {
 	*x = RerunEarly{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5885,7 +5955,7 @@ func (x *RerunEarly) String() string {
 func (*RerunEarly) ProtoMessage() {}
 
 func (x *RerunEarly) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5898,7 +5968,7 @@ func (x *RerunEarly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunEarly.ProtoReflect.Descriptor instead.
 func (*RerunEarly) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RerunEarly) GetJob() string {
@@ -5943,7 +6013,7 @@ type Acknowledge struct {
 
 func (x *Acknowledge) Reset() {
 	*x = Acknowledge{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5955,7 +6025,7 @@ func (x *Acknowledge) String() string {
 func (*Acknowledge) ProtoMessage() {}
 
 func (x *Acknowledge) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5968,7 +6038,7 @@ func (x *Acknowledge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledge.ProtoReflect.Descriptor instead.
 func (*Acknowledge) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Acknowledge) GetJob() string {
@@ -6029,7 +6099,7 @@ type Undone struct {
 
 func (x *Undone) Reset() {
 	*x = Undone{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6041,7 +6111,7 @@ func (x *Undone) String() string {
 func (*Undone) ProtoMessage() {}
 
 func (x *Undone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6054,7 +6124,7 @@ func (x *Undone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undone.ProtoReflect.Descriptor instead.
 func (*Undone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Undone) GetExecution() uint64 {
@@ -6168,7 +6238,7 @@ type Dismiss struct {
 
 func (x *Dismiss) Reset() {
 	*x = Dismiss{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6180,7 +6250,7 @@ func (x *Dismiss) String() string {
 func (*Dismiss) ProtoMessage() {}
 
 func (x *Dismiss) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6193,7 +6263,7 @@ func (x *Dismiss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismiss.ProtoReflect.Descriptor instead.
 func (*Dismiss) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Dismiss) GetJob() string {
@@ -6243,7 +6313,7 @@ type Stuck struct {
 
 func (x *Stuck) Reset() {
 	*x = Stuck{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6255,7 +6325,7 @@ func (x *Stuck) String() string {
 func (*Stuck) ProtoMessage() {}
 
 func (x *Stuck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6268,7 +6338,7 @@ func (x *Stuck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stuck.ProtoReflect.Descriptor instead.
 func (*Stuck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Stuck) GetExecution() uint64 {
@@ -6353,7 +6423,7 @@ type CountCalls struct {
 
 func (x *CountCalls) Reset() {
 	*x = CountCalls{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6365,7 +6435,7 @@ func (x *CountCalls) String() string {
 func (*CountCalls) ProtoMessage() {}
 
 func (x *CountCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6378,7 +6448,7 @@ func (x *CountCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountCalls.ProtoReflect.Descriptor instead.
 func (*CountCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *CountCalls) GetJob() string {
@@ -6414,7 +6484,7 @@ type RefusedCalls struct {
 
 func (x *RefusedCalls) Reset() {
 	*x = RefusedCalls{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6426,7 +6496,7 @@ func (x *RefusedCalls) String() string {
 func (*RefusedCalls) ProtoMessage() {}
 
 func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6439,7 +6509,7 @@ func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedCalls.ProtoReflect.Descriptor instead.
 func (*RefusedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RefusedCalls) GetCount() uint64 {
@@ -6479,7 +6549,7 @@ type AcknowledgeProblem struct {
 
 func (x *AcknowledgeProblem) Reset() {
 	*x = AcknowledgeProblem{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6491,7 +6561,7 @@ func (x *AcknowledgeProblem) String() string {
 func (*AcknowledgeProblem) ProtoMessage() {}
 
 func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6504,7 +6574,7 @@ func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeProblem.ProtoReflect.Descriptor instead.
 func (*AcknowledgeProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AcknowledgeProblem) GetId() string {
@@ -6568,7 +6638,7 @@ type KnownProblem struct {
 
 func (x *KnownProblem) Reset() {
 	*x = KnownProblem{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6580,7 +6650,7 @@ func (x *KnownProblem) String() string {
 func (*KnownProblem) ProtoMessage() {}
 
 func (x *KnownProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6593,7 +6663,7 @@ func (x *KnownProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownProblem.ProtoReflect.Descriptor instead.
 func (*KnownProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *KnownProblem) GetId() string {
@@ -6634,7 +6704,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6646,7 +6716,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6659,7 +6729,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Acknowledgement) GetKinds() []string {
@@ -6730,7 +6800,7 @@ type AttentionRequest struct {
 
 func (x *AttentionRequest) Reset() {
 	*x = AttentionRequest{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6742,7 +6812,7 @@ func (x *AttentionRequest) String() string {
 func (*AttentionRequest) ProtoMessage() {}
 
 func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6755,7 +6825,7 @@ func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
 func (*AttentionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AttentionRequest) GetConsistent() bool {
@@ -6814,7 +6884,7 @@ type Concern struct {
 
 func (x *Concern) Reset() {
 	*x = Concern{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6826,7 +6896,7 @@ func (x *Concern) String() string {
 func (*Concern) ProtoMessage() {}
 
 func (x *Concern) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6839,7 +6909,7 @@ func (x *Concern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Concern.ProtoReflect.Descriptor instead.
 func (*Concern) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Concern) GetJob() string {
@@ -7035,7 +7105,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7047,7 +7117,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7060,7 +7130,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -7085,7 +7155,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7097,7 +7167,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7110,7 +7180,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Hold) GetPause() string {
@@ -7165,7 +7235,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7177,7 +7247,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7190,7 +7260,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -7213,7 +7283,7 @@ type Approve struct {
 
 func (x *Approve) Reset() {
 	*x = Approve{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7225,7 +7295,7 @@ func (x *Approve) String() string {
 func (*Approve) ProtoMessage() {}
 
 func (x *Approve) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7238,7 +7308,7 @@ func (x *Approve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approve.ProtoReflect.Descriptor instead.
 func (*Approve) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Approve) GetExecution() uint64 {
@@ -7282,7 +7352,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7294,7 +7364,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7307,7 +7377,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -7357,7 +7427,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7369,7 +7439,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7382,7 +7452,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -7465,7 +7535,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7477,7 +7547,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7490,7 +7560,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -7517,7 +7587,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7529,7 +7599,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7542,7 +7612,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -7555,13 +7625,14 @@ func (x *Slow) GetExecution() uint64 {
 type SetClusterConfig struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Config        *ClusterConfig         `protobuf:"bytes,1,opt,name=config,proto3" json:"config,omitempty"`
+	Replaces      *ClusterConfig         `protobuf:"bytes,2,opt,name=replaces,proto3" json:"replaces,omitempty"` // version 8: the command is refused if the settings are no longer these; absent: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7573,7 +7644,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7586,12 +7657,19 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
 	if x != nil {
 		return x.Config
+	}
+	return nil
+}
+
+func (x *SetClusterConfig) GetReplaces() *ClusterConfig {
+	if x != nil {
+		return x.Replaces
 	}
 	return nil
 }
@@ -7607,7 +7685,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7619,7 +7697,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7632,7 +7710,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -7667,7 +7745,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7679,7 +7757,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7692,7 +7770,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -7731,7 +7809,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7743,7 +7821,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7756,7 +7834,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -7805,7 +7883,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7817,7 +7895,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7830,7 +7908,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -7853,7 +7931,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7865,7 +7943,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7878,7 +7956,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PutSecret) GetName() string {
@@ -7919,7 +7997,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7931,7 +8009,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7944,7 +8022,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -7978,7 +8056,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7990,7 +8068,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8003,7 +8081,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -8104,7 +8182,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8116,7 +8194,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8129,7 +8207,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Note) GetAction() string {
@@ -8168,7 +8246,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8180,7 +8258,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8193,7 +8271,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -8246,7 +8324,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8258,7 +8336,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8271,7 +8349,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -8329,7 +8407,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8341,7 +8419,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8354,7 +8432,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -8381,7 +8459,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8393,7 +8471,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8406,7 +8484,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -8444,7 +8522,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8456,7 +8534,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8469,7 +8547,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Answer) GetCode() string {
@@ -8650,7 +8728,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8662,7 +8740,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8675,7 +8753,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -8950,7 +9028,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8962,7 +9040,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8975,7 +9053,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Restored) GetAtNs() int64 {
@@ -9031,7 +9109,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9043,7 +9121,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9056,7 +9134,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -9256,13 +9334,15 @@ type JobState struct {
 	Stuck            *Stuck                 `protobuf:"bytes,350,opt,name=stuck,proto3" json:"stuck,omitempty"`                                                 // version 8: the latest run that was notified as stuck; absent: none
 	RefusedCalls     *RefusedCalls          `protobuf:"bytes,351,opt,name=refused_calls,json=refusedCalls,proto3" json:"refused_calls,omitempty"`               // version 8; absent: none since the last accepted call
 	Unapproved       uint64                 `protobuf:"varint,360,opt,name=unapproved,proto3" json:"unapproved,omitempty"`                                      // version 8: of the waiting ones, those that wait for an approval
+	CpuUs            uint64                 `protobuf:"varint,430,opt,name=cpu_us,json=cpuUs,proto3" json:"cpu_us,omitempty"`                                   // version 8: CPU time of its attempts, since counts_since
+	LastMemoryBytes  int64                  `protobuf:"varint,431,opt,name=last_memory_bytes,json=lastMemoryBytes,proto3" json:"last_memory_bytes,omitempty"`   // version 8: the largest process of its latest measured execution; 0: there is none
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9274,7 +9354,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9287,7 +9367,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -9864,6 +9944,20 @@ func (x *JobState) GetUnapproved() uint64 {
 	return 0
 }
 
+func (x *JobState) GetCpuUs() uint64 {
+	if x != nil {
+		return x.CpuUs
+	}
+	return 0
+}
+
+func (x *JobState) GetLastMemoryBytes() int64 {
+	if x != nil {
+		return x.LastMemoryBytes
+	}
+	return 0
+}
+
 // UsualItems describes the items or members of a job's latest run that fanned out, for rehearsals.
 type UsualItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9875,7 +9969,7 @@ type UsualItems struct {
 
 func (x *UsualItems) Reset() {
 	*x = UsualItems{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9887,7 +9981,7 @@ func (x *UsualItems) String() string {
 func (*UsualItems) ProtoMessage() {}
 
 func (x *UsualItems) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9900,7 +9994,7 @@ func (x *UsualItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
 func (*UsualItems) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *UsualItems) GetCount() uint32 {
@@ -9929,7 +10023,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9941,7 +10035,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9954,7 +10048,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *FormerName) GetName() string {
@@ -9990,7 +10084,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10002,7 +10096,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10015,7 +10109,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -10054,7 +10148,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10066,7 +10160,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10079,7 +10173,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -10142,7 +10236,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10154,7 +10248,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10167,7 +10261,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Forecast) GetJob() string {
@@ -10246,7 +10340,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10258,7 +10352,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10271,7 +10365,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -10328,7 +10422,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10340,7 +10434,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10353,7 +10447,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -10445,7 +10539,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10457,7 +10551,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10470,7 +10564,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -10554,7 +10648,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10566,7 +10660,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10579,7 +10673,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -10702,7 +10796,7 @@ type ExecutionRecord struct {
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10714,7 +10808,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10727,7 +10821,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -11415,7 +11509,7 @@ type Waiver struct {
 
 func (x *Waiver) Reset() {
 	*x = Waiver{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11427,7 +11521,7 @@ func (x *Waiver) String() string {
 func (*Waiver) ProtoMessage() {}
 
 func (x *Waiver) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11440,7 +11534,7 @@ func (x *Waiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiver.ProtoReflect.Descriptor instead.
 func (*Waiver) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Waiver) GetJobs() []uint64 {
@@ -11484,7 +11578,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11496,7 +11590,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11509,7 +11603,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Item) GetIndex() uint32 {
@@ -11558,7 +11652,7 @@ type ItemRow struct {
 
 func (x *ItemRow) Reset() {
 	*x = ItemRow{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11570,7 +11664,7 @@ func (x *ItemRow) String() string {
 func (*ItemRow) ProtoMessage() {}
 
 func (x *ItemRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11583,7 +11677,7 @@ func (x *ItemRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemRow.ProtoReflect.Descriptor instead.
 func (*ItemRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ItemRow) GetIndex() uint32 {
@@ -11663,7 +11757,7 @@ type ItemTable struct {
 
 func (x *ItemTable) Reset() {
 	*x = ItemTable{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11675,7 +11769,7 @@ func (x *ItemTable) String() string {
 func (*ItemTable) ProtoMessage() {}
 
 func (x *ItemTable) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11688,7 +11782,7 @@ func (x *ItemTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemTable.ProtoReflect.Descriptor instead.
 func (*ItemTable) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ItemTable) GetRows() []*ItemRow {
@@ -11749,7 +11843,7 @@ type Approval struct {
 
 func (x *Approval) Reset() {
 	*x = Approval{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11761,7 +11855,7 @@ func (x *Approval) String() string {
 func (*Approval) ProtoMessage() {}
 
 func (x *Approval) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11774,7 +11868,7 @@ func (x *Approval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approval.ProtoReflect.Descriptor instead.
 func (*Approval) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Approval) GetRule() *ApprovalRule {
@@ -11904,13 +11998,14 @@ type Progress struct {
 	Awaited        uint32                 `protobuf:"varint,362,opt,name=awaited,proto3" json:"awaited,omitempty"`                                     // they have not succeeded in the job that it follows
 	Away           uint32                 `protobuf:"varint,363,opt,name=away,proto3" json:"away,omitempty"`                                           // members that were absent when the roll started
 	Canary         bool                   `protobuf:"varint,364,opt,name=canary,proto3" json:"canary,omitempty"`                                       // parallel is that of a step of the canary
+	Cost           *Cost                  `protobuf:"bytes,430,opt,name=cost,proto3" json:"cost,omitempty"`                                            // of all slots; absent: none was measured
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11922,7 +12017,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11935,7 +12030,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Progress) GetSlots() uint32 {
@@ -12120,6 +12215,13 @@ func (x *Progress) GetCanary() bool {
 	return false
 }
 
+func (x *Progress) GetCost() *Cost {
+	if x != nil {
+		return x.Cost
+	}
+	return nil
+}
+
 // Watch is how long an execution may run before it is reported as slow.
 type Watch struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -12134,7 +12236,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12146,7 +12248,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12159,7 +12261,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -12227,7 +12329,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12239,7 +12341,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12252,7 +12354,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Parent) GetJob() string {
@@ -12423,13 +12525,14 @@ type SlotRecord struct {
 	Item          *Item `protobuf:"bytes,220,opt,name=item,proto3" json:"item,omitempty"`
 	ResultsCut    bool  `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // version 7: its results were dropped, as those of all slots together are too long
 	Cancelling    bool  `protobuf:"varint,360,opt,name=cancelling,proto3" json:"cancelling,omitempty"`                   // version 8: a person has cancelled this slot alone
+	Cost          *Cost `protobuf:"bytes,430,opt,name=cost,proto3" json:"cost,omitempty"`                                // version 8: of all its attempts; absent: none was measured
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12441,7 +12544,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12454,7 +12557,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -12569,6 +12672,13 @@ func (x *SlotRecord) GetCancelling() bool {
 	return false
 }
 
+func (x *SlotRecord) GetCost() *Cost {
+	if x != nil {
+		return x.Cost
+	}
+	return nil
+}
+
 type AttemptRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	N             uint32                 `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
@@ -12588,7 +12698,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12600,7 +12710,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12613,7 +12723,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -12713,7 +12823,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12725,7 +12835,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12738,7 +12848,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -12839,7 +12949,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12851,7 +12961,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12864,7 +12974,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -12955,7 +13065,7 @@ type Correction struct {
 
 func (x *Correction) Reset() {
 	*x = Correction{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12967,7 +13077,7 @@ func (x *Correction) String() string {
 func (*Correction) ProtoMessage() {}
 
 func (x *Correction) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12980,7 +13090,7 @@ func (x *Correction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Correction.ProtoReflect.Descriptor instead.
 func (*Correction) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Correction) GetUid() uint64 {
@@ -13011,7 +13121,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13023,7 +13133,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13036,7 +13146,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -13109,7 +13219,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13121,7 +13231,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13134,7 +13244,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -13268,7 +13378,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13280,7 +13390,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13293,7 +13403,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -13332,7 +13442,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13344,7 +13454,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13357,7 +13467,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -13426,7 +13536,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13438,7 +13548,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13451,7 +13561,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -13587,7 +13697,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13599,7 +13709,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13612,7 +13722,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Booking) GetKey() string {
@@ -13760,7 +13870,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13772,7 +13882,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13785,7 +13895,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Body) GetContent() []byte {
@@ -13826,7 +13936,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13838,7 +13948,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13851,7 +13961,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -13923,7 +14033,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13935,7 +14045,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13948,7 +14058,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -14000,7 +14110,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14012,7 +14122,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14025,7 +14135,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -14120,7 +14230,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14132,7 +14242,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14145,7 +14255,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -14188,7 +14298,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14200,7 +14310,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14213,7 +14323,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -14240,7 +14350,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14252,7 +14362,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14265,7 +14375,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -14325,7 +14435,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14337,7 +14447,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14350,7 +14460,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -14600,7 +14710,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14612,7 +14722,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14625,7 +14735,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -14719,7 +14829,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14731,7 +14841,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14744,7 +14854,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -14976,7 +15086,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14988,7 +15098,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15001,7 +15111,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -15040,7 +15150,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15052,7 +15162,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15065,7 +15175,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -15158,7 +15268,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15170,7 +15280,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15183,7 +15293,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -15221,7 +15331,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15233,7 +15343,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15246,7 +15356,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *AskHash) GetMember() string {
@@ -15299,7 +15409,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15311,7 +15421,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15324,7 +15434,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -15392,7 +15502,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15404,7 +15514,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15417,7 +15527,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -15531,7 +15641,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15543,7 +15653,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15556,7 +15666,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -15591,7 +15701,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15603,7 +15713,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15616,7 +15726,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -15645,7 +15755,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15657,7 +15767,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15670,7 +15780,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -15698,7 +15808,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15710,7 +15820,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15723,7 +15833,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -15756,7 +15866,7 @@ type CheckRoute struct {
 
 func (x *CheckRoute) Reset() {
 	*x = CheckRoute{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15768,7 +15878,7 @@ func (x *CheckRoute) String() string {
 func (*CheckRoute) ProtoMessage() {}
 
 func (x *CheckRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15781,7 +15891,7 @@ func (x *CheckRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRoute.ProtoReflect.Descriptor instead.
 func (*CheckRoute) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *CheckRoute) GetTerm() uint64 {
@@ -15832,7 +15942,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15844,7 +15954,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15857,7 +15967,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -15896,7 +16006,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15908,7 +16018,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15921,7 +16031,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -16002,7 +16112,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16014,7 +16124,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16027,7 +16137,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -16263,7 +16373,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16275,7 +16385,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16288,7 +16398,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -16339,7 +16449,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16351,7 +16461,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16364,7 +16474,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -16407,7 +16517,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16419,7 +16529,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16432,7 +16542,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *Confinement) GetScope() string {
@@ -16470,7 +16580,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16482,7 +16592,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16495,7 +16605,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -16549,7 +16659,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16561,7 +16671,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16574,7 +16684,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -16632,7 +16742,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16644,7 +16754,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16657,7 +16767,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -16701,7 +16811,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16713,7 +16823,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16726,7 +16836,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -16764,7 +16874,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16776,7 +16886,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16789,7 +16899,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -16837,7 +16947,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16849,7 +16959,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16862,7 +16972,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -16890,7 +17000,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16902,7 +17012,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16915,7 +17025,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -16978,7 +17088,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16990,7 +17100,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17003,7 +17113,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -17109,7 +17219,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17121,7 +17231,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17134,7 +17244,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *Request) GetRequestId() string {
@@ -18171,7 +18281,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18183,7 +18293,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18196,7 +18306,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -18225,7 +18335,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18237,7 +18347,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18250,7 +18360,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -18283,7 +18393,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18295,7 +18405,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18308,7 +18418,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -18373,7 +18483,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18385,7 +18495,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18398,7 +18508,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *Objection) GetKind() string {
@@ -18440,7 +18550,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18452,7 +18562,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18465,7 +18575,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *Detach) GetJob() string {
@@ -18498,7 +18608,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18510,7 +18620,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18523,7 +18633,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -18586,7 +18696,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18598,7 +18708,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18611,7 +18721,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -18649,7 +18759,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18661,7 +18771,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18674,7 +18784,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *Pipeline) GetName() string {
@@ -18724,7 +18834,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18736,7 +18846,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18749,7 +18859,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -18785,7 +18895,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18797,7 +18907,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18810,7 +18920,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -18840,7 +18950,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18852,7 +18962,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18865,7 +18975,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -18913,7 +19023,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18925,7 +19035,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18938,7 +19048,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *JobRequest) GetName() string {
@@ -18969,7 +19079,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18981,7 +19091,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18994,7 +19104,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -19037,7 +19147,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19049,7 +19159,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19062,7 +19172,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *RunRequest) GetName() string {
@@ -19102,7 +19212,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19114,7 +19224,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19127,7 +19237,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -19148,7 +19258,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19160,7 +19270,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19173,7 +19283,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -19215,7 +19325,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19227,7 +19337,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19240,7 +19350,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -19318,7 +19428,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19330,7 +19440,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19343,7 +19453,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -19380,7 +19490,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19392,7 +19502,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19405,7 +19515,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -19439,7 +19549,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19451,7 +19561,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19464,7 +19574,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -19492,7 +19602,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19504,7 +19614,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19517,7 +19627,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -19545,7 +19655,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19557,7 +19667,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19570,7 +19680,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -19606,7 +19716,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19618,7 +19728,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19631,7 +19741,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -19673,7 +19783,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19685,7 +19795,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19698,7 +19808,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -19744,7 +19854,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19756,7 +19866,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19769,7 +19879,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -19925,7 +20035,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19937,7 +20047,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19950,7 +20060,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -19984,7 +20094,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19996,7 +20106,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20009,7 +20119,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -20039,7 +20149,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20051,7 +20161,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20064,7 +20174,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -20110,7 +20220,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20122,7 +20232,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20135,7 +20245,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -20192,7 +20302,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20204,7 +20314,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20217,7 +20327,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -20261,7 +20371,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20273,7 +20383,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20286,7 +20396,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -20321,7 +20431,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20333,7 +20443,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20346,7 +20456,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -20375,7 +20485,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20387,7 +20497,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20400,7 +20510,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -20436,7 +20546,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20448,7 +20558,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20461,7 +20571,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -20516,7 +20626,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20528,7 +20638,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20541,7 +20651,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -20711,13 +20821,14 @@ type ListSecretsRequest struct {
 	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`                                  // only these; none: all
 	Sealed        bool                   `protobuf:"varint,3,opt,name=sealed,proto3" json:"sealed,omitempty"`                               // with names: include their sealed values, for a test run
 	WithoutMark   []byte                 `protobuf:"bytes,310,opt,name=without_mark,json=withoutMark,proto3" json:"without_mark,omitempty"` // version 8: only those whose sealed value does not begin with this
+	Prefix        string                 `protobuf:"bytes,430,opt,name=prefix,proto3" json:"prefix,omitempty"`                              // version 8: without names, only the secrets whose names begin with it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20729,7 +20840,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20742,7 +20853,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -20773,6 +20884,13 @@ func (x *ListSecretsRequest) GetWithoutMark() []byte {
 	return nil
 }
 
+func (x *ListSecretsRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
 // ListNamedRequest asks for named definitions, by kind and name.
 type ListNamedRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -20787,7 +20905,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20799,7 +20917,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20812,7 +20930,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -20876,7 +20994,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20888,7 +21006,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20901,7 +21019,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *BookRequest) GetName() string {
@@ -21030,7 +21148,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21042,7 +21160,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21055,7 +21173,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *PingRequest) GetName() string {
@@ -21176,7 +21294,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21188,7 +21306,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21201,7 +21319,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -21294,7 +21412,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21306,7 +21424,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21319,7 +21437,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -21369,7 +21487,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21381,7 +21499,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21394,7 +21512,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -21477,7 +21595,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21489,7 +21607,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21502,7 +21620,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -21571,7 +21689,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21583,7 +21701,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21596,7 +21714,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -21924,7 +22042,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21936,7 +22054,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21949,7 +22067,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -22020,7 +22138,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22032,7 +22150,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22045,7 +22163,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -22085,7 +22203,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22097,7 +22215,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22110,7 +22228,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *Run) GetId() uint64 {
@@ -22187,7 +22305,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22199,7 +22317,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22212,7 +22330,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -22345,7 +22463,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22357,7 +22475,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22370,7 +22488,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -22405,7 +22523,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22417,7 +22535,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22430,7 +22548,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *SecretView) GetName() string {
@@ -22514,7 +22632,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22526,7 +22644,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22539,7 +22657,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -22620,7 +22738,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22632,7 +22750,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22645,7 +22763,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *Fill) GetOf() string {
@@ -22703,7 +22821,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22715,7 +22833,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22728,7 +22846,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -22782,7 +22900,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22794,7 +22912,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22807,7 +22925,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *TestHold) GetId() string {
@@ -22875,7 +22993,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22887,7 +23005,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22900,7 +23018,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -22988,7 +23106,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23000,7 +23118,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23013,7 +23131,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -23063,7 +23181,7 @@ type ArchiveIdentity struct {
 
 func (x *ArchiveIdentity) Reset() {
 	*x = ArchiveIdentity{}
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23075,7 +23193,7 @@ func (x *ArchiveIdentity) String() string {
 func (*ArchiveIdentity) ProtoMessage() {}
 
 func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23088,7 +23206,7 @@ func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveIdentity.ProtoReflect.Descriptor instead.
 func (*ArchiveIdentity) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{221}
+	return file_orrery_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ArchiveIdentity) GetId() string {
@@ -23148,7 +23266,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23160,7 +23278,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23173,7 +23291,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{222}
+	return file_orrery_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -23378,7 +23496,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23390,7 +23508,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23403,7 +23521,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{223}
+	return file_orrery_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -23447,7 +23565,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23459,7 +23577,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23472,7 +23590,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{224}
+	return file_orrery_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -23570,7 +23688,7 @@ type ArchiveLink struct {
 
 func (x *ArchiveLink) Reset() {
 	*x = ArchiveLink{}
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23582,7 +23700,7 @@ func (x *ArchiveLink) String() string {
 func (*ArchiveLink) ProtoMessage() {}
 
 func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23595,7 +23713,7 @@ func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLink.ProtoReflect.Descriptor instead.
 func (*ArchiveLink) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{225}
+	return file_orrery_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ArchiveLink) GetPrevious() string {
@@ -23630,7 +23748,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23642,7 +23760,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23655,7 +23773,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{226}
+	return file_orrery_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -23734,7 +23852,7 @@ type FormerScope struct {
 
 func (x *FormerScope) Reset() {
 	*x = FormerScope{}
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23746,7 +23864,7 @@ func (x *FormerScope) String() string {
 func (*FormerScope) ProtoMessage() {}
 
 func (x *FormerScope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23759,7 +23877,7 @@ func (x *FormerScope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerScope.ProtoReflect.Descriptor instead.
 func (*FormerScope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{227}
+	return file_orrery_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *FormerScope) GetName() string {
@@ -23804,7 +23922,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23816,7 +23934,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23829,7 +23947,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{228}
+	return file_orrery_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -23869,7 +23987,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23881,7 +23999,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23894,7 +24012,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{229}
+	return file_orrery_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -23955,7 +24073,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23967,7 +24085,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23980,7 +24098,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{230}
+	return file_orrery_proto_rawDescGZIP(), []int{231}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -23992,7 +24110,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24004,7 +24122,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24017,7 +24135,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{231}
+	return file_orrery_proto_rawDescGZIP(), []int{232}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -24029,7 +24147,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24041,7 +24159,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24054,7 +24172,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{232}
+	return file_orrery_proto_rawDescGZIP(), []int{233}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -24070,7 +24188,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24082,7 +24200,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24095,7 +24213,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{233}
+	return file_orrery_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *Archived) GetName() string {
@@ -24144,7 +24262,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24156,7 +24274,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24169,7 +24287,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{234}
+	return file_orrery_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -24249,7 +24367,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24261,7 +24379,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24274,7 +24392,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{235}
+	return file_orrery_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -24326,7 +24444,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24338,7 +24456,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24351,7 +24469,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{236}
+	return file_orrery_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -24401,7 +24519,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24413,7 +24531,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24426,7 +24544,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{237}
+	return file_orrery_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -24469,7 +24587,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24481,7 +24599,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24494,7 +24612,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{238}
+	return file_orrery_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -24630,7 +24748,7 @@ type WorkerCopy struct {
 
 func (x *WorkerCopy) Reset() {
 	*x = WorkerCopy{}
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24642,7 +24760,7 @@ func (x *WorkerCopy) String() string {
 func (*WorkerCopy) ProtoMessage() {}
 
 func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24655,7 +24773,7 @@ func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
 func (*WorkerCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{239}
+	return file_orrery_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *WorkerCopy) GetName() string {
@@ -24710,7 +24828,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24722,7 +24840,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24735,7 +24853,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{240}
+	return file_orrery_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -24849,7 +24967,7 @@ type WorkerRef struct {
 
 func (x *WorkerRef) Reset() {
 	*x = WorkerRef{}
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24861,7 +24979,7 @@ func (x *WorkerRef) String() string {
 func (*WorkerRef) ProtoMessage() {}
 
 func (x *WorkerRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24874,7 +24992,7 @@ func (x *WorkerRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRef.ProtoReflect.Descriptor instead.
 func (*WorkerRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{241}
+	return file_orrery_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *WorkerRef) GetName() string {
@@ -24901,7 +25019,7 @@ type SeenWorkers struct {
 
 func (x *SeenWorkers) Reset() {
 	*x = SeenWorkers{}
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24913,7 +25031,7 @@ func (x *SeenWorkers) String() string {
 func (*SeenWorkers) ProtoMessage() {}
 
 func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24926,7 +25044,7 @@ func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorkers.ProtoReflect.Descriptor instead.
 func (*SeenWorkers) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{242}
+	return file_orrery_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *SeenWorkers) GetWorkers() []*SeenWorker {
@@ -24950,7 +25068,7 @@ type SeenWorker struct {
 
 func (x *SeenWorker) Reset() {
 	*x = SeenWorker{}
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24962,7 +25080,7 @@ func (x *SeenWorker) String() string {
 func (*SeenWorker) ProtoMessage() {}
 
 func (x *SeenWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24975,7 +25093,7 @@ func (x *SeenWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorker.ProtoReflect.Descriptor instead.
 func (*SeenWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{243}
+	return file_orrery_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *SeenWorker) GetName() string {
@@ -25032,7 +25150,7 @@ type ChangeWorker struct {
 
 func (x *ChangeWorker) Reset() {
 	*x = ChangeWorker{}
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25044,7 +25162,7 @@ func (x *ChangeWorker) String() string {
 func (*ChangeWorker) ProtoMessage() {}
 
 func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25057,7 +25175,7 @@ func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeWorker.ProtoReflect.Descriptor instead.
 func (*ChangeWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{244}
+	return file_orrery_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *ChangeWorker) GetName() string {
@@ -25092,7 +25210,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25104,7 +25222,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25117,7 +25235,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{245}
+	return file_orrery_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -25151,7 +25269,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25163,7 +25281,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25176,7 +25294,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{246}
+	return file_orrery_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -25462,7 +25580,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\bFireTime\x12\x15\n" +
 	"\x06due_ns\x18\x01 \x01(\x03R\x05dueNs\x12\x19\n" +
 	"\bcatch_up\x18\x02 \x01(\bR\acatchUp\x12\x12\n" +
-	"\x04date\x18\x03 \x01(\x05R\x04date\"\xf2\x02\n" +
+	"\x04date\x18\x03 \x01(\x05R\x04date\"\x97\x03\n" +
 	"\x06Result\x12\x1c\n" +
 	"\tsucceeded\x18\x01 \x01(\bR\tsucceeded\x12\x1b\n" +
 	"\texit_code\x18\x02 \x01(\x03R\bexitCode\x12\x16\n" +
@@ -25474,10 +25592,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06output\x18\x06 \x01(\fR\x06output\x12\x1c\n" +
 	"\ttruncated\x18\a \x01(\bR\ttruncated\x128\n" +
 	"\aresults\x18\b \x03(\v2\x1e.orrery.v1.Result.ResultsEntryR\aresults\x12)\n" +
-	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\x1a:\n" +
+	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\x12#\n" +
+	"\x04cost\x18[ \x01(\v2\x0f.orrery.v1.CostR\x04cost\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"7\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"f\n" +
+	"\x04Cost\x12\x15\n" +
+	"\x06cpu_ns\x18\x01 \x01(\x03R\x05cpuNs\x12!\n" +
+	"\fmemory_bytes\x18\x02 \x01(\x03R\vmemoryBytes\x12$\n" +
+	"\x0ememory_at_most\x18\x03 \x01(\bR\fmemoryAtMost\"7\n" +
 	"\bHandOver\x12\x16\n" +
 	"\x06secret\x18\x01 \x03(\tR\x06secret\x12\x13\n" +
 	"\x04list\x18\xdc\x01 \x01(\bR\x04list\"\xda\x01\n" +
@@ -25905,9 +26028,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"$\n" +
 	"\x04Slow\x12\x1c\n" +
-	"\texecution\x18\x01 \x01(\x04R\texecution\"D\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\"z\n" +
 	"\x10SetClusterConfig\x120\n" +
-	"\x06config\x18\x01 \x01(\v2\x18.orrery.v1.ClusterConfigR\x06config\"Z\n" +
+	"\x06config\x18\x01 \x01(\v2\x18.orrery.v1.ClusterConfigR\x06config\x124\n" +
+	"\breplaces\x18\x02 \x01(\v2\x18.orrery.v1.ClusterConfigR\breplaces\"Z\n" +
 	"\tSetPaused\x12\x16\n" +
 	"\x06paused\x18\x01 \x01(\bR\x06paused\x12\x16\n" +
 	"\x06writes\x18\x02 \x01(\bR\x06writes\x12\x1d\n" +
@@ -26064,7 +26188,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
 	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
 	"datesMoved\x12*\n" +
-	"\x06editor\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x06editor\"\xe3\x15\n" +
+	"\x06editor\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x06editor\"\xa8\x16\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -26161,7 +26285,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\rrefused_calls\x18\xdf\x02 \x01(\v2\x17.orrery.v1.RefusedCallsR\frefusedCalls\x12\x1f\n" +
 	"\n" +
 	"unapproved\x18\xe8\x02 \x01(\x04R\n" +
-	"unapproved\";\n" +
+	"unapproved\x12\x16\n" +
+	"\x06cpu_us\x18\xae\x03 \x01(\x04R\x05cpuUs\x12+\n" +
+	"\x11last_memory_bytes\x18\xaf\x03 \x01(\x03R\x0flastMemoryBytes\";\n" +
 	"\n" +
 	"UsualItems\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x17\n" +
@@ -26395,7 +26521,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\brejected\x18\v \x01(\bR\brejected\x12\x12\n" +
 	"\x04note\x18\f \x01(\tR\x04note\x12\x18\n" +
 	"\asubject\x18\r \x01(\fR\asubject\x12\x19\n" +
-	"\buntil_ns\x18\x0e \x01(\x03R\auntilNs\"\xc1\x05\n" +
+	"\buntil_ns\x18\x0e \x01(\x03R\auntilNs\"\xe7\x05\n" +
 	"\bProgress\x12\x14\n" +
 	"\x05slots\x18\x01 \x01(\rR\x05slots\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\rR\awaiting\x12\x10\n" +
@@ -26423,7 +26549,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04left\x18\xe9\x02 \x01(\rR\x04left\x12\x19\n" +
 	"\aawaited\x18\xea\x02 \x01(\rR\aawaited\x12\x13\n" +
 	"\x04away\x18\xeb\x02 \x01(\rR\x04away\x12\x17\n" +
-	"\x06canary\x18\xec\x02 \x01(\bR\x06canary\"s\n" +
+	"\x06canary\x18\xec\x02 \x01(\bR\x06canary\x12$\n" +
+	"\x04cost\x18\xae\x03 \x01(\v2\x0f.orrery.v1.CostR\x04cost\"s\n" +
 	"\x05Watch\x12\x15\n" +
 	"\x06set_ns\x18\x01 \x01(\x03R\x05setNs\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x15\n" +
@@ -26455,7 +26582,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06ran_on\x18\xed\x02 \x03(\tR\x05ranOn\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x04\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -26477,7 +26604,8 @@ const file_orrery_proto_rawDesc = "" +
 	"resultsCut\x12\x1f\n" +
 	"\n" +
 	"cancelling\x18\xe8\x02 \x01(\bR\n" +
-	"cancelling\"\xb1\x02\n" +
+	"cancelling\x12$\n" +
+	"\x04cost\x18\xae\x03 \x01(\v2\x0f.orrery.v1.CostR\x04cost\"\xb1\x02\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -27268,14 +27396,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\abooking\x18\x97\x01 \x01(\tR\abooking\x12\x0f\n" +
 	"\x02by\x18\x98\x01 \x01(\tR\x02by\x12#\n" +
 	"\fcompleteness\x18\x99\x01 \x01(\bR\fcompleteness\x12(\n" +
-	"\x04part\x18\xc8\x01 \x01(\v2\x13.orrery.v1.ListPartR\x04part\"\x86\x01\n" +
+	"\x04part\x18\xc8\x01 \x01(\v2\x13.orrery.v1.ListPartR\x04part\"\x9f\x01\n" +
 	"\x12ListSecretsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05names\x12\x16\n" +
 	"\x06sealed\x18\x03 \x01(\bR\x06sealed\x12\"\n" +
-	"\fwithout_mark\x18\xb6\x02 \x01(\fR\vwithoutMark\"\x88\x01\n" +
+	"\fwithout_mark\x18\xb6\x02 \x01(\fR\vwithoutMark\x12\x17\n" +
+	"\x06prefix\x18\xae\x03 \x01(\tR\x06prefix\"\x88\x01\n" +
 	"\x10ListNamedRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -27724,7 +27853,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 289)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 290)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
@@ -27748,713 +27877,718 @@ var file_orrery_proto_goTypes = []any{
 	(*Decision)(nil),               // 19: orrery.v1.Decision
 	(*FireTime)(nil),               // 20: orrery.v1.FireTime
 	(*Result)(nil),                 // 21: orrery.v1.Result
-	(*HandOver)(nil),               // 22: orrery.v1.HandOver
-	(*Handed)(nil),                 // 23: orrery.v1.Handed
-	(*AttemptRef)(nil),             // 24: orrery.v1.AttemptRef
-	(*Entry)(nil),                  // 25: orrery.v1.Entry
-	(*Ticket)(nil),                 // 26: orrery.v1.Ticket
-	(*Command)(nil),                // 27: orrery.v1.Command
-	(*Author)(nil),                 // 28: orrery.v1.Author
-	(*PipelineRun)(nil),            // 29: orrery.v1.PipelineRun
-	(*JobBase)(nil),                // 30: orrery.v1.JobBase
-	(*PutJob)(nil),                 // 31: orrery.v1.PutJob
-	(*WriteNamed)(nil),             // 32: orrery.v1.WriteNamed
-	(*WriteJobs)(nil),              // 33: orrery.v1.WriteJobs
-	(*Tally)(nil),                  // 34: orrery.v1.Tally
-	(*DeleteJob)(nil),              // 35: orrery.v1.DeleteJob
-	(*SetEnabled)(nil),             // 36: orrery.v1.SetEnabled
-	(*Fire)(nil),                   // 37: orrery.v1.Fire
-	(*FireItem)(nil),               // 38: orrery.v1.FireItem
-	(*Place)(nil),                  // 39: orrery.v1.Place
-	(*Trigger)(nil),                // 40: orrery.v1.Trigger
-	(*Boot)(nil),                   // 41: orrery.v1.Boot
-	(*Manual)(nil),                 // 42: orrery.v1.Manual
-	(*Backfill)(nil),               // 43: orrery.v1.Backfill
-	(*StartBackfill)(nil),          // 44: orrery.v1.StartBackfill
-	(*CancelBackfill)(nil),         // 45: orrery.v1.CancelBackfill
-	(*Repair)(nil),                 // 46: orrery.v1.Repair
-	(*CheckFinish)(nil),            // 47: orrery.v1.CheckFinish
-	(*Book)(nil),                   // 48: orrery.v1.Book
-	(*Ping)(nil),                   // 49: orrery.v1.Ping
-	(*CancelBooking)(nil),          // 50: orrery.v1.CancelBooking
-	(*SettleHeld)(nil),             // 51: orrery.v1.SettleHeld
-	(*OutboxKey)(nil),              // 52: orrery.v1.OutboxKey
-	(*Assign)(nil),                 // 53: orrery.v1.Assign
-	(*AssignItem)(nil),             // 54: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),         // 55: orrery.v1.SlotAssignment
-	(*Finish)(nil),                 // 56: orrery.v1.Finish
-	(*FinishItem)(nil),             // 57: orrery.v1.FinishItem
-	(*Lost)(nil),                   // 58: orrery.v1.Lost
-	(*LostItem)(nil),               // 59: orrery.v1.LostItem
-	(*MarkOrphan)(nil),             // 60: orrery.v1.MarkOrphan
-	(*Resume)(nil),                 // 61: orrery.v1.Resume
-	(*RerunEarly)(nil),             // 62: orrery.v1.RerunEarly
-	(*Acknowledge)(nil),            // 63: orrery.v1.Acknowledge
-	(*Undone)(nil),                 // 64: orrery.v1.Undone
-	(*Dismiss)(nil),                // 65: orrery.v1.Dismiss
-	(*Stuck)(nil),                  // 66: orrery.v1.Stuck
-	(*CountCalls)(nil),             // 67: orrery.v1.CountCalls
-	(*RefusedCalls)(nil),           // 68: orrery.v1.RefusedCalls
-	(*AcknowledgeProblem)(nil),     // 69: orrery.v1.AcknowledgeProblem
-	(*KnownProblem)(nil),           // 70: orrery.v1.KnownProblem
-	(*Acknowledgement)(nil),        // 71: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),       // 72: orrery.v1.AttentionRequest
-	(*Concern)(nil),                // 73: orrery.v1.Concern
-	(*Holds)(nil),                  // 74: orrery.v1.Holds
-	(*Hold)(nil),                   // 75: orrery.v1.Hold
-	(*Release)(nil),                // 76: orrery.v1.Release
-	(*Approve)(nil),                // 77: orrery.v1.Approve
-	(*Cancel)(nil),                 // 78: orrery.v1.Cancel
-	(*Forget)(nil),                 // 79: orrery.v1.Forget
-	(*ExpiredJob)(nil),             // 80: orrery.v1.ExpiredJob
-	(*Slow)(nil),                   // 81: orrery.v1.Slow
-	(*SetClusterConfig)(nil),       // 82: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),              // 83: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),           // 84: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),           // 85: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),           // 86: orrery.v1.ClearHistory
-	(*PutSecret)(nil),              // 87: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),           // 88: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),             // 89: orrery.v1.WriteToken
-	(*Note)(nil),                   // 90: orrery.v1.Note
-	(*MoveDue)(nil),                // 91: orrery.v1.MoveDue
-	(*MovedDue)(nil),               // 92: orrery.v1.MovedDue
-	(*SetClock)(nil),               // 93: orrery.v1.SetClock
-	(*Drained)(nil),                // 94: orrery.v1.Drained
-	(*Answer)(nil),                 // 95: orrery.v1.Answer
-	(*StateMeta)(nil),              // 96: orrery.v1.StateMeta
-	(*Restored)(nil),               // 97: orrery.v1.Restored
-	(*JobRecord)(nil),              // 98: orrery.v1.JobRecord
-	(*JobState)(nil),               // 99: orrery.v1.JobState
-	(*UsualItems)(nil),             // 100: orrery.v1.UsualItems
-	(*FormerName)(nil),             // 101: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 102: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 103: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 104: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 105: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 106: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 107: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 108: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 109: orrery.v1.ExecutionRecord
-	(*Waiver)(nil),                 // 110: orrery.v1.Waiver
-	(*Item)(nil),                   // 111: orrery.v1.Item
-	(*ItemRow)(nil),                // 112: orrery.v1.ItemRow
-	(*ItemTable)(nil),              // 113: orrery.v1.ItemTable
-	(*Approval)(nil),               // 114: orrery.v1.Approval
-	(*Progress)(nil),               // 115: orrery.v1.Progress
-	(*Watch)(nil),                  // 116: orrery.v1.Watch
-	(*Parent)(nil),                 // 117: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 118: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 119: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 120: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 121: orrery.v1.TreeRecord
-	(*Correction)(nil),             // 122: orrery.v1.Correction
-	(*RequestRecord)(nil),          // 123: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 124: orrery.v1.Notification
-	(*DayCount)(nil),               // 125: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 126: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 127: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 128: orrery.v1.Booking
-	(*Body)(nil),                   // 129: orrery.v1.Body
-	(*NamedRecord)(nil),            // 130: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 131: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 132: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 133: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 134: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 135: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 136: orrery.v1.Event
-	(*Envelope)(nil),               // 137: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 138: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 139: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 140: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 141: orrery.v1.Watches
-	(*AskHash)(nil),                // 142: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 143: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 144: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 145: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 146: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 147: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 148: orrery.v1.AskLeader
-	(*CheckRoute)(nil),             // 149: orrery.v1.CheckRoute
-	(*OfferAttempts)(nil),          // 150: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 151: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 152: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 153: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 154: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 155: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 156: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 157: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 158: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 159: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 160: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 161: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 162: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 163: orrery.v1.ClientReply
-	(*Request)(nil),                // 164: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 165: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 166: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 167: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 168: orrery.v1.Objection
-	(*Detach)(nil),                 // 169: orrery.v1.Detach
-	(*RenameJob)(nil),              // 170: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 171: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 172: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 173: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 174: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 175: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 176: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 177: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 178: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 179: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 180: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 181: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 182: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 183: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 184: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 185: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 186: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 187: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 188: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 189: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 190: orrery.v1.ListPart
-	(*ListRest)(nil),               // 191: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 192: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 193: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 194: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 195: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 196: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 197: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 198: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 199: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 200: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 201: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 202: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 203: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 204: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 205: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 206: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 207: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 208: orrery.v1.Response
-	(*JobRuns)(nil),                // 209: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 210: orrery.v1.Streak
-	(*Run)(nil),                    // 211: orrery.v1.Run
-	(*Count)(nil),                  // 212: orrery.v1.Count
-	(*ReadyJob)(nil),               // 213: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 214: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 215: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 216: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 217: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 218: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 219: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 220: orrery.v1.ArchiveLocation
-	(*ArchiveIdentity)(nil),        // 221: orrery.v1.ArchiveIdentity
-	(*ArchiveState)(nil),           // 222: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 223: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 224: orrery.v1.ArchiveRow
-	(*ArchiveLink)(nil),            // 225: orrery.v1.ArchiveLink
-	(*ArchiveGap)(nil),             // 226: orrery.v1.ArchiveGap
-	(*FormerScope)(nil),            // 227: orrery.v1.FormerScope
-	(*ArchiveFile)(nil),            // 228: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 229: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 230: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 231: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 232: orrery.v1.Seal
-	(*Archived)(nil),               // 233: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 234: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 235: orrery.v1.NamedView
-	(*JobView)(nil),                // 236: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 237: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 238: orrery.v1.WorkerRecord
-	(*WorkerCopy)(nil),             // 239: orrery.v1.WorkerCopy
-	(*WriteWorker)(nil),            // 240: orrery.v1.WriteWorker
-	(*WorkerRef)(nil),              // 241: orrery.v1.WorkerRef
-	(*SeenWorkers)(nil),            // 242: orrery.v1.SeenWorkers
-	(*SeenWorker)(nil),             // 243: orrery.v1.SeenWorker
-	(*ChangeWorker)(nil),           // 244: orrery.v1.ChangeWorker
-	(*AdmitWorker)(nil),            // 245: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 246: orrery.v1.ListWorkersRequest
-	nil,                            // 247: orrery.v1.Job.TagsEntry
-	nil,                            // 248: orrery.v1.Job.MetadataEntry
-	nil,                            // 249: orrery.v1.Job.LabelsEntry
-	nil,                            // 250: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 251: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 252: orrery.v1.Job.ParamsEntry
-	nil,                            // 253: orrery.v1.Job.UsesEntry
-	nil,                            // 254: orrery.v1.Each.ParamsEntry
-	nil,                            // 255: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 256: orrery.v1.Values.PlainEntry
-	nil,                            // 257: orrery.v1.Values.SealedEntry
-	nil,                            // 258: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 259: orrery.v1.Processor.ConfigEntry
-	nil,                            // 260: orrery.v1.Scope.MembersEntry
-	nil,                            // 261: orrery.v1.Scope.QuotasEntry
-	nil,                            // 262: orrery.v1.Pause.MembersEntry
-	nil,                            // 263: orrery.v1.Result.ResultsEntry
-	nil,                            // 264: orrery.v1.Handed.SealedEntry
-	nil,                            // 265: orrery.v1.Repair.ResultsEntry
-	nil,                            // 266: orrery.v1.Repair.SealedEntry
-	nil,                            // 267: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 268: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 269: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 270: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 271: orrery.v1.Parent.ResultsEntry
-	nil,                            // 272: orrery.v1.Notification.SecretsEntry
-	nil,                            // 273: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 274: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 275: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 276: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 277: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 278: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 279: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 280: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 281: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 282: orrery.v1.Confinement.MembersEntry
-	nil,                            // 283: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 284: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 285: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 286: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 287: orrery.v1.TestHold.UsesEntry
-	nil,                            // 288: orrery.v1.WorkerRecord.TagsEntry
+	(*Cost)(nil),                   // 22: orrery.v1.Cost
+	(*HandOver)(nil),               // 23: orrery.v1.HandOver
+	(*Handed)(nil),                 // 24: orrery.v1.Handed
+	(*AttemptRef)(nil),             // 25: orrery.v1.AttemptRef
+	(*Entry)(nil),                  // 26: orrery.v1.Entry
+	(*Ticket)(nil),                 // 27: orrery.v1.Ticket
+	(*Command)(nil),                // 28: orrery.v1.Command
+	(*Author)(nil),                 // 29: orrery.v1.Author
+	(*PipelineRun)(nil),            // 30: orrery.v1.PipelineRun
+	(*JobBase)(nil),                // 31: orrery.v1.JobBase
+	(*PutJob)(nil),                 // 32: orrery.v1.PutJob
+	(*WriteNamed)(nil),             // 33: orrery.v1.WriteNamed
+	(*WriteJobs)(nil),              // 34: orrery.v1.WriteJobs
+	(*Tally)(nil),                  // 35: orrery.v1.Tally
+	(*DeleteJob)(nil),              // 36: orrery.v1.DeleteJob
+	(*SetEnabled)(nil),             // 37: orrery.v1.SetEnabled
+	(*Fire)(nil),                   // 38: orrery.v1.Fire
+	(*FireItem)(nil),               // 39: orrery.v1.FireItem
+	(*Place)(nil),                  // 40: orrery.v1.Place
+	(*Trigger)(nil),                // 41: orrery.v1.Trigger
+	(*Boot)(nil),                   // 42: orrery.v1.Boot
+	(*Manual)(nil),                 // 43: orrery.v1.Manual
+	(*Backfill)(nil),               // 44: orrery.v1.Backfill
+	(*StartBackfill)(nil),          // 45: orrery.v1.StartBackfill
+	(*CancelBackfill)(nil),         // 46: orrery.v1.CancelBackfill
+	(*Repair)(nil),                 // 47: orrery.v1.Repair
+	(*CheckFinish)(nil),            // 48: orrery.v1.CheckFinish
+	(*Book)(nil),                   // 49: orrery.v1.Book
+	(*Ping)(nil),                   // 50: orrery.v1.Ping
+	(*CancelBooking)(nil),          // 51: orrery.v1.CancelBooking
+	(*SettleHeld)(nil),             // 52: orrery.v1.SettleHeld
+	(*OutboxKey)(nil),              // 53: orrery.v1.OutboxKey
+	(*Assign)(nil),                 // 54: orrery.v1.Assign
+	(*AssignItem)(nil),             // 55: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),         // 56: orrery.v1.SlotAssignment
+	(*Finish)(nil),                 // 57: orrery.v1.Finish
+	(*FinishItem)(nil),             // 58: orrery.v1.FinishItem
+	(*Lost)(nil),                   // 59: orrery.v1.Lost
+	(*LostItem)(nil),               // 60: orrery.v1.LostItem
+	(*MarkOrphan)(nil),             // 61: orrery.v1.MarkOrphan
+	(*Resume)(nil),                 // 62: orrery.v1.Resume
+	(*RerunEarly)(nil),             // 63: orrery.v1.RerunEarly
+	(*Acknowledge)(nil),            // 64: orrery.v1.Acknowledge
+	(*Undone)(nil),                 // 65: orrery.v1.Undone
+	(*Dismiss)(nil),                // 66: orrery.v1.Dismiss
+	(*Stuck)(nil),                  // 67: orrery.v1.Stuck
+	(*CountCalls)(nil),             // 68: orrery.v1.CountCalls
+	(*RefusedCalls)(nil),           // 69: orrery.v1.RefusedCalls
+	(*AcknowledgeProblem)(nil),     // 70: orrery.v1.AcknowledgeProblem
+	(*KnownProblem)(nil),           // 71: orrery.v1.KnownProblem
+	(*Acknowledgement)(nil),        // 72: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 73: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 74: orrery.v1.Concern
+	(*Holds)(nil),                  // 75: orrery.v1.Holds
+	(*Hold)(nil),                   // 76: orrery.v1.Hold
+	(*Release)(nil),                // 77: orrery.v1.Release
+	(*Approve)(nil),                // 78: orrery.v1.Approve
+	(*Cancel)(nil),                 // 79: orrery.v1.Cancel
+	(*Forget)(nil),                 // 80: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 81: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 82: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 83: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),              // 84: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 85: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 86: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 87: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 88: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 89: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 90: orrery.v1.WriteToken
+	(*Note)(nil),                   // 91: orrery.v1.Note
+	(*MoveDue)(nil),                // 92: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 93: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 94: orrery.v1.SetClock
+	(*Drained)(nil),                // 95: orrery.v1.Drained
+	(*Answer)(nil),                 // 96: orrery.v1.Answer
+	(*StateMeta)(nil),              // 97: orrery.v1.StateMeta
+	(*Restored)(nil),               // 98: orrery.v1.Restored
+	(*JobRecord)(nil),              // 99: orrery.v1.JobRecord
+	(*JobState)(nil),               // 100: orrery.v1.JobState
+	(*UsualItems)(nil),             // 101: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 102: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 103: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 104: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 105: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 106: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 107: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 108: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 109: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 110: orrery.v1.ExecutionRecord
+	(*Waiver)(nil),                 // 111: orrery.v1.Waiver
+	(*Item)(nil),                   // 112: orrery.v1.Item
+	(*ItemRow)(nil),                // 113: orrery.v1.ItemRow
+	(*ItemTable)(nil),              // 114: orrery.v1.ItemTable
+	(*Approval)(nil),               // 115: orrery.v1.Approval
+	(*Progress)(nil),               // 116: orrery.v1.Progress
+	(*Watch)(nil),                  // 117: orrery.v1.Watch
+	(*Parent)(nil),                 // 118: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 119: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 120: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 121: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 122: orrery.v1.TreeRecord
+	(*Correction)(nil),             // 123: orrery.v1.Correction
+	(*RequestRecord)(nil),          // 124: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 125: orrery.v1.Notification
+	(*DayCount)(nil),               // 126: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 127: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 128: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 129: orrery.v1.Booking
+	(*Body)(nil),                   // 130: orrery.v1.Body
+	(*NamedRecord)(nil),            // 131: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 132: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 133: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 134: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 135: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 136: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 137: orrery.v1.Event
+	(*Envelope)(nil),               // 138: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 139: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 140: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 141: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 142: orrery.v1.Watches
+	(*AskHash)(nil),                // 143: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 144: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 145: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 146: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 147: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 148: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 149: orrery.v1.AskLeader
+	(*CheckRoute)(nil),             // 150: orrery.v1.CheckRoute
+	(*OfferAttempts)(nil),          // 151: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 152: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 153: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 154: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 155: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 156: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 157: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 158: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 159: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 160: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 161: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 162: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 163: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 164: orrery.v1.ClientReply
+	(*Request)(nil),                // 165: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 166: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 167: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 168: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 169: orrery.v1.Objection
+	(*Detach)(nil),                 // 170: orrery.v1.Detach
+	(*RenameJob)(nil),              // 171: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 172: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 173: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 174: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 175: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 176: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 177: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 178: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 179: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 180: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 181: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 182: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 183: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 184: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 185: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 186: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 187: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 188: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 189: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 190: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 191: orrery.v1.ListPart
+	(*ListRest)(nil),               // 192: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 193: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 194: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 195: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 196: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 197: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 198: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 199: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 200: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 201: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 202: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 203: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 204: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 205: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 206: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 207: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 208: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 209: orrery.v1.Response
+	(*JobRuns)(nil),                // 210: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 211: orrery.v1.Streak
+	(*Run)(nil),                    // 212: orrery.v1.Run
+	(*Count)(nil),                  // 213: orrery.v1.Count
+	(*ReadyJob)(nil),               // 214: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 215: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 216: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 217: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 218: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 219: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 220: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 221: orrery.v1.ArchiveLocation
+	(*ArchiveIdentity)(nil),        // 222: orrery.v1.ArchiveIdentity
+	(*ArchiveState)(nil),           // 223: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 224: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 225: orrery.v1.ArchiveRow
+	(*ArchiveLink)(nil),            // 226: orrery.v1.ArchiveLink
+	(*ArchiveGap)(nil),             // 227: orrery.v1.ArchiveGap
+	(*FormerScope)(nil),            // 228: orrery.v1.FormerScope
+	(*ArchiveFile)(nil),            // 229: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 230: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 231: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 232: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 233: orrery.v1.Seal
+	(*Archived)(nil),               // 234: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 235: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 236: orrery.v1.NamedView
+	(*JobView)(nil),                // 237: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 238: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 239: orrery.v1.WorkerRecord
+	(*WorkerCopy)(nil),             // 240: orrery.v1.WorkerCopy
+	(*WriteWorker)(nil),            // 241: orrery.v1.WriteWorker
+	(*WorkerRef)(nil),              // 242: orrery.v1.WorkerRef
+	(*SeenWorkers)(nil),            // 243: orrery.v1.SeenWorkers
+	(*SeenWorker)(nil),             // 244: orrery.v1.SeenWorker
+	(*ChangeWorker)(nil),           // 245: orrery.v1.ChangeWorker
+	(*AdmitWorker)(nil),            // 246: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 247: orrery.v1.ListWorkersRequest
+	nil,                            // 248: orrery.v1.Job.TagsEntry
+	nil,                            // 249: orrery.v1.Job.MetadataEntry
+	nil,                            // 250: orrery.v1.Job.LabelsEntry
+	nil,                            // 251: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 252: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 253: orrery.v1.Job.ParamsEntry
+	nil,                            // 254: orrery.v1.Job.UsesEntry
+	nil,                            // 255: orrery.v1.Each.ParamsEntry
+	nil,                            // 256: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 257: orrery.v1.Values.PlainEntry
+	nil,                            // 258: orrery.v1.Values.SealedEntry
+	nil,                            // 259: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 260: orrery.v1.Processor.ConfigEntry
+	nil,                            // 261: orrery.v1.Scope.MembersEntry
+	nil,                            // 262: orrery.v1.Scope.QuotasEntry
+	nil,                            // 263: orrery.v1.Pause.MembersEntry
+	nil,                            // 264: orrery.v1.Result.ResultsEntry
+	nil,                            // 265: orrery.v1.Handed.SealedEntry
+	nil,                            // 266: orrery.v1.Repair.ResultsEntry
+	nil,                            // 267: orrery.v1.Repair.SealedEntry
+	nil,                            // 268: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 269: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 270: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 271: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 272: orrery.v1.Parent.ResultsEntry
+	nil,                            // 273: orrery.v1.Notification.SecretsEntry
+	nil,                            // 274: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 275: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 276: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 277: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 278: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 279: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 280: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 281: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 282: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 283: orrery.v1.Confinement.MembersEntry
+	nil,                            // 284: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 285: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 286: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 287: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 288: orrery.v1.TestHold.UsesEntry
+	nil,                            // 289: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	247, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	248, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	249, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	248, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	249, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	250, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	9,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	10,  // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	250, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	251, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	251, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	252, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	11,  // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	8,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	10,  // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	252, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	253, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	5,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	253, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	254, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	3,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
 	1,   // 14: orrery.v1.Job.canary:type_name -> orrery.v1.CanaryStep
 	2,   // 15: orrery.v1.Job.approval:type_name -> orrery.v1.ApprovalRule
-	254, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	255, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	256, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	257, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	255, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	256, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	257, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	258, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	12,  // 20: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	12,  // 21: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	258, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	259, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	259, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	260, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	17,  // 24: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	15,  // 25: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	260, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	261, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	16,  // 27: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	172, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	261, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	173, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	262, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	8,   // 30: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	262, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	263, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	20,  // 32: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	263, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
-	23,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
-	264, // 35: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
-	26,  // 36: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
-	27,  // 37: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
-	28,  // 38: orrery.v1.Command.author:type_name -> orrery.v1.Author
-	31,  // 39: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
-	35,  // 40: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
-	36,  // 41: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
-	37,  // 42: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
-	40,  // 43: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	53,  // 44: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	56,  // 45: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	58,  // 46: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	78,  // 47: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	79,  // 48: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	82,  // 49: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	83,  // 50: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	84,  // 51: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	94,  // 52: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	86,  // 53: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	87,  // 54: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	88,  // 55: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	90,  // 56: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	91,  // 57: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	81,  // 58: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
-	33,  // 59: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	93,  // 60: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
-	32,  // 61: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
-	44,  // 62: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
-	45,  // 63: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	47,  // 64: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
-	48,  // 65: orrery.v1.Command.book:type_name -> orrery.v1.Book
-	50,  // 66: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
-	46,  // 67: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	89,  // 68: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
-	49,  // 69: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	169, // 70: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	170, // 71: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
-	60,  // 72: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
-	62,  // 73: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	74,  // 74: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	76,  // 75: orrery.v1.Command.release:type_name -> orrery.v1.Release
-	63,  // 76: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	229, // 77: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	230, // 78: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	231, // 79: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	232, // 80: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	233, // 81: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	240, // 82: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	219, // 83: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
-	51,  // 84: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
-	65,  // 85: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
-	66,  // 86: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
-	67,  // 87: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
-	69,  // 88: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	61,  // 89: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
-	77,  // 90: orrery.v1.Command.approve:type_name -> orrery.v1.Approve
-	28,  // 91: orrery.v1.Author.maker:type_name -> orrery.v1.Author
-	29,  // 92: orrery.v1.Author.run:type_name -> orrery.v1.PipelineRun
-	0,   // 93: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	30,  // 94: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	19,  // 95: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	34,  // 96: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	14,  // 97: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	31,  // 98: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	35,  // 99: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	30,  // 100: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	19,  // 101: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	30,  // 102: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	19,  // 103: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	38,  // 104: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	19,  // 105: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	39,  // 106: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	42,  // 107: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	52,  // 108: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	43,  // 109: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	41,  // 110: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	39,  // 111: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	30,  // 112: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	6,   // 113: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	6,   // 114: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	43,  // 115: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	181, // 116: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	265, // 117: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	6,   // 118: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	266, // 119: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	104, // 120: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	103, // 121: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	202, // 122: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	30,  // 123: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	203, // 124: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	30,  // 125: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	19,  // 126: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	54,  // 127: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	55,  // 128: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	39,  // 129: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	57,  // 130: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	24,  // 131: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 132: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	59,  // 133: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	24,  // 134: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 135: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 136: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
-	39,  // 137: orrery.v1.Resume.place:type_name -> orrery.v1.Place
-	30,  // 138: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	44,  // 139: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	6,   // 140: orrery.v1.Undone.values:type_name -> orrery.v1.Values
-	71,  // 141: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	210, // 142: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	104, // 143: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	71,  // 144: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	64,  // 145: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
-	66,  // 146: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
-	114, // 147: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
-	75,  // 148: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	80,  // 149: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	18,  // 150: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	85,  // 151: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 152: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	30,  // 153: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	127, // 154: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	92,  // 155: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	18,  // 156: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	222, // 157: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	198, // 158: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	198, // 159: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	218, // 160: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
-	97,  // 161: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
-	0,   // 162: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	28,  // 163: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	145, // 164: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	28,  // 165: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
-	108, // 166: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	108, // 167: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	103, // 168: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	104, // 169: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	102, // 170: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	102, // 171: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	71,  // 172: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	198, // 173: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	101, // 174: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	100, // 175: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	66,  // 176: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
-	68,  // 177: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
-	105, // 178: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	181, // 179: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	107, // 180: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	45,  // 181: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	28,  // 182: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	117, // 183: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	118, // 184: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	116, // 185: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	6,   // 186: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	6,   // 187: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	28,  // 188: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	267, // 189: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	268, // 190: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	22,  // 191: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	269, // 192: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	7,   // 193: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	115, // 194: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	111, // 195: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	110, // 196: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	270, // 197: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
-	112, // 198: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
-	114, // 199: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
-	6,   // 200: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
-	112, // 201: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
-	6,   // 202: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
-	112, // 203: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
-	2,   // 204: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
-	28,  // 205: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
-	28,  // 206: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	271, // 207: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	6,   // 208: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	113, // 209: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
-	119, // 210: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	23,  // 211: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	111, // 212: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	21,  // 213: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	52,  // 214: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	117, // 215: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	6,   // 216: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	117, // 217: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	6,   // 218: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	109, // 219: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
-	122, // 220: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
-	28,  // 221: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
-	113, // 222: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
-	6,   // 223: orrery.v1.Correction.values:type_name -> orrery.v1.Values
-	95,  // 224: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	12,  // 225: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	109, // 226: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	272, // 227: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	104, // 228: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	66,  // 229: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
-	28,  // 230: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	28,  // 231: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	273, // 232: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	6,   // 233: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	28,  // 234: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	129, // 235: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	14,  // 236: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	28,  // 237: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	130, // 238: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	18,  // 239: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	28,  // 240: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	24,  // 241: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	218, // 242: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	139, // 243: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	274, // 244: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	275, // 245: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	24,  // 246: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	144, // 247: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	5,   // 248: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	276, // 249: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	277, // 250: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	145, // 251: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	155, // 252: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	5,   // 253: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	24,  // 254: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	278, // 255: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	279, // 256: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	117, // 257: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	280, // 258: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	6,   // 259: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	155, // 260: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	22,  // 261: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	154, // 262: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	281, // 263: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	155, // 264: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	282, // 265: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	24,  // 266: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 267: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 268: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 269: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	24,  // 270: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 271: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	164, // 272: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	208, // 273: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	28,  // 274: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	175, // 275: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	176, // 276: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	177, // 277: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	178, // 278: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	184, // 279: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	185, // 280: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	82,  // 281: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	186, // 282: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	189, // 283: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	199, // 284: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	207, // 285: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	180, // 286: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	187, // 287: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	179, // 288: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	188, // 289: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	87,  // 290: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	88,  // 291: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	200, // 292: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	90,  // 293: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	206, // 294: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	189, // 295: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	195, // 296: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	196, // 297: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	197, // 298: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	173, // 299: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	174, // 300: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	32,  // 301: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	201, // 302: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	178, // 303: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	181, // 304: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	45,  // 305: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	182, // 306: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	183, // 307: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	202, // 308: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	50,  // 309: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	204, // 310: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	205, // 311: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	46,  // 312: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	89,  // 313: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	165, // 314: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	166, // 315: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	167, // 316: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	169, // 317: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	171, // 318: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	203, // 319: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	176, // 320: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	76,  // 321: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	72,  // 322: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	63,  // 323: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	229, // 324: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	230, // 325: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	234, // 326: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	193, // 327: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	240, // 328: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	246, // 329: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	219, // 330: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	51,  // 331: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	65,  // 332: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	66,  // 333: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	67,  // 334: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	69,  // 335: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	77,  // 336: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	178, // 337: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	184, // 338: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	46,  // 339: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	283, // 340: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 341: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	33,  // 342: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	30,  // 343: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 344: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	284, // 345: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	175, // 346: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	176, // 347: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 348: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	34,  // 349: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 350: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 351: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	285, // 352: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	286, // 353: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	190, // 354: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	192, // 355: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	192, // 356: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	98,  // 357: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	190, // 358: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 359: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	129, // 360: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	95,  // 361: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	236, // 362: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	109, // 363: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 364: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	125, // 365: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	214, // 366: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	132, // 367: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	209, // 368: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	212, // 369: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	235, // 370: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	106, // 371: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	104, // 372: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	128, // 373: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	215, // 374: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 375: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	127, // 376: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 377: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	168, // 378: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	85,  // 379: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	73,  // 380: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	191, // 381: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	194, // 382: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	216, // 383: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	216, // 384: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	222, // 385: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	224, // 386: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	238, // 387: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	70,  // 388: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	227, // 389: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	211, // 390: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	210, // 391: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	213, // 392: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	28,  // 393: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	217, // 394: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	217, // 395: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	287, // 396: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	218, // 397: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	218, // 398: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	221, // 399: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	220, // 400: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	228, // 401: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	226, // 402: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	223, // 403: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	221, // 404: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	226, // 405: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	109, // 406: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	132, // 407: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	226, // 408: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	225, // 409: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	220, // 410: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	220, // 411: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	130, // 412: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	130, // 413: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	98,  // 414: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	99,  // 415: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	98,  // 416: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	152, // 417: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 418: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	288, // 419: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	239, // 420: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	245, // 421: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	242, // 422: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	241, // 423: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	244, // 424: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	239, // 425: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	243, // 426: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 427: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 428: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 429: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 430: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 431: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 432: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	433, // [433:433] is the sub-list for method output_type
-	433, // [433:433] is the sub-list for method input_type
-	433, // [433:433] is the sub-list for extension type_name
-	433, // [433:433] is the sub-list for extension extendee
-	0,   // [0:433] is the sub-list for field type_name
+	264, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	24,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
+	22,  // 35: orrery.v1.Result.cost:type_name -> orrery.v1.Cost
+	265, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	27,  // 37: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
+	28,  // 38: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
+	29,  // 39: orrery.v1.Command.author:type_name -> orrery.v1.Author
+	32,  // 40: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
+	36,  // 41: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
+	37,  // 42: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
+	38,  // 43: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
+	41,  // 44: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
+	54,  // 45: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	57,  // 46: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	59,  // 47: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	79,  // 48: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	80,  // 49: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	83,  // 50: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	84,  // 51: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	85,  // 52: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	95,  // 53: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	87,  // 54: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	88,  // 55: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	89,  // 56: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	91,  // 57: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	92,  // 58: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	82,  // 59: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	34,  // 60: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
+	94,  // 61: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	33,  // 62: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
+	45,  // 63: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
+	46,  // 64: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	48,  // 65: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
+	49,  // 66: orrery.v1.Command.book:type_name -> orrery.v1.Book
+	51,  // 67: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
+	47,  // 68: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
+	90,  // 69: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	50,  // 70: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
+	170, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	171, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	61,  // 73: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
+	63,  // 74: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
+	75,  // 75: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	77,  // 76: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	64,  // 77: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
+	230, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	231, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	232, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	233, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	234, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	241, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	220, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	52,  // 85: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
+	66,  // 86: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
+	67,  // 87: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
+	68,  // 88: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
+	70,  // 89: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	62,  // 90: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
+	78,  // 91: orrery.v1.Command.approve:type_name -> orrery.v1.Approve
+	29,  // 92: orrery.v1.Author.maker:type_name -> orrery.v1.Author
+	30,  // 93: orrery.v1.Author.run:type_name -> orrery.v1.PipelineRun
+	0,   // 94: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	31,  // 95: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	19,  // 96: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	35,  // 97: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	14,  // 98: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	32,  // 99: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	36,  // 100: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	31,  // 101: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	19,  // 102: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	31,  // 103: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	19,  // 104: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	39,  // 105: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	19,  // 106: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	40,  // 107: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	43,  // 108: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	53,  // 109: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	44,  // 110: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	42,  // 111: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	40,  // 112: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	31,  // 113: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	6,   // 114: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	6,   // 115: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	44,  // 116: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	182, // 117: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	266, // 118: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	6,   // 119: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	267, // 120: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	105, // 121: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	104, // 122: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	203, // 123: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	31,  // 124: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	204, // 125: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	31,  // 126: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	19,  // 127: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	55,  // 128: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	56,  // 129: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	40,  // 130: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	58,  // 131: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	25,  // 132: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 133: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	60,  // 134: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	25,  // 135: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 136: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 137: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
+	40,  // 138: orrery.v1.Resume.place:type_name -> orrery.v1.Place
+	31,  // 139: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	45,  // 140: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	6,   // 141: orrery.v1.Undone.values:type_name -> orrery.v1.Values
+	72,  // 142: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	211, // 143: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	105, // 144: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	72,  // 145: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	65,  // 146: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
+	67,  // 147: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
+	115, // 148: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
+	76,  // 149: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	81,  // 150: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	18,  // 151: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	18,  // 152: orrery.v1.SetClusterConfig.replaces:type_name -> orrery.v1.ClusterConfig
+	86,  // 153: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 154: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	31,  // 155: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	128, // 156: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	93,  // 157: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	18,  // 158: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	223, // 159: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	199, // 160: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	199, // 161: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	219, // 162: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	98,  // 163: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
+	0,   // 164: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	29,  // 165: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	146, // 166: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	29,  // 167: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
+	109, // 168: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	109, // 169: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	104, // 170: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	105, // 171: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	103, // 172: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	103, // 173: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	72,  // 174: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	199, // 175: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	102, // 176: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	101, // 177: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	67,  // 178: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
+	69,  // 179: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
+	106, // 180: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	182, // 181: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	108, // 182: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	46,  // 183: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	29,  // 184: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	118, // 185: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	119, // 186: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	117, // 187: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	6,   // 188: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	6,   // 189: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	29,  // 190: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	268, // 191: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	269, // 192: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	23,  // 193: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	270, // 194: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	7,   // 195: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	116, // 196: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	112, // 197: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	111, // 198: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
+	271, // 199: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	113, // 200: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
+	115, // 201: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
+	6,   // 202: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
+	113, // 203: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
+	6,   // 204: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
+	113, // 205: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
+	2,   // 206: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
+	29,  // 207: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
+	29,  // 208: orrery.v1.Approval.by:type_name -> orrery.v1.Author
+	22,  // 209: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
+	272, // 210: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	6,   // 211: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	114, // 212: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
+	120, // 213: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	24,  // 214: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	112, // 215: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	22,  // 216: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
+	21,  // 217: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	53,  // 218: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	118, // 219: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	6,   // 220: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	118, // 221: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	6,   // 222: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	110, // 223: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	123, // 224: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	29,  // 225: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
+	114, // 226: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
+	6,   // 227: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	96,  // 228: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	12,  // 229: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	110, // 230: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	273, // 231: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	105, // 232: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	67,  // 233: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	29,  // 234: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	29,  // 235: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	274, // 236: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	6,   // 237: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	29,  // 238: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	130, // 239: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	14,  // 240: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	29,  // 241: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	131, // 242: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	18,  // 243: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	29,  // 244: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	25,  // 245: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	219, // 246: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	140, // 247: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	275, // 248: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	276, // 249: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	25,  // 250: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	145, // 251: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	5,   // 252: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	277, // 253: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	278, // 254: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	146, // 255: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	156, // 256: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	5,   // 257: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	25,  // 258: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	279, // 259: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	280, // 260: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	118, // 261: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	281, // 262: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 263: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	156, // 264: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	23,  // 265: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	155, // 266: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	282, // 267: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	156, // 268: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	283, // 269: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	25,  // 270: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 271: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 272: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 273: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 274: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 275: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	165, // 276: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	209, // 277: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	29,  // 278: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	176, // 279: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	177, // 280: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	178, // 281: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	179, // 282: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	185, // 283: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	186, // 284: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	83,  // 285: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	187, // 286: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	190, // 287: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	200, // 288: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	208, // 289: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	181, // 290: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	188, // 291: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	180, // 292: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	189, // 293: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	88,  // 294: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	89,  // 295: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	201, // 296: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	91,  // 297: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	207, // 298: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	190, // 299: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	196, // 300: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	197, // 301: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	198, // 302: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	174, // 303: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	175, // 304: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	33,  // 305: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	202, // 306: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	179, // 307: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	182, // 308: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	46,  // 309: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	183, // 310: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	184, // 311: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	203, // 312: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	51,  // 313: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	205, // 314: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	206, // 315: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	47,  // 316: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	90,  // 317: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	166, // 318: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	167, // 319: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	168, // 320: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	170, // 321: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	172, // 322: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	204, // 323: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	177, // 324: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	77,  // 325: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	73,  // 326: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	64,  // 327: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	230, // 328: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	231, // 329: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	235, // 330: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	194, // 331: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	241, // 332: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	247, // 333: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	220, // 334: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	52,  // 335: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	66,  // 336: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	67,  // 337: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	68,  // 338: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	70,  // 339: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	78,  // 340: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	179, // 341: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	185, // 342: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	47,  // 343: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	284, // 344: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 345: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	34,  // 346: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	31,  // 347: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 348: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	285, // 349: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	176, // 350: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	177, // 351: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 352: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	35,  // 353: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 354: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 355: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	286, // 356: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	287, // 357: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	191, // 358: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	193, // 359: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	193, // 360: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	99,  // 361: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	191, // 362: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 363: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	130, // 364: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	96,  // 365: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	237, // 366: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	110, // 367: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 368: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	126, // 369: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	215, // 370: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	133, // 371: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	210, // 372: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	213, // 373: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	236, // 374: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	107, // 375: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	105, // 376: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	129, // 377: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	216, // 378: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 379: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	128, // 380: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 381: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	169, // 382: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	86,  // 383: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	74,  // 384: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	192, // 385: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	195, // 386: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	217, // 387: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	217, // 388: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	223, // 389: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	225, // 390: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	239, // 391: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	71,  // 392: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	228, // 393: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	212, // 394: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	211, // 395: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	214, // 396: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 397: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	218, // 398: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	218, // 399: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	288, // 400: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	219, // 401: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	219, // 402: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	222, // 403: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	221, // 404: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	229, // 405: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	227, // 406: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	224, // 407: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	222, // 408: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	227, // 409: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	110, // 410: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	133, // 411: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	227, // 412: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	226, // 413: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	221, // 414: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	221, // 415: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	131, // 416: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	131, // 417: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	99,  // 418: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	100, // 419: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	99,  // 420: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	153, // 421: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 422: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	289, // 423: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	240, // 424: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	246, // 425: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	243, // 426: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	242, // 427: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	245, // 428: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	240, // 429: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	244, // 430: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 431: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 432: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 433: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 434: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 435: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 436: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	437, // [437:437] is the sub-list for method output_type
+	437, // [437:437] is the sub-list for method input_type
+	437, // [437:437] is the sub-list for extension type_name
+	437, // [437:437] is the sub-list for extension extendee
+	0,   // [0:437] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -28463,7 +28597,7 @@ func file_orrery_proto_init() {
 		return
 	}
 	file_orrery_proto_msgTypes[4].OneofWrappers = []any{}
-	file_orrery_proto_msgTypes[27].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[28].OneofWrappers = []any{
 		(*Command_PutJob)(nil),
 		(*Command_DeleteJob)(nil),
 		(*Command_SetEnabled)(nil),
@@ -28517,20 +28651,20 @@ func file_orrery_proto_init() {
 		(*Command_Resume)(nil),
 		(*Command_Approve)(nil),
 	}
-	file_orrery_proto_msgTypes[40].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[41].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
 		(*Trigger_Chain)(nil),
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[89].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[90].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[164].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[165].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -28597,23 +28731,23 @@ func file_orrery_proto_init() {
 		(*Request_CancelItems)(nil),
 		(*Request_RepairItems)(nil),
 	}
-	file_orrery_proto_msgTypes[203].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[204].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[219].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[220].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[224].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[225].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[240].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[241].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 		(*WriteWorker_Seen)(nil),
@@ -28621,14 +28755,14 @@ func file_orrery_proto_init() {
 		(*WriteWorker_Set)(nil),
 		(*WriteWorker_Copied)(nil),
 	}
-	file_orrery_proto_msgTypes[244].OneofWrappers = []any{}
+	file_orrery_proto_msgTypes[245].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   289,
+			NumMessages:   290,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

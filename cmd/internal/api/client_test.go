@@ -58,6 +58,7 @@ var clientDocs = map[string]string{
 	"Parent":   "is an execution that triggered this one.",
 	"Child":    "is an execution that this one triggered.",
 	"Attempt":  "is one try of a part.",
+	"Cost":     "is what the processes of a command have used.",
 	"Value":    "is the value of a parameter in a run.",
 	"Mistake":  "is an error in a job's definition.",
 

@@ -88,6 +88,8 @@ type Execution struct {
 	FollowUp    bool      `json:"follow_up,omitempty" doc:"it is for items that have succeeded late in the job that it follows"`
 	Completes   bool      `json:"completes,omitempty" doc:"it is for members that were away from a roll that has succeeded; no job runs after it"`
 	Approval    *Approval `json:"approval,omitempty" doc:"absent unless it has asked for one"`
+
+	Cost *Cost `json:"cost,omitempty" doc:"of all ended attempts, and of all items if it stands for them; absent if none was measured"`
 }
 
 // Child is an execution that this one triggered.
@@ -114,6 +116,7 @@ type Attempt struct {
 	Reason     string    `json:"reason,omitempty"`
 	ExitCode   int       `json:"exit_code"`
 	Late       bool      `json:"late,omitempty" doc:"the result arrived after the attempt was declared lost, and was ignored"`
+	Cost       *Cost     `json:"cost,omitempty" doc:"absent unless it ran a command, and its member saw that end"`
 }
 
 // HasItems reports whether x stands for all items of an execution. It has no attempts then, and no member.
@@ -292,6 +295,7 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	x.NodeName = s.GetMember()
 	x.Fence = s.GetFence()
 	x.Attempt = int(s.GetN())
+	x.Cost = fromCost(s.GetCost())
 	x.State = slotState(r, s)
 	x.Success = orrery.Outcome(s.GetOutcome()) == orrery.OutcomeSucceeded
 	if x.State == "backoff" && x.Attempt == 0 { // a slot that is pinned to a member begins in this state
@@ -408,6 +412,7 @@ func fromAttempt(a *orrerypb.AttemptRecord) Attempt {
 		Reason:     a.GetReason(),
 		ExitCode:   int(a.GetResult().GetExitCode()),
 		Late:       a.GetLate(),
+		Cost:       fromCost(a.GetResult().GetCost()),
 	}
 }
 

@@ -137,6 +137,7 @@ func (p *Progress) NameFailures(n int) string {
 // summarizeItems completes the element for the whole. Its output is a summary, since clients of Dkron show little else.
 func (x *Execution) summarizeItems(r *orrerypb.ExecutionRecord) {
 	x.StartedAt, x.Progress = wire.Time(r.GetStartedNs()), ProgressOf(r)
+	x.Cost = fromCost(r.GetProgress().GetCost())
 	for _, f := range x.Progress.Failures {
 		x.Output += f.Name + ": " + f.Ending + "\n"
 	}

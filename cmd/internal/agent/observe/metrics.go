@@ -210,8 +210,8 @@ type series struct {
 	value      func(s *orrerypb.JobState) (value float64, has bool)
 }
 
-// eachJob lists the metrics of each job. Counters have the same names as in Dkron, to keep existing alerts
-// working.
+// eachJob lists the metrics of each job. The counters of executions have the same names as in Dkron, to keep existing
+// alerts working.
 var eachJob = []series{
 	{"dkron_job_executions_failed_total", "Executions of a job that failed or were lost.", true,
 		func(s *orrerypb.JobState) (float64, bool) { return float64(s.ErrorCount), true }},
@@ -219,6 +219,8 @@ var eachJob = []series{
 		func(s *orrerypb.JobState) (float64, bool) { return float64(s.SuccessCount), true }},
 	{"orrery_job_bookings", "Bookings of a job that wait; absent if there are none.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return float64(s.Bookings), s.Bookings > 0 }},
+	{"orrery_job_cpu_seconds_total", "CPU time of the ended attempts of a job; absent until one is measured.", true,
+		func(s *orrerypb.JobState) (float64, bool) { return float64(s.CpuUs) / 1e6, s.CpuUs > 0 }},
 	{"orrery_job_failing", "1 if the latest ended execution of a job failed or was lost and the job is enabled.", false,
 		func(s *orrerypb.JobState) (float64, bool) {
 			outcome := orrery.Outcome(s.LastOutcome)
@@ -235,6 +237,12 @@ var eachJob = []series{
 	},
 	{"orrery_job_last_failure_timestamp_seconds", "Time of the latest failed or lost execution of a job.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastErrorNs) }},
+	{
+		"orrery_job_last_memory_bytes",
+		"Largest process of the latest measured execution of a job; for small ones, an upper bound.",
+		false,
+		func(s *orrerypb.JobState) (float64, bool) { return float64(s.LastMemoryBytes), s.LastMemoryBytes > 0 },
+	},
 	{"orrery_job_last_success_timestamp_seconds", "Time of the latest successful execution of a job.", false,
 		func(s *orrerypb.JobState) (float64, bool) { return timestamp(s.LastSuccessNs) }},
 	{

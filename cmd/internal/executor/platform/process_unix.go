@@ -36,7 +36,15 @@ type System interface {
 	Each(run Runner, f func(Process))
 	// Adopted returns adopted processes that were started with a variable.
 	Adopted(variable string) []Process
+	// NextEnded returns a child that has ended, without reaping it, and its process group, or 0 if that is unknown.
+	// pid is 0 if there is none, and -1 if the system cannot tell.
+	NextEnded() (pid, pgid int)
+	// InheritedMemory returns up to how many bytes the peak that is reported for a child may be that of this process.
+	InheritedMemory() int64
 }
+
+// anyChild is the pid with which wait4 takes any child.
+const anyChild = -1
 
 // KillWithParent arranges that cmd is killed when this process dies, if the system supports that.
 func KillWithParent(cmd *exec.Cmd) {
@@ -65,6 +73,8 @@ func (Portable) DieWithParent(*syscall.SysProcAttr)      {}
 func (Portable) StartInCgroup(*syscall.SysProcAttr, int) {}
 func (Portable) DropCapabilities()                       {}
 func (Portable) HasCgroups() bool                        { return false }
+func (Portable) NextEnded() (pid, pgid int)              { return anyChild, 0 }
+func (Portable) InheritedMemory() int64                  { return 0 }
 func (Portable) Adopted(string) []Process                { return nil }
 
 func (Portable) Each(run Runner, f func(Process)) {

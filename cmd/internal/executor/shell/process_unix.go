@@ -3,6 +3,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,9 +19,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 )
 
 // reaper starts processes and waits for them, and for their orphans if the supervisor adopts
@@ -32,6 +35,8 @@ type reaper struct {
 	groups map[int]*group
 	starts chan *startRequest // for the supervisor's own user
 	others chan *startRequest // for other users
+
+	inherited int64 // the latest [platform.System.InheritedMemory]
 }
 
 // group is a process group started by the reaper. Its id cannot be reused until its first
@@ -42,6 +47,7 @@ type group struct {
 	reaped    bool                 // the first process was reaped
 	hasOthers bool                 // there were other processes left
 	signalled atomic.Bool          // the first process was signalled before it ended
+	cost      orrery.Cost          // of the processes that were reaped
 }
 
 // program describes a process to start. Unlike an exec.Cmd, it has plain descriptors, and nothing
@@ -163,16 +169,25 @@ func (r *reaper) forget(g *group) {
 // exists reports whether a process exists, or a group for the negative of its id.
 func exists(pid int) bool { return !errors.Is(unix.Kill(pid, 0), unix.ESRCH) }
 
-// reap collects all ended processes. mu must be held.
+// reap collects all ended processes. Orphans add to the cost of their group: a shell that is killed does not wait for
+// the programs that did the work. mu must be held.
 func (r *reaper) reap() {
 	for {
+		next, pgid := r.system.NextEnded()
+		if next == 0 {
+			return
+		}
 		var status unix.WaitStatus
-		pid, err := unix.Wait4(-1, &status, unix.WNOHANG, nil)
+		var usage unix.Rusage
+		pid, err := unix.Wait4(next, &status, unix.WNOHANG, &usage)
 		switch {
 		case errors.Is(err, unix.EINTR):
 			continue
 		case err != nil, pid == 0:
 			return // no children, or all are running
+		}
+		if g := cmp.Or(r.groups[pid], r.groups[pgid]); g != nil {
+			g.cost = execution.AddCosts(g.cost, costOf(&usage))
 		}
 		if g := r.groups[pid]; g != nil && !g.reaped {
 			g.reaped, g.hasOthers = true, exists(-pid) // checked now, as a free id is soon reused

@@ -217,6 +217,7 @@ func (sh *Executor) run(
 		close(done)
 		pipes.drain(drained, sh.reaper, len(left.alive) > 0)
 		left.report(out)
+		e.Cost = j.cost(left)
 		j.remove(left)
 		c.itemsFile.remove(u)
 		e.Results, e.BadResults = c.results.take(u, c.resultsLimit)

@@ -492,7 +492,7 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 	case e.Reason != "":
 		s.end(p, e.Reason, e)
 	case e.Code == 0 && e.BadResults != nil:
-		s.end(p, orrery.ReasonResults, task.Exit{Message: p.out.Masks.Apply(e.BadResults.Error())})
+		s.end(p, orrery.ReasonResults, task.Exit{Message: p.out.Masks.Apply(e.BadResults.Error()), Cost: e.Cost})
 	case e.Code == 0:
 		s.end(p, orrery.ReasonNone, e)
 	default:
@@ -508,6 +508,7 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	p.step = recording
 	p.result.Reason = reason
 	p.result.ExitCode = e.Code
+	p.result.Cost = e.Cost
 	p.result.Succeeded = reason == orrery.ReasonNone
 	switch {
 	case p.startedAt != 0: // the wall clock may have jumped since

@@ -62,7 +62,8 @@ type Exit struct {
 	// At is when a detached task ended, if that was only noticed later.
 	At time.Time
 
-	Step string // what it was doing when it ended; "": unknown
+	Step string      // what it was doing when it ended; "": unknown
+	Cost orrery.Cost // zero: not measured
 
 	Results    map[string]string // for the jobs after it; not masked
 	BadResults error             // why they cannot be read, which fails a task that has succeeded

@@ -1,0 +1,95 @@
+package store
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// costing returns the result of an attempt that has used a second of CPU time.
+func costing(memory int64, succeeded bool) *orrerypb.Result {
+	return wire.FromResult(orrery.Result{Succeeded: succeeded, Cost: orrery.Cost{CPU: time.Second, Memory: memory}})
+}
+
+func expectCost(t *testing.T, what string, got *orrerypb.Cost, seconds time.Duration, memory int64) {
+	t.Helper()
+	if want := (orrery.Cost{CPU: seconds * time.Second, Memory: memory}); wire.ToCost(got) != want {
+		t.Errorf("%s has cost %+v, want %+v", what, wire.ToCost(got), want)
+	}
+}
+
+func expectJobCost(t *testing.T, s *script, seconds uint64, memory int64) {
+	t.Helper()
+	if _, j := s.state.Job("a"); j.CpuUs != seconds*1e6 || j.LastMemoryBytes != memory {
+		t.Errorf("the job has %d µs and %d bytes, want %d s and %d", j.CpuUs, j.LastMemoryBytes, seconds, memory)
+	}
+}
+
+func TestCostsAddUpOverRetriesAndItems(t *testing.T) {
+	const attempts = attemptsKept + 2 // the largest is no longer kept
+	s := turnsScript(t, fmt.Sprint("put a each=x,y retries=", attempts), "run a")
+	for n := 1; n <= attempts; n++ {
+		s.workSlot(1, 0, n, costing(int64(901-n), n == attempts))
+	}
+	s.workSlot(1, 1, 1, costing(50, true))
+	x := s.wholeExecution(1)
+	expectCost(t, "x", x.Slots[0].Cost, attempts, 900)
+	expectCost(t, "y", x.Slots[1].Cost, 1, 50)
+	expectCost(t, "the whole", x.Progress.Cost, attempts+1, 900)
+	expectJobCost(t, s, attempts+1, 900)
+}
+
+func TestARepairHasItsOwnCost(t *testing.T) {
+	s := turnsScript(t, "put a each=x,y", "run a")
+	s.workSlot(1, 0, 1, costing(900, true))
+	s.workSlot(1, 1, 1, costing(800, false))
+	s.run("retry 1")
+	s.workSlot(2, 0, 1, costing(50, true))
+	expectCost(t, "the repair", s.wholeExecution(2).Progress.Cost, 1, 50)
+	expectJobCost(t, s, 3, 50)
+	s.run("clear a")
+	expectJobCost(t, s, 0, 0)
+}
+
+func TestTheCostOfALostAttemptCountsOnce(t *testing.T) {
+	for reason, late := range map[orrery.Reason]bool{orrery.ReasonCutOff: true, orrery.ReasonExit: false} {
+		s := turnsScript(t, "put a", "run a", "assign 1 on=m1", "lost 1")
+		result := costing(50, false)
+		result.Reason = string(reason)
+		s.workSlot(1, 0, 1, result)
+		s.workSlot(1, 0, 1, result)
+		slot := s.wholeExecution(1).Slots[0]
+		if a := lastAttempt(slot); a.Late != late || a.Resumed == late {
+			t.Errorf("%s: the attempt is %v", reason, a)
+		}
+		expectCost(t, string(reason), slot.Cost, 1, 50)
+	}
+}
+
+// To an older server the cost is an unknown field. Its state must not differ from that of a newer one.
+func TestACostLeavesTheStatesOfMixedReleasesEqual(t *testing.T) {
+	stateAfter := func(result *orrerypb.Result) []byte {
+		s := newScript()
+		defer s.state.Close()
+		s.runAll(fmt.Sprint("raise-version ", feature.Costs.Version()-1), "put a each=x", "run a")
+		result.Results = map[string]string{"n": "1"}
+		s.workSlot(1, 0, 1, result)
+		expectCost(t, "the attempt", lastAttempt(s.wholeExecution(1).Slots[0]).Result.Cost, 1, 50)
+		expectJobCost(t, s, 0, 0)
+		return written(s.state, 100)
+	}
+	field, _ := proto.Marshal(costing(50, false))
+	unknown := &orrerypb.Result{Succeeded: true}
+	unknown.ProtoReflect().SetUnknown(field)
+	if !bytes.Equal(stateAfter(costing(50, true)), stateAfter(unknown)) {
+		t.Error("the states differ")
+	}
+}
