@@ -20,7 +20,11 @@ func (w *world) runElsewhere(due *orrerypb.Event) {
 			Base:    &orrerypb.JobBase{Uid: due.GetUid(), Version: due.GetVersion()},
 			Date:    due.GetDate(),
 		}
-		w.propose(&orrerypb.Command{AtNs: wire.Nanos(w.clock()), Body: &orrerypb.Command_Ping{Ping: ping}})
+		w.propose(&orrerypb.Command{
+			AtNs:     wire.Nanos(w.clock()),
+			Revision: w.state.Meta().GetRevision(),
+			Body:     &orrerypb.Command_Ping{Ping: ping},
+		})
 	}
 	send(start)
 	w.at(result.Finished, func() { send(end) })

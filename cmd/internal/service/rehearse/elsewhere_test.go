@@ -12,6 +12,7 @@ func TestJobsElsewhereTakeNoSlotAndStartTheirChains(t *testing.T) {
 		job("backup", "0 13 * * *", 20*time.Minute, func(j *orrery.Job) { j.Executor = orrery.ExecutorElsewhere }),
 		job("here", "0 13 * * *", 10*time.Minute),
 		job("report", "", time.Minute, func(j *orrery.Job) { j.Needs = []orrery.Need{{Job: "backup"}} }))
+	r.Resources = []orrery.Resource{{Name: "db", Capacity: 1}} // so pings must name a revision
 	var reportStarted time.Time
 	r.Watch = func(run RunResult) {
 		if run.Job == "report" {
