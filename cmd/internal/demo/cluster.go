@@ -26,6 +26,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
 
 const (
@@ -38,11 +39,15 @@ const (
 	stopTimeout = 15 * time.Second
 )
 
+// memberNames has the servers first.
+var memberNames = []string{"server-1", "server-2", "server-3", "worker"}
+
 // cluster is three servers and a worker. Unlike lab/live it needs neither /proc nor more addresses than 127.0.0.1,
 // which macOS lacks.
 type cluster struct {
 	program string
 	dir     string // holds all files, and is HOME and TMPDIR of all processes
+	token   string // of an admin; a cluster with scopes has no anonymous callers
 	say     func(format string, args ...any)
 	members []*member // the servers first
 
@@ -72,15 +77,14 @@ const sweep = `trap '' TERM HUP; read -r _; kill 0; sleep 5; rm -rf "$0"; sleep 
 
 // newCluster prepares a cluster. Unless it fails, the caller must call stop.
 func newCluster(program string, say func(string, ...any)) (_ *cluster, err error) {
-	c := &cluster{program: program, say: say, stopping: make(chan struct{})}
-	names := []string{"server-1", "server-2", "server-3", "worker"}
-	free, err := freeAddresses(3 * len(names))
+	c := &cluster{program: program, token: auth.NewToken(), say: say, stopping: make(chan struct{})}
+	free, err := freeAddresses(3 * len(memberNames))
 	if err != nil {
 		return nil, err
 	}
-	for i, name := range names {
+	for i, name := range memberNames {
 		m := &member{name: name, http: free[3*i], gossip: free[3*i+1], rpc: free[3*i+2]}
-		m.api, err = client.New(client.Config{Address: m.http})
+		m.api, err = client.New(client.Config{Address: m.http, Token: c.token})
 		if err != nil {
 			return nil, err
 		}
@@ -130,6 +134,7 @@ func (c *cluster) settings(m *member, secret string) map[string]any {
 		"node-name":      m.name,
 		"data-dir":       c.path(m, ""),
 		"encrypt":        secret,
+		"api-token":      []string{auth.TokenLine("you", "admin", c.token)},
 		"stop":           "end",
 		"log-level":      "warn",
 		"slots":          16,
@@ -160,9 +165,14 @@ func (c *cluster) path(m *member, suffix string) string { return filepath.Join(c
 
 // confine keeps a process from the user's settings and the terminal's signals, and makes it end with the cluster.
 func (c *cluster) confine(cmd *exec.Cmd) {
-	cmd.Env = []string{"PATH=" + cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin"), "HOME=" + c.dir, "TMPDIR=" + c.dir}
+	cmd.Env = environment(c.dir)
 	cmd.Dir = c.dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: c.janitor.Process.Pid}
+}
+
+// environment returns the variables of a process whose files belong in dir.
+func environment(dir string) []string {
+	return []string{"PATH=" + cmp.Or(os.Getenv("PATH"), "/usr/bin:/bin"), "HOME=" + dir, "TMPDIR=" + dir}
 }
 
 // freeAddresses returns n loopback addresses that are free for TCP and UDP. They lie below the ports that the system

@@ -7,79 +7,65 @@ import (
 	"context"
 	"crypto/rand"
 	_ "embed"
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
+	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 )
 
-//go:embed company.yml
-var company []byte
+var (
+	//go:embed company.yml
+	company []byte
 
-// nights is the length of the history. With one failure, each job still has the five successes that finish_by needs.
-const nights = 7
+	//go:embed scopes.yml
+	scopes []byte
+)
 
-// openCompany applies the company's definitions and runs its past. It returns the key of the webhook.
-func (c *cluster) openCompany(ctx context.Context) (key string, err error) {
+// The company's day, in hours: its night has ended, and the next one will not repair it while the user looks around.
+const (
+	dayBegins = 7
+	dayEnds   = 23
+)
+
+// companyTime returns now in a zone where it is day, which becomes the cluster's.
+func companyTime(now time.Time) (time.Time, error) {
+	for _, name := range []string{"Europe/Berlin", "America/Los_Angeles"} {
+		zone, err := orrery.LoadZone(name)
+		if err != nil {
+			return now, err
+		}
+		now = now.In(zone)
+		if now.Hour() >= dayBegins && now.Hour() < dayEnds {
+			break
+		}
+	}
+	return now, nil
+}
+
+// openCompany restores the company's past, and applies its other definitions. It returns the key of the webhook.
+func (c *cluster) openCompany(ctx context.Context, snapshot []byte) (key string, err error) {
 	address := c.serving.Load().http
-	server, err := client.New(client.Config{Address: address, Patience: startTimeout, Latest: true})
+	server, err := client.New(client.Config{Address: address, Token: c.token, Patience: startTimeout, Latest: true})
 	if err != nil {
 		return "", err
+	}
+	if err := server.RestoreSnapshot(ctx, bytes.NewReader(snapshot), api.RestoreOptions{RunMissed: true}); err != nil {
+		return "", fmt.Errorf("restore the last nights: %w", err)
 	}
 	key = rand.Text()
 	if err := server.SetSecret(ctx, "deploy-key", api.SecretValue{Value: key}); err != nil {
 		return "", fmt.Errorf("store the webhook's key: %w", err)
 	}
 	apply := exec.CommandContext(ctx, c.program, "job", "apply", "-f", "-", "--addr", address)
-	apply.Stdin = bytes.NewReader(company)
+	apply.Stdin = bytes.NewReader(slices.Concat(scopes, company))
 	c.confine(apply)
+	apply.Env = append(apply.Env, "ORRERY_TOKEN="+c.token)
 	if said, err := apply.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("apply the jobs: %w: %s", err, bytes.TrimSpace(said))
 	}
-	if err := c.runPast(ctx, server); err != nil {
-		return "", fmt.Errorf("run the last nights: %w", err)
-	}
 	return key, nil
-}
-
-// runPast backfills the nightly chain up to its next due time. In the last night, match-payments fails once.
-func (c *cluster) runPast(ctx context.Context, server *client.Client) error {
-	next, err := server.Next(ctx, "export-orders", 1)
-	if err != nil {
-		return err
-	} else if len(next) == 0 {
-		return errors.New("export-orders has no due time")
-	}
-	tonight, err := time.Parse(time.DateOnly, next[0].Date)
-	if err != nil {
-		return err
-	}
-	before := func(days int) string { return tonight.AddDate(0, 0, -days).Format(time.DateOnly) }
-	if err := os.WriteFile(filepath.Join(c.dir, "bank-outage-"+before(1)), nil, 0o600); err != nil {
-		return err
-	}
-	if _, err := server.Backfill(ctx, api.Backfill{
-		Jobs: []string{"export-orders", "fetch-rates"},
-		From: before(nights),
-		To:   before(1),
-	}, false); err != nil {
-		return err
-	}
-	for _, job := range []string{"backup-orders", "stock-sync", "search-index", "clean-sessions"} {
-		if _, err := server.Run(ctx, job); err != nil {
-			return err
-		}
-	}
-	return poll(ctx, func() error {
-		b, err := server.BackfillOf(ctx, "export-orders")
-		if err == nil && (b.Open || b.Waiting+b.Running > 0) {
-			return errors.New("the backfill has not ended")
-		}
-		return err
-	})
 }

@@ -33,6 +33,10 @@ func Run(ctx context.Context, o Options) (err error) {
 		defer printing.Unlock()
 		fmt.Fprintf(o.Out, format+"\n", args...)
 	}
+	now, err := companyTime(time.Now())
+	if err != nil {
+		return fmt.Errorf("start the demo: %w", err)
+	}
 	say("Starting three servers and a worker…")
 	c, err := newCluster(o.Program, say)
 	if err != nil {
@@ -47,11 +51,7 @@ func Run(ctx context.Context, o Options) (err error) {
 
 	starting, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("not ready after %v", startTimeout))
 	defer cancel()
-	var key string
-	if err = c.start(starting); err == nil {
-		say("Running the last %d nights…", nights)
-		key, err = c.openCompany(starting)
-	}
+	key, err := c.open(starting, now)
 	if err != nil {
 		awaitSignal(ctx)
 	}
@@ -65,7 +65,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	defer server.Close()
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(o.Listener) }()
-	say(tour, "http://"+o.Listener.Addr().String(), key, o.Command)
+	say(tour, "http://"+o.Listener.Addr().String(), key, o.Command, now.Location())
 	select {
 	case <-ctx.Done():
 		return nil
@@ -74,13 +74,25 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 }
 
-// tour takes the address, the webhook's key and the command.
+// open starts the cluster while it simulates the past, and opens the company. It returns the key of the webhook.
+func (c *cluster) open(ctx context.Context, now time.Time) (key string, err error) {
+	started := make(chan error, 1)
+	go func() { started <- c.start(ctx) }()
+	c.say("Running the last %d nights…", nights)
+	snapshot, err := past{now: now, dir: c.dir}.snapshot(ctx)
+	if err := errors.Join(err, <-started); err != nil {
+		return "", err
+	}
+	return c.openCompany(ctx, snapshot)
+}
+
+// tour takes the address, the webhook's key, the command and the company's zone.
 const tour = `
 The demo is ready: %[1]s
 
 Things to try:
 
-  1. See the nightly chain, which is promised for 07:00 in Berlin:
+  1. The morning report was promised for 07:00 in %[4]s. See why it is late:
      %[1]s/ui/#/jobs/morning-report
   2. Last night, the bank did not answer. Press Retry, and the chain continues:
      %[1]s/ui/#/jobs/match-payments
@@ -92,6 +104,10 @@ Things to try:
   5. See who holds a lock, and on which days the payroll runs:
      %[3]s resource queue stock-db --addr %[1]s
      %[3]s job next payroll --addr %[1]s
+  6. One of six stores was offline. Retry only that item:
+     %[1]s/ui/#/jobs/restock-stores
+  7. Report a failure of office-backup, a job that runs on another machine:
+     curl %[1]s/ping/5d0c7a52-9b1e-4c36-8f47-2a6e0b3d91c8/fail -d 'disk full'
 
 Ctrl-C stops the demo and removes its files.
 `

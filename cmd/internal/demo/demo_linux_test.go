@@ -220,7 +220,6 @@ func (s *session) startLongJob() {
 func TestTheTour_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	longtest.Avoid(t, "TZ=Europe/Berlin 0 1 * * *", 3*time.Minute) // the nightly chain would add a report
 	s := launch(t, "--port", "0")
 	s.ready()
 	members := get[[]api.Member](s, "/v1/members")
@@ -230,19 +229,19 @@ func TestTheTour_long(t *testing.T) {
 	}
 	s.wantOnlyLoopback()
 
-	reports := s.count("morning-report", "succeeded")
-	failures := len(get[[]api.Execution](s, "/v1/executions?state=failed"))
-	if reports != 6 || failures != 1 {
-		t.Errorf("the history has %d reports and %d failures, want 6 and 1", reports, failures)
+	if scopes := get[[]api.NamedView](s, "/v1/scopes"); len(scopes) != 2 {
+		t.Errorf("want two scopes: %+v", scopes)
 	}
 	chain := get[api.Chain](s, "/v1/jobs/morning-report/chain")
-	if chain.Finish == nil || len(chain.Finish.Unknown) > 0 {
-		t.Errorf("the promised hour has no complete forecast: %+v", chain.Finish)
+	if chain.Finish == nil || len(chain.Finish.Unknown) > 0 || chain.Finish.Culprit != "match-payments" {
+		t.Errorf("want a complete forecast that blames match-payments: %+v", chain.Finish)
 	}
-	s.until("the failure needs attention", func() bool {
-		return strings.Contains(s.orrery("job", "list", "--status", "attention"), "match-payments")
+	s.until("last night needs attention", func() bool {
+		kinds := get[api.Status](s, "/v1/status").AttentionKinds
+		return kinds["late"] == 1 && kinds["failed"] == 2 && kinds["stranded"] > 0
 	})
 	s.orrery("job", "retry", "match-payments")
+	s.orrery("job", "retry", "restock-stores")
 	s.until("the chain is repaired", func() bool {
 		return s.count("morning-report", "succeeded") >= 7 && get[api.Status](s, "/v1/status").Well
 	})
@@ -257,11 +256,18 @@ func TestTheTour_long(t *testing.T) {
 		t.Errorf("the payroll: %s", said)
 	}
 
+	s.send(s.request("POST", s.printed(`(/ping/\S+)`), "disk full"))
+	s.until("the job elsewhere has failed", func() bool { return s.count("office-backup", "failed") == 1 })
+
 	kill := s.printed(`curl -X POST http://[^/]+(\S+)`)
-	foreignPage, foreignName := s.request("POST", kill, ""), s.request("POST", kill, "")
-	foreignPage.Header.Set("Sec-Fetch-Site", "cross-site")
-	foreignName.Host = "example.com"
-	for _, r := range []*http.Request{foreignPage, foreignName, s.request("GET", kill, "")} {
+	refused := []*http.Request{s.request("GET", kill, "")}
+	for _, path := range []string{kill, "/v1/jobs/payroll/run"} {
+		foreignPage, foreignName := s.request("POST", path, ""), s.request("POST", path, "")
+		foreignPage.Header.Set("Sec-Fetch-Site", "cross-site")
+		foreignName.Host = "example.com"
+		refused = append(refused, foreignPage, foreignName)
+	}
+	for _, r := range refused {
 		if status, body := s.send(r); status != http.StatusForbidden && status != http.StatusMethodNotAllowed {
 			t.Fatalf("%s with %v from %s: %d %s", r.Method, r.Header, r.Host, status, body)
 		}

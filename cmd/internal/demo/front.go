@@ -14,6 +14,8 @@ import (
 	"net/url"
 	"sync"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
 )
 
 // header marks the responses of a demo. The pages show their banner if they see it.
@@ -22,21 +24,25 @@ const header = "X-Orrery-Demo"
 // failoverTimeout is how long a request to kill the leader waits for the next one, which takes about a second.
 const failoverTimeout = 30 * time.Second
 
-// newFront returns the server at the demo's address. Its requests end with ctx.
+// newFront returns the server at the demo's address. Callers without credentials act as the admin. Its requests end
+// with ctx.
 func newFront(ctx context.Context, c *cluster) *http.Server {
 	quiet := log.New(io.Discard, "", 0) // browsers abort requests all the time
 	members := &httputil.ReverseProxy{
 		// The Host header stays, because the members check it.
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", c.serving.Load().http
+			if r.In.Header.Get("Authorization") == "" && !auth.HasProof(r.In.Header) {
+				r.Out.Header.Set("Authorization", "Bearer "+c.token)
+			}
 		},
 		Transport:     &http.Transport{DialContext: c.dialAny, DisableCompression: true},
 		FlushInterval: -1,
 		ErrorLog:      quiet,
 	}
-	kill := http.NewCrossOriginProtection().Handler(killHandler(c))
+	kill := killHandler(c)
 	return &http.Server{
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		Handler: withoutForeignPages(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set(header, "true")
 			if r.URL.Path == "/demo/kill-leader" {
 				kill.ServeHTTP(w, r)
@@ -48,6 +54,18 @@ func newFront(ctx context.Context, c *cluster) *http.Server {
 		ReadHeaderTimeout: 10 * time.Second,
 		ErrorLog:          quiet,
 	}
+}
+
+// withoutForeignPages refuses what other sites make a browser send. The members cannot, as they see a valid token.
+func withoutForeignPages(next http.HandlerFunc) http.Handler {
+	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host := (&url.URL{Host: r.Host}).Hostname()
+		if _, err := netip.ParseAddr(host); err != nil && host != "localhost" { // a name that resolves to loopback
+			http.Error(w, "expected the host 127.0.0.1 or localhost", http.StatusForbidden)
+			return
+		}
+		next(w, r)
+	}))
 }
 
 // dialAny connects to the address, or else to the first member that is up.
@@ -63,12 +81,6 @@ func (c *cluster) dialAny(ctx context.Context, network, address string) (net.Con
 func killHandler(c *cluster) http.HandlerFunc {
 	var oneAtATime sync.Mutex // two kills would cost the quorum
 	return func(w http.ResponseWriter, r *http.Request) {
-		host := (&url.URL{Host: r.Host}).Hostname()
-		if _, err := netip.ParseAddr(host); err != nil && host != "localhost" {
-			// A foreign page whose name resolves to loopback.
-			http.Error(w, "expected the host 127.0.0.1 or localhost", http.StatusForbidden)
-			return
-		}
 		if r.Method != http.MethodPost {
 			w.Header().Set("Allow", http.MethodPost)
 			http.Error(w, "expected POST", http.StatusMethodNotAllowed)

@@ -108,6 +108,9 @@ func (m *member) powerOff() {
 func (m *member) Start(order actors.StartProcess) {
 	w, fence := m.world, orrery.Fence(order.Run.GetAttempt().GetFence())
 	result := w.draw(m, order)
+	if w.isRecorded() {
+		result = w.script(order.Run, result)
+	}
 	took := result.Finished.Sub(result.Started)
 	p := &process{run: order.Run, started: w.clock(), leased: order.Leased, parts: partsOf(order.Run.GetExecutor())}
 	p.parts = cmp.Or(int(w.jobs[orrery.UID(order.Run.GetUid())].Uses[orrery.ResourceSlots])*slotParts, p.parts)

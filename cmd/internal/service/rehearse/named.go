@@ -70,7 +70,11 @@ const unlimited = 1 << 50
 func (w *world) writeNamed(all ...*orrerypb.Named) error {
 	for _, n := range all {
 		write := &orrerypb.WriteNamed{Named: n}
-		answer := w.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}})
+		command := &orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}
+		if w.isRecorded() {
+			command.AtNs = wire.Nanos(w.start)
+		}
+		answer := w.apply(command)
 		if answer.GetCode() != "" {
 			return orrery.Invalidf("%s %q: %s", n.GetKind(), n.GetName(), answer.GetText())
 		}

@@ -246,11 +246,7 @@ func (w *world) define(first time.Time) error {
 	w.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})
-	w.apply(&orrerypb.Command{
-		Body: &orrerypb.Command_SetClusterConfig{
-			SetClusterConfig: &orrerypb.SetClusterConfig{Config: wire.FromConfig(config)},
-		},
-	})
+	w.configure(config)
 	if err := w.defineNamed(); err != nil {
 		return err
 	}
@@ -312,7 +308,9 @@ func errBreaksLoad(j *Job) error {
 // put writes a job that is due after a time or, if it is paused then, since the pause began.
 func (w *world) put(j *Job, after time.Time) (*orrerypb.Answer, error) {
 	created, job := cmp.Or(j.Created, w.start), Thin(j.Job)
-	if job.Each.From != "" {
+	if w.isRecorded() {
+		job = j.Job
+	} else if job.Each.From != "" {
 		job.Each = orrery.Each{Shards: max(int(j.Items.GetCount()), 1)}
 	}
 	if pause, paused := w.pauseOf(&job, after); paused && !pause.From.IsZero() {

@@ -12,8 +12,9 @@ import (
 // world is a simulated day: a clock that jumps from timer to timer, and one queue of messages.
 // Only processes, elections and the actors' timers take time.
 type world struct {
-	day  *Rehearsal
-	seed uint64
+	day    *Rehearsal
+	seed   uint64
+	script Script // nil: results are as drawn
 
 	start  time.Time     // of the day
 	now    time.Duration // since start
@@ -52,8 +53,8 @@ func newWorld(day *Rehearsal, seed uint64, start time.Time) *world {
 
 func (w *world) clock() time.Time { return w.start.Add(w.now) }
 
-// run runs the day.
-func (w *world) run(progress func(part float64) bool) *Report {
+// begin starts the members, and plans the faults.
+func (w *world) begin() {
 	for _, m := range w.members {
 		joins := slices.ContainsFunc(w.day.Faults, func(f Fault) bool { return f.Kind == Join && f.Member == m.Name })
 		if joins {
@@ -66,6 +67,11 @@ func (w *world) run(progress func(part float64) bool) *Report {
 	for _, f := range w.day.Faults {
 		w.at(f.At, func() { w.inject(f) })
 	}
+}
+
+// run runs the day.
+func (w *world) run(progress func(part float64) bool) *Report {
+	w.begin()
 	length, nextProgress := w.day.To.Sub(w.start), time.Duration(0)
 	for w.step() {
 		if w.now > length && (w.stats.waiting == 0 || w.now > length+overtime) {
