@@ -21,6 +21,7 @@ type Finish struct {
 	Culprit  string    `json:"culprit,omitempty" doc:"with late: that job"`
 	Path     []string  `json:"path" nullable:"false" doc:"the critical path, which ends with job"`
 	Unknown  []string  `json:"unknown,omitempty" doc:"jobs with fewer than five successes, whose run time counts as 0"`
+	Date     string    `json:"date,omitempty" doc:"the date of the executions that the forecast is about"`
 }
 
 // ChainNode is a job in a chain, and its latest run.
@@ -76,4 +77,7 @@ type ChainCell struct {
 	ExitCode int     `json:"exit_code"`
 	Took     float64 `json:"took,omitempty" doc:"duration in seconds"`
 	Earlier  int     `json:"earlier,omitempty" doc:"number of other executions of the job in this run, such as one that was repaired; skipped ones do not count"`
+
+	Date string    `json:"date,omitempty" doc:"the date that it ran for"`
+	At   time.Time `json:"at,omitzero" doc:"when it ended or, while it runs, when it started"`
 }

@@ -318,6 +318,10 @@ export interface ChainCell {
   took?: number;
   /** number of other executions of the job in this run, such as one that was repaired; skipped ones do not count */
   earlier?: number;
+  /** the date that it ran for */
+  date?: string;
+  /** when it ended or, while it runs, when it started */
+  at?: string;
 }
 
 export interface ChainEdge {
@@ -845,6 +849,8 @@ export interface Finish {
   path: Array<string>;
   /** jobs with fewer than five successes, whose run time counts as 0 */
   unknown?: Array<string>;
+  /** the date of the executions that the forecast is about */
+  date?: string;
 }
 
 export interface Grant {

@@ -253,6 +253,8 @@ func readsLatestStarts(m *member, b *browsertest.Tab) {
 		{"name":"poll","schedule":"@every 2s","wait_for":[{"job":"import","on":"lost"}],"command":"true"}]`, finish))
 	m.run("orders", 5)
 	goTo(b, "jobs/publish")
+	matches(b, ".chain-date", "For") // orders has run for today; until midnight, the promise is for tomorrow
+	browsertest.JS[bool](b, `(document.querySelector(".chain-date button")?.click(), true)`)
 	b.Says("publish must finish by")
 	b.Says(finish)
 	b.Wait(`document.querySelectorAll(".chain .waits").length === 2 && document.querySelectorAll(".chain .start-by").length === 4`)

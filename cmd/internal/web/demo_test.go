@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
@@ -49,30 +48,34 @@ func startDemo(t *testing.T) *member {
 func TestDemo_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	longtest.Avoid(t, "TZ=Europe/Berlin 0 1 * * *", 3*time.Minute) // the nightly chain would add a date
 	m := startDemo(t)
 	b := open(t, m, "jobs/morning-report")
 	b.Says("This is a demo.")
-	b.Says("morning-report must finish by")
+	choose(b, "Time zone for display", "The job’s")
+	matches(b, ".forecast", "morning-report did not finish by 07:00. It is held up by match-payments")
+	matches(b, ".job-head", "It is late. Its last success was")
+	const report = `.chain [data-key="morning-report"]`
+	matches(b, report, "has not run.*start by 06:4")
 	b.Says("1 of 7 dates had a failure")
 	inspect(b, "demo")
+	b.Look(1000, 1800, false)
+	b.PictureOf(".chain-panel", *pictures, "chain")
 
-	b.Press("match-payments")
-	b.Says("the bank answered 503")
+	choose(b, "For which date", browsertest.JS[string](b, `document.querySelector(".chain-date select")[1].text`))
+	matches(b, report, "succeeded.*took 1. min")
+	b.Check("the forecast is for another date", `!document.querySelector(".forecast, .chain .critical")`)
+	inspect(b, "demo-earlier")
+
+	visit(b, "")
+	b.Says("Stranded behind it")
+	inspect(b, "demo-now")
+
+	visit(b, "jobs/match-payments")
+	matches(b, ".job-head", "the bank answered 503")
 	b.Press("Retry match-payments")
 	b.Press("Retry")
 	b.Says("No failure remains")
-
-	b.Press("morning-report")
-	b.Says("Morning report")
-	browsertest.JS[bool](b, `(() => {
-		const choice = document.querySelector(".zone-line select");
-		choice.value = "job";
-		return choice.dispatchEvent(new Event("change"));
-	})()`)
-	b.Wait(drawn + ` && /must finish by .*07:00/.test(document.querySelector(".forecast")?.innerText)`)
-	b.Look(1000, 1500, false)
-	b.PictureOf(".chain-panel", *pictures, "chain")
+	matches(b, report, "succeeded")
 
 	b.Expect("net::ERR_") // after an election during the test, the page's event stream may come from the leader
 	b.Press("Kill the leader")

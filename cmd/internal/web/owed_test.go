@@ -85,6 +85,9 @@ func TestOwedWorkHasItsOwnRows_long(t *testing.T) {
 		inspect(b, "owed-retry-all")
 		b.Press("Retry")
 		b.Says("All is well.")
+		b.Says("Past failures")
+		b.Check("nothing below is red", `!document.querySelector(".now .bad, .periods:not(.calm)")`)
+		inspect(b, "owed-well")
 	}}, {"work that is dismissed meanwhile is not retried", func(m *member, _ *browsertest.Tab) {
 		bill(m, "stark", "wayne")
 		b := openNow(m, "wayne")

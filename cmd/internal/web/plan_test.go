@@ -219,6 +219,8 @@ func readsAChain(t *testing.T, m *member, b *browsertest.Tab) {
 	m.run("fetch", 1)
 	b.Wait(grid + ` === "fetch ✓ ✓, clean ✓ ✕, load ✓ gap"`)
 	b.Says("1 of 2 starts had a failure, in clean.")
+	matches(b, `.chain [data-key="load"] .state`, "has not run")
+	matches(b, ".job-head", "Its last success was")
 	wantUsable(b)
 	browsertest.JS[bool](b, `(document.querySelector(".run-grid .is-failed").click(), true)`)
 	b.Wait(`document.querySelector(".log")?.innerText.includes("disk full")`)

@@ -78,6 +78,7 @@ func addForecast(chain *api.Chain, f *orrerypb.Forecast) {
 		Late:     f.GetLate(),
 		Path:     api.NotNull(f.GetPath()),
 		Unknown:  f.GetUnmeasured(),
+		Date:     orrery.Date(f.GetDate()).String(),
 	}
 	if f.GetLate() {
 		chain.Finish.Culprit = cmp.Or(f.GetPath()...)

@@ -178,7 +178,14 @@ func cellOf(x *orrerypb.ExecutionRecord) api.ChainCell {
 		decides = func(part api.Execution) bool { return !part.Closed() }
 	}
 	part := parts[max(0, slices.IndexFunc(parts, decides))]
-	cell := api.ChainCell{ID: part.ID, State: part.State, Reason: part.Reason, ExitCode: part.ExitCode}
+	cell := api.ChainCell{
+		ID:       part.ID,
+		State:    part.State,
+		Reason:   part.Reason,
+		ExitCode: part.ExitCode,
+		Date:     part.Date,
+		At:       wire.Time(cmp.Or(x.GetClosedNs(), x.GetStartedNs())),
+	}
 	if x.GetStartedNs() != 0 && x.GetClosedNs() != 0 {
 		cell.Took = time.Duration(cmp.Or(x.GetTookNs(), x.GetClosedNs()-x.GetStartedNs())).Seconds()
 	}

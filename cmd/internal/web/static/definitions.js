@@ -30,8 +30,7 @@ const kinds = {
   },
   pause:
     { title: "Pauses", none: "There are no pauses. A pause holds back jobs or members, such as during maintenance." },
-  resource:
-    { title: "Resources", none: "There are no resources. A resource is a lock or a pool that jobs share." },
+  resource: { title: "Resources", none: "There are no resources. A resource is a lock or a pool that jobs share." },
 };
 
 /**

@@ -197,9 +197,7 @@ function morph(old, now) {
     if (old.checked !== now.checked) old.checked = now.checked;
     if (old.value !== now.value && document.activeElement !== old) old.value = now.value;
   }
+  const chosen = now instanceof HTMLSelectElement ? now.value : ""; // before new options move to old
   if (!old.hasAttribute("data-own")) morphChildren(old, now);
-  if (old instanceof HTMLSelectElement && now instanceof HTMLSelectElement && old.value !== now.value
-    && document.activeElement !== old) {
-    old.value = now.value;
-  }
+  if (old instanceof HTMLSelectElement && old.value !== chosen && document.activeElement !== old) old.value = chosen;
 }

@@ -68,7 +68,8 @@ function tag(word) {
 
 /** targetField offers what the user may pause. Among several, only the page's scope is preselected. */
 function targetField() {
-  const scopes = me.scopes.filter((scope) => may("write", scope)).map((scope) => [`scope:${scope}`, `Jobs of ${scope}`]);
+  const scopes =
+    me.scopes.filter((scope) => may("write", scope)).map((scope) => [`scope:${scope}`, `Jobs of ${scope}`]);
   const all = may("write", "*")
     ? [...scopes, ["all", scopes.length ? "Jobs of all scopes" : "Jobs"], ["members", "Members"]]
     : scopes;
@@ -93,8 +94,8 @@ export function planPause() {
   const lasts = segments("Lasts", [...lengths, ["until", "Until…"], ["open", "No end"]]);
   const until =
     h("input", { type: "datetime-local", required: true, value: `${addDays(tonight.slice(0, 10), 1)}T06:00` });
-  const missed = segments(
-    "Missed due times", [["", "Job’s rule"], ["skip", "Skip"], ["once", "Run once"], ["all", "Run all"]]);
+  const missed =
+    segments("Missed due times", [["", "Job’s rule"], ["skip", "Skip"], ["once", "Run once"], ["all", "Run all"]]);
   tags.required = true;
 
   /** asked are the fields that only some answers need. */

@@ -1,15 +1,16 @@
-// Draws a chain: its jobs with their latest outcomes and latest starts, their dependencies, and the critical path.
+// Draws a chain for one date: its jobs with their outcomes and latest starts, their dependencies, and the critical
+// path.
 
 import {h, s} from "../dom.js";
 import {badge, jobAddress, stateLabel, time} from "../parts.js";
-import {instant, when} from "../time.js";
+import {instant, span, when} from "../time.js";
 import {layout} from "./layout.js";
 
-/** @typedef {import("../../api").ChainNode} Node */
-/** @typedef {import("../../api").Chain} Chain */
+/** @typedef {import("./dates.js").Node} Node */
+/** @typedef {import("./dates.js").Graph} Chain */
 
-/** heightOf is the height of a chain's boxes, which have a third line for the latest start. */
-const heightOf = (/** @type {Chain} */ chain) => (chain.finish ? 62 : 46);
+/** high is the height of a box, in pixels: three lines. */
+const high = 62;
 
 /** @type {CanvasRenderingContext2D | null} */
 let ruler = null;
@@ -43,23 +44,33 @@ function truncate(text, font, width) {
   return `${text.slice(0, fits)}…`;
 }
 
-/** @param {Node} node */
-const stateOf = (node) => node.state ?? { success: "succeeded", failed: "failed", "": "untriggered" }[node.status];
+/** gaps has the labels of jobs without an execution. */
+const gaps = /** @type {Record<string, string>} */ ({ absent: "has not run", unknown: "not known" });
+
+/**
+ * moment gives a time, and of its date only the weekday if that is unambiguous.
+ * @param {Date} at
+ */
+function moment(at) {
+  const text = when(at, undefined, false);
+  return Math.abs(at.getTime() - Date.now()) < 6 * 24 * 3600_000 ? text.replace(/ .* /, " ") : text;
+}
 
 /** @param {Node} node */
-function latest(node) {
-  const [sign, word] = stateLabel(stateOf(node));
+function outcome(node) {
+  const [sign, word] = gaps[node.state] ? ["·", gaps[node.state]] : stateLabel(node.state);
   const at = instant(node.at);
-  return `${sign} ${word}${at ? ` ${when(at, undefined, false)}` : ""}${node.disabled ? ", disabled" : ""}`;
+  return `${sign} ${word}${at ? ` ${moment(at)}` : ""}${node.disabled ? ", disabled" : ""}`;
 }
 
 /**
- * startBy gives the latest start, and of its date only the weekday.
+ * timing gives the latest start, or else the duration.
  * @param {Node} node
  */
-function startBy(node) {
+function timing(node) {
   const at = instant(node.latest_start);
-  return at ? `start by ${when(at, undefined, false).replace(/ .* /, " ")}` : "";
+  if (at) return `start by ${moment(at)}`;
+  return node.took ? `took ${span(node.took)}` : "";
 }
 
 /** @param {import("../../api").ChainEdge} edge */
@@ -91,12 +102,11 @@ function needs(chain, name) {
  * @param {{down: boolean, scale: number}} o scale 0: fit the available space; -1: the same, but keep it readable
  */
 export function picture(chain, job, {down, scale}) {
-  const high = heightOf(chain);
   const path = chain.finish?.path ?? [];
   const widest = Math.max(
     ...chain.nodes.map(
       (node) =>
-        Math.max(textWidth(node.name, "600 13px"), textWidth(latest(node), "12px"), textWidth(startBy(node), "12px"))),
+        Math.max(textWidth(node.name, "600 13px"), textWidth(outcome(node), "12px"), textWidth(timing(node), "12px"))),
     0);
   const width = Math.min(down ? 160 : 230, Math.max(110, Math.ceil(widest) + 26));
   const between = chain.edges.some(edgeLabel) ? 96 : 64; // a condition is written on its line
@@ -165,17 +175,16 @@ function curve(points, down) {
  * @param {boolean} down
  */
 function box(chain, node, here, [x, y], width, down) {
-  const high = heightOf(chain);
   const after = needs(chain, node.name);
   const any =
     chain.join?.[node.name] === "any" && chain.edges.filter((edge) => edge.to === node.name && !edge.waits).length > 1;
-  const state = latest(node);
+  const state = outcome(node);
   return s("a", {
     href: jobAddress(node.name),
-    class: `job is-${stateOf(node)} ${node.disabled ? "off" : ""} ${node.critical ? "critical" : ""}`,
+    class: `job is-${node.state} ${node.disabled ? "off" : ""} ${node.critical ? "critical" : ""}`,
     "aria-current": here ? "true" : null,
     "data-key": node.name,
-    "aria-label": [node.name, state.slice(2), startBy(node), after].filter(Boolean).join(", "),
+    "aria-label": [node.name, state.slice(2), timing(node), after].filter(Boolean).join(", "),
     transform: `translate(${x} ${y})`,
   },
     s("title", null, [node.name, state, after || node.schedule_text].filter(Boolean).join("\n")),
@@ -183,7 +192,7 @@ function box(chain, node, here, [x, y], width, down) {
     s("rect", { class: "mark", x: 6, y: 9, width: 3, height: high - 18, rx: 1.5 }),
     s("text", { class: "name", x: 16, y: 19 }, truncate(node.name, "600 13px", width - 24)),
     s("text", { class: "state", x: 16, y: 36 }, truncate(state, "12px", width - 24)),
-    node.latest_start && s("text", { class: "start-by", x: 16, y: 52 }, truncate(startBy(node), "12px", width - 24)),
+    timing(node) && s("text", { class: "start-by", x: 16, y: 52 }, truncate(timing(node), "12px", width - 24)),
     any
       && s("g", { class: "any", transform: down ? `translate(${width / 2} 0)` : `translate(0 ${high / 2})` },
         s("rect", { x: -14, y: -8, width: 28, height: 16, rx: 8 }),
@@ -204,7 +213,7 @@ export function list(chain, job) {
     nodes.map(
       (node) => h("li", { "data-key": node.name, "data-row": true },
         h("a", { href: jobAddress(node.name), "aria-current": node.name === job ? "true" : null }, node.name),
-        badge(stateOf(node)), node.at && h("span", { class: "soft" }, time(node.at)),
+        badge(node.state, gaps[node.state]), node.at && h("span", { class: "soft" }, time(node.at)),
         h("span", { class: "why" },
-          [needs(chain, node.name) || node.schedule_text, startBy(node)].filter(Boolean).join(" · ")))));
+          [needs(chain, node.name) || node.schedule_text, timing(node)].filter(Boolean).join(" · ")))));
 }

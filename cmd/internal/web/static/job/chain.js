@@ -1,8 +1,9 @@
 // A job's chain on its page: a zoomable graph or a list, and a grid of runs with a row for each job.
 
 import {get, jobPath} from "../api.js";
+import {choices, choose, graphOf, isForgotten} from "../chain/dates.js";
 import {list, picture} from "../chain/graph.js";
-import {h} from "../dom.js";
+import {h, show} from "../dom.js";
 import {panel} from "../panel.js";
 import {empty, executionAddress, jobAddress, reasonText, stateLabel, time} from "../parts.js";
 import {clock, dateName, day, plural, span, when, zone} from "../time.js";
@@ -17,8 +18,13 @@ export function chain(page, name) {
   let scale = -1;
   let asList = false;
   let centred = false;
-  /** @type {HTMLElement | undefined} is only made for a job that has a chain */
-  let runs;
+  let wanted = "";
+  const history = h("section", { class: "panel framed chain-runs", hidden: true });
+  /** @param {string} key */
+  function turnTo(key) {
+    wanted = key;
+    part.redraw();
+  }
   /** @param {import("../live.js").Digest} digest */
   const concerns = (digest) =>
     digest.more || digest.jobs.length > 0 || digest.executions.some((x) => names.has(x.job_name));
@@ -28,7 +34,7 @@ export function chain(page, name) {
     signal: page.signal,
     class: "chain-panel",
     when: concerns,
-    load: (signal) => get(jobPath(name, "/chain"), null, signal),
+    load: (signal) => load(name, signal),
     tools: () => [!asList &&
         [
           zoom("−", "Smaller", () => larger(1 / 1.25)), zoom("+", "Larger", () => larger(1.25)),
@@ -43,22 +49,30 @@ export function chain(page, name) {
         }
       },
         "List")],
-    view: (/** @type {import("../chain/graph.js").Chain} */ all) => {
+    view: (/** @type {Loaded} */ { all, past }) => {
       names = new Set(all.nodes.map((node) => node.name));
-      part.node.hidden = all.nodes.length < 2 && !all.finish;
-      if (all.edges.length > 0) runs ??= node.appendChild(chainRuns(page, name, concerns).node);
-      if (runs) runs.hidden = all.edges.length === 0;
+      part.node.hidden = isAlone(all);
+      history.hidden = all.edges.length === 0;
+      show(history, h("header", null, h("h2", null, "History of the chain")),
+        h("div", { class: "body" }, chainHistory(past, name)));
       if (!centred) requestAnimationFrame(centre);
+      const offered = choices(all, past);
+      const choice = choose(offered, wanted, all);
+      const graph = graphOf(all, past, choice);
       return [
-        all.finish && forecast(all.finish),
-        asList ? list(all, name)
-               : h("div", { class: "scroll", tabindex: -1 }, picture(all, name, { down: narrow.matches, scale })),
+        choice
+          && h("div", { class: "chain-date" }, dateField(offered, choice, turnTo),
+            all.finish && !graph.finish && otherForecast(all.finish, turnTo)),
+        graph.finish && forecast(graph.finish),
+        asList ? list(graph, name)
+               : h("div", { class: "scroll", tabindex: -1 }, picture(graph, name, { down: narrow.matches, scale })),
+        past.cut && h("p", { class: "soft" }, `Outcomes are shown for the nearest ${plural(past.jobs.length, "job")}.`),
         all.cut
           && h("p", { class: "soft" }, `These are the nearest ${plural(all.nodes.length, "job")}; there are more.`)
       ];
     },
   });
-  const node = h("div", null, part.node);
+  const node = h("div", null, part.node, history);
   let names = new Set([name]);
   part.node.hidden = true;
   /** @param {string} text @param {string} title @param {() => number} to */
@@ -89,48 +103,78 @@ export function chain(page, name) {
   return { node };
 }
 
+/** @typedef {{all: import("../../api").Chain, past: Grid}} Loaded */
+
+/** @param {import("../../api").Chain} all */
+const isAlone = (all) => all.nodes.length < 2 && !all.finish;
+
+/**
+ * load reads a job's chain and, if it has one, its history.
+ * @param {string} name
+ * @param {AbortSignal} signal
+ * @returns {Promise<Loaded>}
+ */
+async function load(name, signal) {
+  const all = await get(jobPath(name, "/chain"), null, signal);
+  if (isAlone(all)) return { all, past: { jobs: [], runs: [], cut: false } };
+  return { all, past: await get(jobPath(name, "/chain/runs"), null, signal) };
+}
+
+/**
+ * dateField names the date of the graph, and offers the others.
+ * @param {import("../chain/dates.js").Choice[]} offered
+ * @param {import("../chain/dates.js").Choice} choice
+ * @param {(key: string) => void} turnTo
+ */
+function dateField(offered, choice, turnTo) {
+  const options =
+    offered.map(({ key, label }) => h("option", { value: key, "data-key": key, selected: key === choice.key }, label));
+  const onchange = (/** @type {any} */ event) => turnTo(event.target.value);
+  return h("label", null, "For", h("select", { "aria-label": "For which date", value: choice.key, onchange }, options));
+}
+
+/**
+ * otherForecast leads to a forecast that is for another date than the graph.
+ * @param {import("../../api").Finish} finish
+ * @param {(date: string) => void} turnTo
+ */
+function otherForecast({ date, late }, turnTo) {
+  if (!date) return null;
+  const label = late ? `${dateName(date)} is late` : `Forecast for ${dateName(date)}`;
+  return h("button", { class: "small", onclick: () => turnTo(date) }, label);
+}
+
 /**
  * forecast says whether a chain will finish in time, and what that depends on.
  * @param {import("../../api").Finish} finish
  */
 function forecast({ job, by, expected, late, culprit, path = [], unknown = [] }) {
+  const missed = Date.parse(by) < Date.now() ? " did not finish by " : " will not finish by ";
   return h("div", { class: "forecast" },
     h("p", null,
-      h("b", { class: late ? "bad" : null }, job, late ? " will not finish by " : " must finish by ",
-        time(by, { seconds: false }), "."),
-      " Expected end: ", time(expected, { seconds: false }),
-      late && culprit && [", held up by ", h("a", { href: jobAddress(culprit) }, culprit)], "."),
+      h("b", { class: late ? "bad" : null }, job, late ? missed : " must finish by ", time(by, { seconds: false }),
+        "."),
+      expected && [" Expected end: ", time(expected, { seconds: false }), "."],
+      late && culprit && culprit !== job &&
+        [" It is held up by ", h("a", { href: jobAddress(culprit) }, culprit), "."]),
     path.length > 1 && h("p", { class: "soft" }, `Critical path: ${path.join(" → ")}`),
     unknown.length > 0
-      && h("p", { class: "soft" },
-        `Counted as taking no time until they have succeeded five times: ${unknown.join(", ")}`));
+      && h("p", { class: "soft" }, `These count as 0 s until they have succeeded five times: ${unknown.join(", ")}`));
 }
 
 /**
- * chainRuns is the grid of the latest runs.
- * @param {import("../navigation.js").Page} page
+ * chainHistory is the grid with its summary and legend.
+ * @param {Grid} all
  * @param {string} name
- * @param {(digest: import("../live.js").Digest) => boolean} when
  */
-function chainRuns(page, name, when) {
-  /** @type {ReturnType<typeof panel>} */
-  const part = panel({
-    title: "History of the chain",
-    signal: page.signal,
-    class: "chain-runs",
-    when,
-    load: (signal) => get(jobPath(name, "/chain/runs"), null, signal),
-    view: (/** @type {Grid} */ all) => {
-      if (all.runs.length === 0) return empty("The chain has not run yet.");
-      return [
-        h("p", null, summary(all)), h("div", { class: "scroll", tabindex: -1 }, grid(all, name, zone.of())),
-        h("p", { class: "soft below" }, legend(),
-          all.by_date && h("span", null, "Each cell is the latest execution for its date."),
-          all.cut && `These are the nearest ${plural(all.jobs.length, "job")}.`)
-      ];
-    },
-  });
-  return part;
+function chainHistory(all, name) {
+  if (all.runs.length === 0) return empty("The chain has not run yet.");
+  return [
+    h("p", null, summary(all)), h("div", { class: "scroll", tabindex: -1 }, grid(all, name, zone.of())),
+    h("p", { class: "soft below" }, legend(),
+      all.by_date && h("span", null, "Each cell is the latest execution for its date."),
+      all.cut && `These are the nearest ${plural(all.jobs.length, "job")}.`)
+  ];
 }
 
 /** @typedef {import("../../api").ChainRuns} Grid */
@@ -215,7 +259,7 @@ export function grid(all, job, inZone) {
 function cell(row, run, of) {
   const x = run.executions[row.name];
   if (!x) {
-    const unknown = Date.parse(run.at) < Date.parse(row.since ?? "");
+    const unknown = isForgotten(row, run);
     return h("span", {
       class: unknown ? "unknown" : "gap",
       role: "img",

@@ -27,7 +27,7 @@ import {
   time
 } from "../parts.js";
 import {isRedacted} from "../markers.js";
-import {instant, schedule, shortDuration} from "../time.js";
+import {dateName, instant, schedule, shortDuration} from "../time.js";
 import {addresses} from "./addresses.js";
 import {attentionNotices} from "./attention.js";
 import {describeFanOut} from "./items.js";
@@ -142,13 +142,17 @@ function sentence({ job, runs, isCut, last, failing, attention }) {
   const failed = ended.filter(isBad).length;
   const latest = ended[0];
   const waits = last && ["queued", "backoff"].includes(last.state) ? last.waits_for ?? reasonText(last) : "";
-  const words = /** @type {Record<string, string>} */ (
-    { succeeded: "Succeeded ", failed: "Failed ", lost: "Lost ", cancelled: "Cancelled " });
+  const isBehind = attention.some((a) => ["late", "stranded", "missed"].includes(a.kind) || a.job !== job.name);
+  const succeeded = isBehind ? "Its last success was " : "Succeeded ";
+  const isDated = job.for_date || job.parent_job || job.needs?.length || job.wait_for?.length;
+  const date = isDated && runs.find((x) => String(x.group) === latest?.id)?.date;
+  const words =
+    /** @type {Record<string, string>} */ ({ succeeded, failed: "Failed ", lost: "Lost ", cancelled: "Cancelled " });
   const good = latest?.state === "succeeded" && attention.length === 0 ? "good" : null;
   const how = latest && [
     h("span", { class: isBad(latest) ? "bad" : good }, words[latest.state] ?? latest.state,
       time(latest.at, { ago: true })),
-    isBad(latest) && latest.why && `: ${latest.why}`
+    date ? ` (for ${dateName(date)})` : null, isBad(latest) && latest.why && `: ${latest.why}`
   ];
   const said = latest && isBad(latest) ? "failed" : ""; // by how
   const trouble = attention.find((a) => a.job === job.name && !a.acknowledged && a.kind !== said);

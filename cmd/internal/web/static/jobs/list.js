@@ -239,9 +239,7 @@ function next(job) {
 
 const example = `name: hello
 schedule: "@every 1m"
-executor: shell
-executor_config:
-  command: echo hello from $(hostname)
+command: echo hello from $(hostname)
   shell: "true"
 `;
 

@@ -22,18 +22,19 @@ export function direction(now, before) {
 /**
  * trend is the content of the panel; null if nothing failed in the last hour.
  * @param {Overview} o
+ * @param {boolean} calm nothing needs attention, so the failures are no alarm
  */
-export function trend({failures = [], last_hour: hour}) {
+export function trend({failures = [], last_hour: hour}, calm) {
   const most = Math.max(0, ...failures.map((period) => period.count));
   if (most === 0) return null;
   const [before, now] = failures.slice(-2).map((period) => period.count);
-  const [words, kind] = direction(now, before);
+  const [words, kind] = calm ? ["Past failures", ""] : direction(now, before);
   return [
     h("div", null, h("h2", { class: kind }, words),
       h("p", { class: "soft" }, h("span", null, `${plural(now, "failure")} in the last 10 minutes,`), " ",
         h("span", null, `${before ? digits(before) : "none"} in the 10 before.`)),
       hour.cut && h("p", { class: "soft" }, "Counts from before the leader’s restart may be too low.")),
-    h("div", { class: "periods", role: "group", "aria-label": "Failures by ten minutes" },
+    h("div", { class: calm ? "periods calm" : "periods", role: "group", "aria-label": "Failures by ten minutes" },
       failures.map(({ from, to, count }) => {
         const [begins, ends] = [from, to].map((at) => clock(new Date(at), zone.of(), false));
         const caption = `${plural(count, "failure")} from ${begins} to ${ends}`;

@@ -29,17 +29,18 @@ export function open(page) {
   watch(() => {
     if (page.signal.aborted) return;
     const { overview, error } = cluster;
+    let calm = false;
     if (overview && !error) {
-      drawVerdict(verdict, overview);
+      calm = drawVerdict(verdict, overview);
     } else {
       show(verdict,
         h("h1", { class: "soft", "aria-busy": error ? null : "true" }, error ? unknownSince() : "Checking…"),
         overview && h("p", { class: "soft" }, "Below is what was known then."));
     }
-    show(course, overview && trend(overview));
+    show(course, overview && trend(overview, calm));
     course.hidden = !course.firstChild;
     attention.update(overview);
-    show(figures, overview && !overview.jobs_unknown && counts(overview));
+    show(figures, overview && !overview.jobs_unknown && counts(overview, calm));
   }, page.signal);
 
   const changed = (/** @type {import("../live.js").Digest} */ digest) => digest.more || digest.executions.length > 0;
@@ -102,6 +103,7 @@ export function open(page) {
  * drawVerdict says in one sentence whether all is well.
  * @param {Element} node
  * @param {Overview} o
+ * @returns {boolean} nothing needs attention, so nothing below may be red
  */
 function drawVerdict(node, o) {
   const counted = Object.keys(kinds).flatMap((kind) => {
@@ -126,7 +128,7 @@ function drawVerdict(node, o) {
       .map(String);
   const sentence = parts.length > 1 ? `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` : parts[0] ?? "";
   const problems = others(o);
-  const minor = problems.length === 1 ? "One thing needs attention." : "Some things need attention.";
+  const minor = problems.length === 1 ? "One thing needs attention." : `${problems.length} things need attention.`;
   const onlyAsks = parts.length === 1 && counted.length === 1 && o.attention_kinds?.approval;
   const alarm = onlyAsks ? "amber" : "bad";
   const calm = o.all_acknowledged || known.size ? "Nothing new needs attention." : "All is well.";
@@ -147,17 +149,19 @@ function drawVerdict(node, o) {
     o.jobs === 0 && !o.jobs_unknown
       && h("p", null, "There are no jobs yet. ", h("a", { href: "#/jobs" }, "Get started")),
     problemList(o));
+  return kind === "good";
 }
 
 /**
  * counts are the figures of the overview, each a link to what it counts.
  * @param {Overview} o
+ * @param {boolean} calm
  */
-function counts(o) {
+function counts(o, calm) {
   const hour = new Date(Date.now() - 3600_000).toISOString().slice(0, 16) + "Z";
   /** @param {number} n @param {string} text @param {string} address @param {string} [kind] */
-  const figure = (n, text, address, kind) =>
-    h("a", { class: `figure ${n ? kind ?? "" : ""}`, href: address }, h("b", null, digits(n)), h("span", null, text));
+  const figure = (n, text, address, kind) => h("a", { class: `figure ${n && !calm ? kind ?? "" : ""}`, href: address },
+    h("b", null, digits(n)), h("span", null, text));
   return [
     figure(o.running, "running", "#/executions?state=running"),
     figure(o.waiting + o.retrying, "waiting", "#/executions?state=queued,backoff"),

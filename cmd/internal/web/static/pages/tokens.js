@@ -57,8 +57,9 @@ export const open = (page) => section(page, {
   about: () => ["A token gives a program one role in one scope. ",
     !me.tokens
       ? "The API is still open without one. To require tokens, add an admin’s token to the members’ configuration."
-      : me.way === "token" ? "Your token cannot create others: log in as a person, or with a token of the configuration."
-                           : "Those in the members’ configuration are not listed."],
+      : me.way === "token"
+      ? "Your token cannot create others: log in as a person, or with a token of the configuration."
+      : "Those in the members’ configuration are not listed."],
   none: "There are no tokens.",
   create: (refresh) =>
     me.tokens && me.way !== "token" && action({label: "New token", role: "admin", act: () => create(refresh)}),
