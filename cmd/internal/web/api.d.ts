@@ -112,6 +112,8 @@ export interface Attempt {
   exit_code: number;
   /** the result arrived after the attempt was declared lost, and was ignored */
   late?: boolean;
+  /** absent unless it ran a command, and its member saw that end */
+  cost?: Cost | null;
 }
 
 export interface Attention {
@@ -474,6 +476,15 @@ export interface Comparison {
   kept?: Array<string>;
 }
 
+export interface Cost {
+  /** user and system time of all processes */
+  cpu_seconds: number;
+  /** peak resident size of the largest process */
+  memory_bytes: number;
+  /** the processes were too small to measure, and memory_bytes is an upper bound */
+  memory_at_most?: boolean;
+}
+
 export interface Crowd {
   /** absent if the schedule is never due */
   at?: string;
@@ -773,6 +784,8 @@ export interface Execution {
   completes?: boolean;
   /** absent unless it has asked for one */
   approval?: Approval | null;
+  /** of all ended attempts, and of all items if it stands for them; absent if none was measured */
+  cost?: Cost | null;
 }
 
 export interface ExecutionDigest {
@@ -1393,6 +1406,8 @@ export interface Overview {
   warnings?: Array<string>;
   /** source of this status: the leader, if reachable */
   member: string;
+  /** number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several */
+  all_problems?: number;
   /** what each problem is about, in the same order; older releases send none */
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
   /** the problems that do not repeat attention */
@@ -2027,6 +2042,8 @@ export interface Status {
   warnings?: Array<string>;
   /** source of this status: the leader, if reachable */
   member: string;
+  /** number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several */
+  all_problems?: number;
   /** what each problem is about, in the same order; older releases send none */
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
   /** the problems that do not repeat attention */
