@@ -327,6 +327,9 @@ func jobVersionsCommand() *cobra.Command {
 			func(all []api.Version) printer.Table {
 				t := printer.Table{Columns: []string{"VERSION", "WRITTEN", "BY", "CHANGED"}}
 				for _, v := range all {
+					if shownKeys(cmd) == api.KeysOrrery && v.ChangedKeys != nil {
+						v.Changed = v.ChangedKeys
+					}
 					t.Add(v.Version, v.Written, orDash(v.By), orDash(strings.Join(v.Changed, ",")))
 				}
 				return t
@@ -338,7 +341,7 @@ func jobVersionsCommand() *cobra.Command {
 }
 
 func jobDiffCommand() *cobra.Command {
-	return withClient(&cobra.Command{
+	cmd := withClient(&cobra.Command{
 		Use:   "diff NAME [FROM [TO]]",
 		Short: "Show what changed between two versions of a job",
 		Long: "Show what changed between two versions of a job: the latest two, or FROM and TO. `job versions`\n" +
@@ -360,13 +363,16 @@ func jobDiffCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		changes, err := diffYAML(versionLabel(from), from.Job.Definition(), versionLabel(to), to.Job.Definition())
+		keys := shownKeys(cmd)
+		changes, err := diffYAML(versionLabel(from), keys.Job(from.Job), versionLabel(to), keys.Job(to.Job))
 		if err != nil {
 			return err
 		}
 		_, err = cmd.OutOrStdout().Write(changes)
 		return err
 	})
+	addKeysFlag(cmd)
+	return cmd
 }
 
 // diffYAML returns the difference between two definitions, or nothing if they are equal.

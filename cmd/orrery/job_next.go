@@ -234,7 +234,8 @@ func jobValidateCommand() *cobra.Command {
 			}
 			for i, v := range checked {
 				checked[i].Warnings = append(v.Warnings, notInherited(jobs[i], jobEnv)...)
-				printWarnings(cmd.ErrOrStderr(), "job", v.Name, checked[i].Warnings)
+				reword := func(warning string) string { return all.jobs[i].Reword(warning).Message }
+				printWarnings(cmd.ErrOrStderr(), "job", v.Name, namesOf(checked[i].Warnings, reword))
 			}
 			return show(cmd, s, func(context.Context) ([]validJob, error) { return checked, nil }, validatedTable)
 		},
@@ -288,7 +289,9 @@ func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, 
 		d := &defined.jobs[i]
 		v := validJob{
 			Name: job.Name, ScheduleText: api.DescribeSchedule(job, cfg, now), Next: []time.Time{},
-			Warnings: slices.Concat(d.Warnings(), d.Job.Warnings(job, cfg, now), api.ChainWarnings(job, cfg, now, find)),
+			Warnings: slices.Concat(
+				d.Warnings(), d.RespellAll(d.Job.Warnings(job, cfg, now)), api.ChainWarnings(job, cfg, now, find),
+			),
 		}
 		for _, other := range defined.others {
 			if name := other.Named.Resource; job.Uses[name] > 0 && api.StartsEverywhere(job, cfg) {

@@ -43,6 +43,7 @@ var tools = []tool{
 	{
 		name:    "job",
 		command: "job export",
+		flags:   "keys",
 		job:     "name of the job",
 		needs:   "job",
 		narrow:  "the user can print all of it with orrery job export",
@@ -96,7 +97,7 @@ var tools = []tool{
 	{
 		name:    "plan",
 		command: "job plan --diff",
-		flags:   "scope prune",
+		flags:   "scope prune keys",
 		stdin:   "file",
 		needs:   "definitions",
 		narrow:  "send fewer definitions",

@@ -78,7 +78,7 @@ func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
 	)
 	f.StringVar(&r.scope, "scope", "", "report only the jobs of this scope; the others still take slots and resources")
 	f.BoolVar(&r.suggesting, "suggest", false, "print definitions with better start times for jobs that may be moved")
-	f.StringArrayVar(&r.moves, "move", nil, "with --suggest: how much later jobs may start, such as 'backup-*=1h'; repeatable (default: orrery/move in their metadata)")
+	f.StringArrayVar(&r.moves, "move", nil, "with --suggest: how much later jobs may start, such as 'backup-*=1h'; repeatable (default: orrery/move in their labels)")
 	f.BoolVar(&r.source.check, "check", false, "rehearse a past day, and list the runs that differed from the forecast")
 	f.BoolVar(&r.source.score, "score", false, "rehearse a past day, and report the forecast's accuracy")
 	f.Float64Var(&r.agree, "agree", 0, "with --check or --score: exit with 1 if less than this `percentage` of the runs matched the forecast to within --late")
