@@ -34,6 +34,7 @@ type BackfillJob struct {
 
 	FailedDates []string `json:"failed_dates,omitempty" doc:"dates on which a run failed, or was lost, cancelled or skipped"`
 	Jobs        []string `json:"jobs,omitempty" doc:"all jobs of the backfill, with those that run after the named ones"`
+	FailedJobs  []string `json:"failed_jobs,omitempty" doc:"those of the jobs that have failed_dates"`
 	Open        bool     `json:"open,omitempty" doc:"runs of any of those jobs are still to end"`
 	Repairs     int      `json:"repairs,omitempty" doc:"of total, the repairs of earlier executions; only in the response to a start"`
 }

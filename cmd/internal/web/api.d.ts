@@ -225,6 +225,8 @@ export interface BackfillJob {
   failed_dates?: Array<string>;
   /** all jobs of the backfill, with those that run after the named ones */
   jobs?: Array<string>;
+  /** those of the jobs that have failed_dates */
+  failed_jobs?: Array<string>;
   /** runs of any of those jobs are still to end */
   open?: boolean;
   /** of total, the repairs of earlier executions; only in the response to a start */

@@ -23,6 +23,10 @@ func TestTheFailedDatesOfABackfillAreFoundAndRepaired_long(t *testing.T) {
 	b.Press("Not repaired")
 	b.Says("3 unrepaired failures")
 	b.Picture(*pictures, "history-unrepaired")
+	b.Look(390, 800, false)
+	b.Wait(`document.documentElement.scrollWidth <= 390`)
+	b.Picture(*pictures, "history-unrepaired-phone")
+	b.Look(1280, 800, false)
 	m.ask("POST", "v1/jobs/check/dismiss", `{"date":"2024-03-04"}`)
 	b.Says("2 unrepaired failures")
 

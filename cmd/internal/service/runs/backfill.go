@@ -270,6 +270,9 @@ func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
 	p.Open = b.GetOpen() > 0
 	for _, j := range b.GetJobs() {
 		p.Jobs = append(p.Jobs, j.GetName())
+		if len(j.GetFailedDates()) > 0 {
+			p.FailedJobs = append(p.FailedJobs, j.GetName())
+		}
 		if j.GetName() != p.Job {
 			continue
 		}

@@ -1,6 +1,6 @@
 // The dates that a job's latest backfill has left undone.
 
-import {get, jobPath} from "../api.js";
+import {get, jobPath, Problem} from "../api.js";
 import {h} from "../dom.js";
 import {action} from "../parts.js";
 import {plural} from "../time.js";
@@ -19,14 +19,25 @@ const named = 12;
  * @returns {Promise<Attention[]>}
  */
 export async function loadFailedDates(backfill, signal) {
-  if (!backfill.id || backfill.open) return [];
-  /** @type {Attention[]} */
-  const all = await get("v1/attention", { job: backfill.job }, signal);
-  const entries = all.filter(({ job, cure }) => cure.action === "retry" && backfill.jobs?.includes(job));
-  const jobs = [...new Set(entries.map(({ job }) => job))];
-  /** @type {Backfill[]} */
-  const shares = await Promise.all(jobs.map((job) => get(jobPath(job, "/backfill"), null, signal)));
-  return entries.filter(({ job, date = "" }) => shares[jobs.indexOf(job)].failed_dates?.includes(date));
+  const jobs = backfill.open ? [] : backfill.failed_jobs ?? [];
+  return (await Promise.all(jobs.map((job) => loadShare(job, signal)))).flat();
+}
+
+/**
+ * loadShare is loadFailedDates for one job, which may have been deleted since.
+ * @param {string} job
+ * @param {AbortSignal} signal
+ */
+async function loadShare(job, signal) {
+  try {
+    /** @type {[Backfill, Attention[]]} */
+    const [share, entries] =
+      await Promise.all([get(jobPath(job, "/backfill"), null, signal), get("v1/attention", { job }, signal)]);
+    return entries.filter(({ cure, date = "" }) => cure.action === "retry" && share.failed_dates?.includes(date));
+  } catch (error) {
+    if (error instanceof Problem && error.status === 404) return [];
+    throw error;
+  }
 }
 
 /**
