@@ -73,7 +73,7 @@ type Job struct {
 	History          *int                         `json:"history,omitzero"`            // number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age
 	Notify           *Notify                      `json:"notify,omitzero"`             // webhooks of the job, and when to send notifications
 	Compat           string                       `json:"compat,omitzero"`             // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
-	Rules            int                          `json:"rules,omitzero"`              // the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed
+	Rules            int                          `json:"rules,omitzero"`              // number of the rules by which the definition is read; the current ones are 8. Shown only if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed
 	Legacy           bool                         `json:"legacy,omitzero"`             // the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference
 	Command          string                       `json:"command,omitzero"`            // command or script to run on the member
 	MemberOf         string                       `json:"member_of,omitzero"`          // a job in needs: run on the member on which that job has run

@@ -86,7 +86,7 @@ type Job struct {
 	History       CountOrDefault    `json:"history,omitempty" doc:"number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age"`
 	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
 	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`
-	Rules         int               `json:"rules,omitempty" minimum:"0" maximum:"8" doc:"the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed"`
+	Rules         int               `json:"rules,omitempty" minimum:"0" maximum:"8" doc:"number of the rules by which the definition is read; the current ones are 8. Shown only if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed"`
 	Legacy        bool              `json:"legacy,omitempty" doc:"the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference"`
 	Command       string            `json:"command,omitempty" writeOnly:"true" doc:"command or script to run on the member"`
 

@@ -14,7 +14,7 @@ type Pipeline struct {
 	Issuer   string            `json:"issuer" doc:"of the ID tokens, such as https://token.actions.githubusercontent.com or https://gitlab.com"`
 	Audience string            `json:"audience" doc:"that the ID tokens must be for: the address of this cluster"`
 	Claims   map[string]string `json:"claims" doc:"that the ID tokens must have, including repository, repository_id, project_path or project_id. Other values may end with *"`
-	Role     string            `json:"role" enum:"read,run,write,admin" doc:"of the runs in this scope"`
+	Role     string            `json:"role" enum:"read,run,write,admin" doc:"that the pipeline has in this scope"`
 }
 
 func toPipelines(all []Pipeline) (converted []orrery.Pipeline, invalid error) {

@@ -1073,7 +1073,7 @@ export interface Job {
   notify?: Notify | null;
   /** dkron: behave like Dkron where the two differ. Default: the cluster's setting */
   compat?: "none" | "dkron";
-  /** the release whose rules the job follows: 8 for this one, 7 for 1.1.0, 6 for 1.0.0, 5 for earlier ones. Shown if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed */
+  /** number of the rules by which the definition is read; the current ones are 8. Shown only if they are older and that makes a difference. Default: a stored job keeps its rules until it is changed */
   rules?: number;
   /** the options mean what they did before release 1.0.0. Set on jobs that were stored then, if it makes a difference */
   legacy?: boolean;
@@ -1539,7 +1539,7 @@ export interface Pipeline {
   audience: string;
   /** that the ID tokens must have, including repository, repository_id, project_path or project_id. Other values may end with * */
   claims: Record<string, string>;
-  /** of the runs in this scope */
+  /** that the pipeline has in this scope */
   role: "read" | "run" | "write" | "admin";
 }
 

@@ -28,7 +28,9 @@ func open(t *testing.T, m *member, path string) *browsertest.Tab {
 func TestFromAMistakeToAJobThatWorks_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	b := open(t, start(t), "new")
+	b := open(t, start(t), "jobs")
+	b.Press("Open it in the editor")
+	b.Says("Creates hello") // the example is valid
 	const job = "name: report\nschedule: %s\ntimezone: Europe/Berlin\nexecutor: shell\ncommand: |\n  echo begun; sleep 1; echo counted; %s\n"
 	b.Fill("Definition", fmt.Sprintf(job, "0 61 2 28 3 * 2100", "exit 3"))
 	b.Says("61")
@@ -50,7 +52,7 @@ func TestFromAMistakeToAJobThatWorks_long(t *testing.T) {
 	b.Press("Edit")
 	b.Wait(`document.querySelector("textarea")`)
 	b.Fill("Definition", fmt.Sprintf(job, "30 2 28 3 *", "echo all is there"))
-	b.Says("Changes 1 field of report")
+	b.Says("Changes 2 fields of report")
 	b.Check("the change has the key that was written", `/^command$/m.test(document.querySelector(".effect").innerText)`)
 	b.Press("Save")
 	b.Press("Run now")

@@ -263,7 +263,7 @@ func kindOf(v *yaml.Value) string {
 		}
 	}
 	if has(api.KindScope) &&
-		!slices.ContainsFunc(append([]string{"jobs", "prune", "prune_scope"}, typicalFields...), has) {
+		!slices.ContainsFunc(slices.Concat([]string{"jobs", "prune", "prune_scope"}, typicalFields, executorKeys), has) {
 		return api.KindScope
 	}
 	return ""

@@ -78,3 +78,11 @@ func TestAnOldFieldOfDkronStaysIgnored(t *testing.T) {
 		t.Errorf("got %+v, unknown %q, %v", d, unknown, err)
 	}
 }
+
+// A request may have the name in its path.
+func TestAnExecutorTellsAJobFromAScope(t *testing.T) {
+	d, _, err := DecodeJob([]byte("scope: shop\nparams: {a: {}}\nhttp: {url: 'http://h/'}"), true)
+	if err != nil || d.Job.Executor != orrery.ExecutorHTTP {
+		t.Errorf("got %+v, %v", d, err)
+	}
+}

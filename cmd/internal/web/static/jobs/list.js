@@ -240,7 +240,6 @@ function next(job) {
 const example = `name: hello
 schedule: "@every 1m"
 command: echo hello from $(hostname)
-  shell: "true"
 `;
 
 export const first = () => h("div", {class: "first"}, h("h2", null, "There are no jobs yet"),
