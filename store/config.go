@@ -1,7 +1,9 @@
 package store
 
 import (
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
@@ -9,6 +11,9 @@ import (
 var setClusterConfigCommand = apply.Declare(apply.Command[*transaction, *orrerypb.SetClusterConfig]{
 	Since: feature.Basics,
 	Fields: func(command *orrerypb.SetClusterConfig) feature.Feature {
+		if command.GetReplaces() != nil {
+			return feature.SettingsMatch
+		}
 		if command.GetConfig().GetCompat() != 0 {
 			return feature.Compat
 		}
@@ -22,6 +27,10 @@ var setClusterConfigCommand = apply.Declare(apply.Command[*transaction, *orreryp
 })
 
 func (c *transaction) setClusterConfig(command *orrerypb.SetClusterConfig) *orrerypb.Answer {
+	current := wire.ToConfig(c.Meta.Config).WithDefaults()
+	if command.Replaces != nil && wire.ToConfig(command.Replaces).WithDefaults() != current {
+		return apply.Refuse(orrery.Conflict, "the settings have changed meanwhile: read them again")
+	}
 	former, until := int64(c.s.Config().LostAfter), c.Meta.FormerUntilNs
 	if c.At < until {
 		former = max(former, c.Meta.FormerLostAfterNs)

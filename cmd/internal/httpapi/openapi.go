@@ -205,7 +205,7 @@ func responseHeaders(op operation) map[string]*huma.Header {
 		"send it with a later read, whose response will not be older",
 	)
 	add(
-		isJob || (isRead && op.response == typeOf[api.NamedView]()),
+		isJob || (isRead && (op.response == typeOf[api.NamedView]() || op.response == typeOf[api.ClusterConfig]())),
 		"ETag",
 		huma.TypeString,
 		"the version, for If-Match",

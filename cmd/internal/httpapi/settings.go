@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
 // There are two pauses of the whole cluster. Dkron's paths pause writes to jobs while scheduling continues; Orrery's
@@ -28,7 +29,7 @@ var settingsRoutes = []operation{{
 	id:       "putConfig",
 	summary:  "replace the settings that all members share",
 	needs:    adminCluster,
-	common:   plainWrite,
+	common:   conditionalWrite,
 	body:     bodyConfig,
 	response: typeOf[api.ClusterConfig](),
 	handler:  plain(putConfig),
@@ -108,7 +109,12 @@ func showSettings(c *call, part func(gateway.Settings) any) error {
 }
 
 func getConfig(c *call) error {
-	return showSettings(c, func(s gateway.Settings) any { return api.FromConfig(s.Config) })
+	return showSettings(c, func(s gateway.Settings) any {
+		if version := s.ConfigVersion(); version != 0 {
+			c.setETag(version)
+		}
+		return api.FromConfig(s.Config)
+	})
 }
 
 func getDefaults(c *call) error {
@@ -142,7 +148,19 @@ func putConfig(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.reply(api.FromConfig(cfg.WithDefaults()), c.client().SetConfig(cfg))
+	only, err := c.conditionOn(func() (uint64, error) {
+		s, err := c.client().LatestSettings()
+		return s.ConfigVersion(), err
+	})
+	if err != nil {
+		return err
+	}
+	if only.version == 0 || only.version == wire.AnyJob { // there always are settings
+		err = c.client().SetConfig(cfg)
+	} else {
+		err = only.explainConflict(c.client().SetConfigIf(cfg, only.version))
+	}
+	return c.reply(api.FromConfig(cfg.WithDefaults()), err)
 }
 
 func pauseWrites(c *call) error {

@@ -1,10 +1,13 @@
 package gateway
 
 import (
+	"fmt"
+	"hash/fnv"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -84,15 +87,41 @@ func (c *Client) recentSettings() (Settings, error) {
 	return s, err
 }
 
+// ConfigVersion identifies the values of Config, for [Client.SetConfigIf]. It is 0 while the state cannot check that.
+func (s Settings) ConfigVersion() uint64 {
+	if !s.Has(feature.SettingsMatch) {
+		return 0
+	}
+	hash := fnv.New64a()
+	fmt.Fprint(hash, api.FromConfig(s.Config))
+	return hash.Sum64()>>2 + 1 // within the range of other versions
+}
+
 // SetConfig replaces the configuration that all members share.
-func (c *Client) SetConfig(cfg orrery.ClusterConfig) error {
+func (c *Client) SetConfig(cfg orrery.ClusterConfig) error { return c.setConfig(cfg, nil) }
+
+// SetConfigIf is SetConfig if the configuration still has a [Settings.ConfigVersion]. Otherwise the error is Conflict.
+func (c *Client) SetConfigIf(cfg orrery.ClusterConfig, version uint64) error {
+	s, err := c.LatestSettings()
+	if err != nil {
+		return err
+	}
+	if s.ConfigVersion() != version {
+		c = c.Unless(orrery.Errorf(orrery.Conflict, "the settings have changed meanwhile: read them again"))
+	}
+	return c.setConfig(cfg, s.stored)
+}
+
+func (c *Client) setConfig(cfg orrery.ClusterConfig, replaces *orrerypb.ClusterConfig) error {
 	if cfg.Compat != orrery.CompatDefault {
 		c.Await(Features{Compat: true})
 	}
 	_, err := c.write(change{
 		action: store.ActionSetConfig,
 		body: &orrerypb.Request{
-			Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(cfg)}},
+			Body: &orrerypb.Request_Config{
+				Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(cfg), Replaces: replaces},
+			},
 		},
 	})
 	return err
