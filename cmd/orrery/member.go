@@ -27,12 +27,22 @@ func memberCommand() *cobra.Command {
 }
 
 func memberListCommand() *cobra.Command {
-	return listCommand(
-		"list", "List the members of the cluster", true, (*client.Client).MembersWithResources, memberTable,
-	)
+	var s outputFlags
+	cmd := withClient(&cobra.Command{
+		Use:   "list",
+		Short: "List the members of the cluster",
+		Args:  checkArgs(cobra.NoArgs),
+	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		return show(cmd, s, c.MembersWithResources, func(all []api.Member) printer.Table {
+			return memberTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
+		})
+	})
+	s.addFlags(cmd, true)
+	return cmd
 }
 
-func memberTable(members []api.Member) printer.Table {
+// memberTable calls an expected absence "away" for people. Pipes get the API's status, as in earlier releases.
+func memberTable(members []api.Member, forPeople bool) printer.Table {
 	t := printer.Table{
 		Columns: []string{
 			"NAME", "ADDRESS", "STATUS", "SERVER", "SLOTS", "EXECUTORS", "VERSION", "SCOPE", "TAGS",
@@ -42,7 +52,7 @@ func memberTable(members []api.Member) printer.Table {
 	for _, m := range members {
 		remote := cmp.Or(m.Remote, &api.RemoteWorker{})
 		status := m.StatusText
-		if remote.Expected {
+		if remote.Expected && forPeople {
 			status = "away"
 		}
 		if m.Draining {
