@@ -22,9 +22,10 @@ func executionApproveCommand() *cobra.Command {
 	a := answer{verb: "Approve", done: "approved", send: (*client.Client).Approve}
 	cmd := a.command(&cobra.Command{
 		Use:   "approve JOB | [JOB] ID",
-		Short: "Let a run start that waits for an approval",
-		Long: "Show the command, the values and the items of a run that waits for an approval, and approve it. A terminal\n" +
-			"asks first. If they change meanwhile, nothing is approved. JOB alone selects its only run that waits.",
+		Short: "Let an execution start that waits for an approval",
+		Long: "Show the command, the values and the items of an execution that waits for an approval, and approve it. A\n" +
+			"terminal asks first. If they change meanwhile, nothing is approved. JOB alone selects its only execution\n" +
+			"that waits.",
 		Example: "  orrery execution approve deploy --note 'tested on staging'\n  orrery execution approve 41 --wait",
 	})
 	cmd.Flags().BoolVar(&a.wait, "wait", false, "show the output and wait until it ends")
@@ -35,9 +36,9 @@ func executionRejectCommand() *cobra.Command {
 	a := answer{verb: "Reject", done: "rejected", send: (*client.Client).Reject}
 	return a.command(&cobra.Command{
 		Use:   "reject JOB | [JOB] ID",
-		Short: "End a run that waits for an approval",
-		Long: "Show a run that waits for an approval, and reject it. A terminal asks first. JOB alone selects its only\n" +
-			"run that waits. To ask again, use `execution retry`.",
+		Short: "End an execution that waits for an approval",
+		Long: "Show an execution that waits for an approval, and reject it. A terminal asks first. JOB alone selects\n" +
+			"its only execution that waits. To ask again, use `execution retry`.",
 		Example: "  orrery execution reject deploy --note 'not before the weekend'",
 	})
 }
@@ -57,7 +58,7 @@ func (a *answer) command(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&a.note, "note", "", "the reason, for the execution and the audit log")
 	f.StringVar(&a.digest, "digest", "", "only if the question still has this digest, as shown by execution get")
-	f.BoolVar(&a.all, "all", false, "all runs of JOB that wait, oldest first")
+	f.BoolVar(&a.all, "all", false, "all executions of JOB that wait, oldest first")
 	yesFlag(cmd, &a.yes)
 	cmd.MarkFlagsMutuallyExclusive("all", "digest")
 	return withClient(cmd, a.run)

@@ -23,9 +23,8 @@ func jobAcknowledgeCommand() *cobra.Command {
 	span := attention.AcknowledgedFor
 	var withdraw bool
 	cmd := eachJobCommand(&cobra.Command{
-		Use:     "acknowledge NAME…",
-		Aliases: []string{"ack"},
-		Short:   "Say that somebody knows of a job's problems",
+		Use:   "acknowledge NAME…",
+		Short: "Say that somebody knows of a job's problems",
 		Long: "Acknowledge what a job needs attention for. It then no longer counts in `status` and in alerts, and is\n" +
 			"shown with your name and note. That ends when the problem is cured, and a new problem is shown at once.\n" +
 			"One that continues, and work that is still owed, is shown again after a day.\n\n" +
@@ -56,9 +55,9 @@ func jobAcknowledgeCommand() *cobra.Command {
 	})
 	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
 	cmd.Flags().Var((*daysFlag)(&span), "for", "how long it lasts, even if the job succeeds")
-	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw the acknowledgement")
-	cmd.MarkFlagsMutuallyExclusive("withdraw", "note")
-	cmd.MarkFlagsMutuallyExclusive("withdraw", "for")
+	cmd.Flags().BoolVar(&withdraw, "undo", false, "remove the acknowledgement")
+	cmd.MarkFlagsMutuallyExclusive("undo", "note")
+	cmd.MarkFlagsMutuallyExclusive("undo", "for")
 	return cmd
 }
 

@@ -268,7 +268,7 @@ func chaosCommand() *cobra.Command {
 	f.Uint64Var(&c.Seed, "seed", 1, "seed for choosing members and faults")
 	f.StringVar(&o.Sink, "sink", "", "host:port to listen on for the jobs' calls; members must reach it (default: the local address that routes to --addr)")
 	f.StringVar(
-		&c.compare, "compare", "", "show the results next to those of an earlier run, a file written with -o json",
+		&c.compare, "compare", "", "show the results next to those of an earlier measurement, a file written with -o json",
 	)
 	f.BoolVar(&c.dryRun, "dry-run", false, "only show what would be done")
 	f.BoolVarP(&c.yes, "yes", "y", false, "do not ask for confirmation")

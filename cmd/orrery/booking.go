@@ -16,11 +16,12 @@ import (
 )
 
 func bookingCommand() *cobra.Command {
-	cmd := group("booking", "Inspect, cancel and retry booked runs", bookingListCommand(), bookingRetryCommand(),
-		oneBookingCommand("get", "Show a booking, up to a week after its run", (*client.Client).Booking),
+	cmd := group("booking", "Inspect, cancel and retry booked executions", bookingListCommand(), bookingRetryCommand(),
+		oneBookingCommand("get", "Show a booking, up to a week after its execution", (*client.Client).Booking),
 		oneBookingCommand("cancel", "Cancel a booking that is waiting", (*client.Client).CancelBooking),
 		releaseHeld.command(), discardHeld.command())
-	cmd.Long = "Inspect, cancel and retry bookings: the runs that `job run --at` or --key, a call, a file or a message asked for."
+	cmd.Long = "Inspect, cancel and retry bookings: the executions that `job run --at` or --key, a call, a file or a\n" +
+		"message asked for."
 	return cmd
 }
 
@@ -59,7 +60,7 @@ func bookingListCommand() *cobra.Command {
 	})
 	s.addFlags(cmd, true)
 	cmd.Flags().IntVar(&q.Limit, "limit", 50, "maximum number to show")
-	cmd.Flags().BoolVar(&q.Failed, "failed", false, "list those whose last run has failed or was lost")
+	cmd.Flags().BoolVar(&q.Failed, "failed", false, "list those whose last execution has failed or was lost")
 	cmd.Flags().BoolVar(&q.Held, "held", false, "list those that a restore holds")
 	return cmd
 }
@@ -69,15 +70,15 @@ func bookingRetryCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "retry JOB [KEY…]",
 		Short: "Run bookings again that did not succeed",
-		Long: "Run bookings again, up to a week after their run, and print the IDs of the new executions. This works even\n" +
-			"if the history no longer has the old ones. Values that were missing in a call or a message are read from its\n" +
-			"body again, with today's definition.",
+		Long: "Run bookings again, up to a week after their execution, and print the IDs of the new executions. This\n" +
+			"works even if the history no longer has the old ones. Values that were missing in a call or a message\n" +
+			"are read from its body again, with today's definition.",
 		Example:           "  orrery booking retry order --failed\n  orrery booking retry order order-7 -p id=7",
 		Args:              checkArgs(cobra.MinimumNArgs(1)),
 		ValidArgsFunction: completeFirst(jobNames),
 	}
 	values := addValuesFlag(cmd, "value to change")
-	cmd.Flags().BoolVar(&failed, "failed", false, "retry all whose last run has failed or was lost")
+	cmd.Flags().BoolVar(&failed, "failed", false, "retry all whose last execution has failed or was lost")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the output of each, and wait until it ends")
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, given []string) (err error) {
 		job, keys := given[0], given[1:]

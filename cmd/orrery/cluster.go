@@ -25,7 +25,7 @@ func statusCommand() *cobra.Command {
 		Long: "Show the cluster's health on one screen: the leader, unreachable or lagging members, pauses, the jobs\n" +
 			"that need attention, each with its cause and its cure, and the next due times.\n\n" +
 			"Exit codes: 0 healthy, 1 needs attention, 6 no leader or no member is reachable.",
-		Args: checkArgs(cobra.NoArgs),
+		Args: noArgs("for a job, run orrery job get %s"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var last api.Status
 		err := show(cmd, s, func(ctx context.Context) (_ api.Status, err error) {

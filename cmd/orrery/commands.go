@@ -23,16 +23,17 @@ func addCommands(root *cobra.Command) {
 		logsCommand(), bookingCommand(), upcomingCommand(), rehearseCommand(),
 		pauseCommand(), resumeCommand(), calendarCommand(), resourceCommand())
 	under(
-		"Teams", scopeCommand(), tokenCommand(), secretCommand(), auditCommand(),
+		"Access", scopeCommand(), tokenCommand(), secretCommand(), auditCommand(),
 		loginCommand(), logoutCommand(), whoamiCommand(),
 	)
 	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(),
 		raftCommand(), snapshotCommand(), archiveCommand(), recordingCommand(), notifyCommand(),
-		keygenCommand(), tlsCommand())
+		settingCommand(), keygenCommand(), tlsCommand())
 	under("Tools", demoCommand(), mcpCommand(), benchCommand(), docCommand(), versionCommand())
 	root.SetHelpCommandGroupID("Tools")
 	root.SetCompletionCommandGroupID("Tools")
 	root.AddCommand(superviseCommand(), pluginCommand(), rehearsalCommand())
+	addHeadings(root)
 	addCompletions(root)
 	addSpellings(root)
 }

@@ -44,6 +44,7 @@ func (t *connection) withClient(
 ) *cobra.Command {
 	t.addFlags(cmd)
 	t.cfg.Latest = true
+	meant := cmd // a synonym runs it under another name
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t.cfg.Notice = func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) }
 		scope, err := chosenScope(cmd)
@@ -56,7 +57,9 @@ func (t *connection) withClient(
 		}
 		defer showClusterTimes(cmd, c)()
 		warnOfUnknownScope(cmd, c, scope)
-		return withHint(run(cmd, c.Within(scope), args))
+		c = c.Within(scope)
+		err = run(cmd, c, args)
+		return withHint(withNearName(cmd.Context(), meant, c, args, err))
 	}
 	return cmd
 }

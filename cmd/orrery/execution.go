@@ -63,7 +63,7 @@ func (l *executionList) addFlags(cmd *cobra.Command, limit int) {
 	l.output.addFlags(cmd, true)
 	f := cmd.Flags()
 	f.IntVar(&l.query.Limit, "limit", limit, "maximum number to show; 0 shows all, which is the default with -o csv")
-	f.BoolVar(&l.skipped, "skipped", false, "include skipped runs; consecutive ones share a record")
+	f.BoolVar(&l.skipped, "skipped", false, "include skipped executions; consecutive ones share a record")
 	l.state.addFlags(cmd)
 	f.StringVar(&l.query.Member, "member", "", "filter by the member that ran them")
 	f.StringVar(
@@ -294,10 +294,11 @@ func whyTable(why api.Why) printer.Table {
 func executionCancelCommand() *cobra.Command {
 	var chosen []string
 	cmd := withExecution(&cobra.Command{
-		Use:   "cancel [JOB] ID",
+		Use:   "cancel JOB | [JOB] ID",
 		Short: "Cancel an execution, or some of its items",
 		Long: "Cancel an execution. With --item, or the ID of an item such as 17.3, the other items continue, and a retry\n" +
-			"can run the cancelled ones later. With --item, JOB alone selects its only execution in progress.",
+			"can run the cancelled ones later.\n\n" +
+			"JOB alone selects its only execution that waits or runs. If it has several, they are listed, and none is cancelled.",
 		Example: "  orrery execution cancel 41\n  orrery execution cancel invoice --item acme",
 	}, byOpenItem(&chosen), func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		if len(chosen) > 0 {

@@ -27,11 +27,11 @@ func hasName(x api.Execution, name string) bool {
 	return x.Item == name || (x.Index != nil && items.IndexName(uint32(*x.Index)) == name)
 }
 
-// byUndoneItem is byOwnID, but with items, JOB alone means its execution that has left the first of them undone.
+// byUndoneItem is byUndone, but with items, JOB alone means its execution that has left the first of them undone.
 func byUndoneItem(chosen *[]string) executionFinder {
 	return func(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
 		if len(*chosen) == 0 || !namesOnlyJob(names) {
-			return byOwnID(ctx, c, names)
+			return byUndone(ctx, c, names)
 		}
 		id, err = findUndoneItem(ctx, c, names[0], (*chosen)[0])
 		return names[0], id, err
@@ -75,11 +75,11 @@ func executionsLacking(ctx context.Context, c *client.Client, job, item string) 
 	return ids, nil
 }
 
-// byOpenItem is byID, but with items, JOB alone means its only execution whose items have begun and not ended.
+// byOpenItem is byOpen, but with items, JOB alone means its only execution whose items have begun and not ended.
 func byOpenItem(chosen *[]string) executionFinder {
 	return func(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
 		if len(*chosen) == 0 {
-			return byID(ctx, c, names)
+			return byOpen(ctx, c, names)
 		} else if !namesOnlyJob(names) {
 			return byOwnID(ctx, c, names)
 		}

@@ -37,7 +37,7 @@ func jobListCommand() *cobra.Command {
 	cmd := withClient(&cobra.Command{
 		Use:   "list",
 		Short: "List jobs",
-		Args:  noArgs("did you mean -q %s?"),
+		Args:  noArgs("did you mean --search %s?"),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		warnOfUnknownScope(cmd, c, q.Scope)
 		return show(
@@ -52,10 +52,13 @@ func jobListCommand() *cobra.Command {
 	s.addFlags(cmd, true)
 	f := cmd.Flags()
 	f.StringVarP(&q.Text, "query", "q", "", "filter by text in the name or display name")
+	_ = f.MarkHidden("query") // released; --search finds more
 	f.StringVar(&q.Search, "search", "", "filter by text in the name, display name, owner or command; ignores case")
 	f.StringVar(&q.Status, "status", "", "filter by attention (it needs that) or acknowledged, or by the last execution: succeeded, failed, cancelled, untriggered, unplaced (no member could run it), or early (a clock was ahead)")
 	f.StringVar(&q.Disabled, "disabled", "", "filter by whether the job is disabled: true or false")
 	f.StringToStringVar(&q.Metadata, "metadata", nil, "filter by metadata key=value; repeatable")
+	_ = f.MarkHidden("metadata") // released; these are the labels of Dkron
+	f.StringToStringVar(&q.Labels, "label", nil, "filter by the label `key=value`; repeatable")
 	f.StringVar(&q.Scope, "scope", "", "filter by scope")
 	f.StringVar(&q.Sort, "sort", "", "sort by name, displayname, schedule, owner, success_count, error_count, last_success, last_error, last_run or next")
 	f.BoolVar(&q.Desc, "desc", false, "sort in descending order")
@@ -205,7 +208,7 @@ func deleteCommand[T any](
 		}
 		for _, name := range names {
 			if _, err := remove(c, cmd.Context(), name); err != nil {
-				return fmt.Errorf("delete %s: %w", name, err)
+				return argumentError{fmt.Errorf("delete %s: %w", name, err), name}
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), "deleted", name)
 		}

@@ -43,7 +43,7 @@ func (d *applyFlags) addFlags(cmd *cobra.Command, prune string) {
 	fileFlag(cmd, &d.files)
 	addKeysFlag(cmd)
 	cmd.Flags().StringVar(
-		&d.scope, "scope", "", "scope of these jobs, such as a team; --prune deletes only jobs of this scope",
+		&d.scope, "scope", "", "scope of these jobs; --prune deletes only jobs of this scope",
 	)
 	cmd.Flags().BoolVar(&d.prune, "prune", false, prune)
 	cmd.Flags().BoolVar(&d.allowEmpty, "allow-empty", false, "allow --prune when the files define no job")
@@ -75,10 +75,11 @@ func jobApplyCommand() *cobra.Command {
 			"    jobs:\n" +
 			"    - <<: *defaults\n" +
 			"      name: backup\n" +
-			"      schedule: \"@daily\"\n\n" +
+			"      schedule: \"@daily\"\n" +
+			"      command: ./backup.sh\n\n" +
 			"A definition with the key `calendar`, `pause` or `resource` can stand wherever a job can. These are\n" +
 			"written first, and never pruned. apply lists the due times that they move or hold back.\n\n" +
-			"--scope marks the jobs as belonging to a team or repository. --prune deletes the jobs of that scope\n" +
+			"--scope puts the jobs into a scope. --prune deletes the jobs of that scope\n" +
 			"that the files do not define; without --scope, it deletes only jobs that have no scope. apply lists\n" +
 			"what it will delete, also of a job's history, and asks for confirmation on a terminal.",
 		Example: "  orrery job apply -f backup.yml\n  orrery job apply -f jobs/ --scope shop --prune",

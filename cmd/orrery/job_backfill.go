@@ -27,9 +27,10 @@ func jobBackfillCommand() *cobra.Command {
 	cmd := withClient(&cobra.Command{
 		Use:   "backfill NAME…",
 		Short: "Run jobs for past dates",
-		Long: "Run jobs for each of their due times from one date to another, oldest first. Regular runs go first, and\n" +
-			"jobs with `needs` follow as usual. NAME can be a quoted pattern. Without --from and --to, show the\n" +
-			"progress of each job's latest backfill, with the jobs that follow and the dates that did not succeed.",
+		Long: "Run jobs for each of their due times from one date to another, oldest first. Regular executions go\n" +
+			"first, and jobs with `needs` follow as usual. NAME can be a quoted pattern. Without --from and --to,\n" +
+			"show the progress of each job's latest backfill, with the jobs that follow and the dates that did not\n" +
+			"succeed.",
 		Example: "  orrery job backfill ledger --from 2027-03-01 --to 2027-03-14 --wait\n" +
 			"  orrery job backfill 'import-*' report --from 2027-03-01 --to 2027-03-14 --dry-run\n" +
 			"  orrery job backfill ledger --failed --wait\n" +
@@ -92,7 +93,7 @@ func jobBackfillCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&b.From, "from", "", "first date in the job's zone, such as 2027-03-01")
 	f.StringVar(&b.To, "to", "", "last date, included")
-	f.IntVar(&b.Parallel, "parallel", 1, "runs of each job at a time; more than 1 needs overlap: allow")
+	f.IntVar(&b.Parallel, "parallel", 1, "executions of each job at a time; more than 1 needs overlap: allow")
 	f.BoolVar(&b.LatestFirst, "latest-first", false, "begin with the last date")
 	f.BoolVar(
 		&b.Failed,
@@ -100,16 +101,16 @@ func jobBackfillCommand() *cobra.Command {
 		false,
 		"run the dates again that did not succeed in the latest backfill, with its values unless -p is given",
 	)
-	f.BoolVar(&b.StopOnFailure, "stop-on-failure", false, "cancel the runs that have not started as soon as one fails")
-	f.BoolVar(&dryRun, "dry-run", false, "count the runs, and start nothing")
+	f.BoolVar(&b.StopOnFailure, "stop-on-failure", false, "cancel the executions that have not started as soon as one fails")
+	f.BoolVar(&dryRun, "dry-run", false, "count the executions, and start nothing")
 	f.BoolVar(
 		&wait,
 		"wait",
 		false,
-		"show the progress until all runs and the jobs after them have ended, and exit with 1 unless all succeeded",
+		"show the progress until all executions and the jobs after them have ended, and exit with 1 unless all succeeded",
 	)
-	f.BoolVar(&cancel, "cancel", false, "cancel the runs that have not started, of all jobs in the same backfill")
-	f.BoolVar(&running, "running", false, "with --cancel: also cancel the runs in progress")
+	f.BoolVar(&cancel, "cancel", false, "cancel the executions that have not started, of all jobs in the same backfill")
+	f.BoolVar(&running, "running", false, "with --cancel: also cancel the executions in progress")
 	return cmd
 }
 

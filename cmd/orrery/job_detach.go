@@ -15,10 +15,11 @@ func jobDetachCommand() *cobra.Command {
 	var yes bool
 	cmd := withClient(&cobra.Command{
 		Use:   "detach NAME",
-		Short: "End the dependencies of other teams' jobs on a job",
-		Long: "End the dependencies of other scopes' jobs on a job, so that they no longer get its results and it can be deleted.\n" +
-			"Each loses it from needs and wait_for, and is disabled unless any of its other needs suffices. Both scopes get a\n" +
-			"row in their audit logs. A team that may still read the job can depend on it again.",
+		Short: "End the dependencies of other scopes' jobs on a job",
+		Long: "End the dependencies of other scopes' jobs on a job, so that they no longer get its results and it can\n" +
+			"be deleted. Each loses it from needs and wait_for, and is disabled unless any of its other needs\n" +
+			"suffices. Both scopes get a row in their audit logs. A scope that may still read the job can depend on\n" +
+			"it again.",
 		Example:           "  orrery job detach shop-export --from billing",
 		Args:              checkArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: completeFirst(jobNames),

@@ -20,7 +20,7 @@ func jobDroppedCommand() *cobra.Command {
 	cmd := withClient(&cobra.Command{
 		Use:   "dropped [NAME]",
 		Short: "List confirmed writes that an upgrade has dropped",
-		Long: "Release f67f7f8 could drop writes of jobs when it replayed the log of an earlier release. List these jobs,\n" +
+		Long: "`orrery status` reports if an upgrade has dropped confirmed writes of jobs. List these jobs,\n" +
 			"or print the dropped definition of one, for `orrery job apply -f -`. A job leaves the list when it is\n" +
 			"written or deleted.",
 		Args: checkArgs(cobra.MaximumNArgs(1)),

@@ -17,9 +17,9 @@ func jobRerunEarlyCommand() *cobra.Command {
 	var all bool
 	cmd := withClient(&cobra.Command{
 		Use:   "rerun-early NAME… | --all",
-		Short: "Repeat runs that came early because the clocks were ahead",
-		Long: "Repeat the runs that `orrery status` reports as early. Due times that are still ahead fire again when they\n" +
-			"come. Those that have passed run now, as a backfill of up to the latest 512.",
+		Short: "Repeat executions that came early because the clocks were ahead",
+		Long: "Repeat the executions that `orrery status` reports as early. Due times that are still ahead fire again\n" +
+			"when they come. Those that have passed run now, as a backfill of up to the latest 512.",
 		Example:           "  orrery job rerun-early billing\n  orrery job rerun-early --all",
 		ValidArgsFunction: completeNames(jobNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
@@ -54,7 +54,7 @@ func jobRerunEarlyCommand() *cobra.Command {
 		}
 		return failed
 	})
-	cmd.Flags().BoolVar(&all, "all", false, "repeat the early runs of all jobs")
+	cmd.Flags().BoolVar(&all, "all", false, "repeat the early executions of all jobs")
 	scopeFlag(cmd, "with --all: only of the jobs of this scope")
 	return cmd
 }

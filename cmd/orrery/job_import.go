@@ -117,7 +117,7 @@ func importCrontabCommand() *cobra.Command {
 		Short: "Convert crontabs to jobs",
 		Long: "Convert each line of a crontab to a job definition. Definitions go to stdout; anything that needs a\n" +
 			"decision goes to stderr. FILE can be a folder such as /etc/cron.d, or - for stdin.\n\n" +
-			"With --watch, cron keeps running the commands, and the cluster reports late, missed and failed runs.\n" +
+			"With --watch, cron keeps running the commands, and the cluster reports late, missed and failed executions.\n" +
 			"To move such a job later, import it again without --watch: it keeps its name and history.",
 		Example: "  crontab -l | orrery job import crontab - --keys orrery > jobs.yml\n" +
 			"  orrery job import crontab /etc/crontab /etc/cron.d --tag role=db --apply\n" +
@@ -141,7 +141,7 @@ func importCrontabCommand() *cobra.Command {
 	f.StringSliceVar(&o.only, "job", nil, "import only the job of this name; repeatable")
 	completeFlag(cmd, "job") // it is not in the cluster yet
 	f.StringVar(
-		&o.watch, "watch", "", "leave the jobs with cron, and write crontabs that report their runs into this `folder`",
+		&o.watch, "watch", "", "leave the jobs with cron, and write crontabs that report their executions into this `folder`",
 	)
 	f.StringVar(&o.ping, "ping", "", "with --watch: `URL` that the crontabs report to, ending in /ping/KEY")
 	return cmd

@@ -14,9 +14,9 @@ func jobRenameCommand() *cobra.Command {
 	return withClient(&cobra.Command{
 		Use:   "rename NAME NEW",
 		Short: "Give a job another name, and keep its history",
-		Long: "Give a job another name. It keeps its history, versions, bookings and runs. The jobs that depend on it and the\n" +
-			"pauses that list it get the new name too, so you need the role write for them. Change the name in your files\n" +
-			"as well, and in the URLs of pings and calls.",
+		Long: "Give a job another name. It keeps its history, versions, bookings and executions. The jobs that depend\n" +
+			"on it and the pauses that list it get the new name too, so you need the role write for them. Change the\n" +
+			"name in your files as well, and in the URLs of pings and calls.",
 		Example:           "  orrery job rename backup db-backup",
 		Args:              checkArgs(cobra.ExactArgs(2)),
 		ValidArgsFunction: completeFirst(jobNames),

@@ -74,7 +74,17 @@ func execute(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	stderr, flushErr := printer.Filter(stderr)
 	defer flushErr()
 	defer flushOut()
-	return exitCode(usage.Execute(ctx, rootCommand(), args, stdin, stdout, stderr), stderr)
+	return executeIn(ctx, rootCommand(), args, stdin, stdout, stderr)
+}
+
+// executeIn runs the command below root that args name, or that they can only mean.
+func executeIn(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	err := usage.Execute(ctx, root, vocabulary.Resolve(root, args), stdin, stdout, stderr)
+	code := exitCode(err, stderr)
+	if other := vocabulary.OtherReading(root, args); other != "" && (code == exitUsage || code == exitNotFound) {
+		fmt.Fprintf(stderr, "did you mean %s?\n", other)
+	}
+	return code
 }
 
 func rootCommand() *cobra.Command {
@@ -94,12 +104,13 @@ func rootCommand() *cobra.Command {
 	root.SetUsageTemplate(strings.NewReplacer(
 		".FlagUsages ", ".FlagUsagesWrapped 120 ",
 		"gt (len .Aliases) 0", "false", // the help shows one spelling
+		"not .AllChildCommandsHaveGroup", "false", // and no command without a heading
 	).Replace(root.UsageTemplate()))
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if given := cmd.Flags().Args(); cmd.HasSubCommands() && len(given) > 0 { // a flag of a misspelled command
 			return requireSubcommand(cmd, given)
 		}
-		return exitError{exitUsage, usage.FlagError(cmd, err)}
+		return exitError{exitUsage, vocabulary.FlagError(cmd, err)}
 	})
 	root.SetGlobalNormalizationFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 		if name == "format" { // the name that other tools use
@@ -114,37 +125,10 @@ func rootCommand() *cobra.Command {
 // requireSubcommand handles a group without a valid subcommand. It prints the help or suggests a command.
 func requireSubcommand(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		if near := suggestCommands(cmd, args[0]); len(near) > 0 {
-			return usagef("unknown command %q: did you mean %s?", args[0], strings.Join(near, " or "))
-		}
-		return usagef("unknown command %q; see %s --help", args[0], cmd.CommandPath())
+		return exitError{exitUsage, vocabulary.UnknownCommand(cmd, args)}
 	}
 	cmd.SetOut(cmd.ErrOrStderr())
 	return exitError{exitUsage, cmd.Help()}
-}
-
-// suggestCommands returns the commands that an unknown subcommand may stand for: those that start with the word,
-// have that name one level down, or have a similar name.
-func suggestCommands(cmd *cobra.Command, word string) (paths []string) {
-	var names []string
-	for _, c := range cmd.Commands() {
-		if !c.IsAvailableCommand() {
-			continue
-		}
-		names = append(names, c.Name())
-		if strings.HasPrefix(c.Name(), word) {
-			paths = append(paths, c.CommandPath())
-		}
-		for _, below := range c.Commands() {
-			if below.Name() == word {
-				paths = append(paths, below.CommandPath())
-			}
-		}
-	}
-	if near := orrery.Nearest(word, names); near != "" && len(paths) == 0 {
-		paths = append(paths, cmd.CommandPath()+" "+near)
-	}
-	return paths
 }
 
 // usagef returns an error with the exit code for wrong usage.

@@ -30,7 +30,7 @@ func mcpCommand() *cobra.Command {
 		Use:   "mcp",
 		Short: "Serve read-only tools to an AI assistant",
 		Long: "Serve the Model Context Protocol on stdin and stdout, or over HTTP with --listen. The tools run commands\n" +
-			"such as status, execution why and logs. They cannot change anything or show passwords, whatever the\n" +
+			"such as status, execution why and logs. They cannot change anything or show passwords, no matter what the\n" +
 			"token permits.",
 		Example: "  orrery mcp\n  orrery mcp --listen 127.0.0.1:8090",
 		Args:    checkArgs(cobra.NoArgs),

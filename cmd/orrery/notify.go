@@ -27,9 +27,9 @@ func notifyTestCommand() *cobra.Command {
 		Use:   "test",
 		Short: "Send test messages to every configured receiver",
 		Long: "Send test messages to every webhook, mail server and service in the local agent's configuration, and\n" +
-			"report the results. Receivers get a made-up failure, missed run, slow run, late chain and recovery;\n" +
-			"the recovery resolves the PagerDuty incident that the others open. Job monitoring services get a start\n" +
-			"and a success. The agent's command-line flags are not taken into account.",
+			"report the results. Receivers get a made-up failure, missed due time, slow execution, late chain and\n" +
+			"recovery; the recovery resolves the PagerDuty incident that the others open. Job monitoring services get\n" +
+			"a start and a success. The agent's command-line flags are not taken into account.",
 		Example: "  sudo -u orrery orrery notify test --to me@example.org\n" +
 			"  sudo -u orrery orrery notify test --when slow",
 		Args: noArgs("did you mean --to %s?"),

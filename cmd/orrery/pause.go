@@ -177,7 +177,7 @@ func pauseSetCommand() *cobra.Command {
 		&p.Holds,
 		"holds",
 		"",
-		"all: also runs that have not started; due: only due times and bookings, so chains continue (default: all)",
+		"all: also executions that have not started; due: only due times and bookings, so chains continue (default: all)",
 	)
 	completeFlag(cmd, "holds", "all", "due")
 	f.BoolVar(&dryRun, "dry-run", false, "show what it would hold back, and change nothing")
@@ -221,7 +221,7 @@ func resumeCommand() *cobra.Command {
 	var writes, dryRun, yes bool
 	cmd := withClient(&cobra.Command{
 		Use:   "resume [NAME]",
-		Short: "End a pause, and choose what happens to the missed runs",
+		Short: "End a pause, and choose what happens to the missed due times",
 		Long: "End the pause NAME, or the one that `orrery pause` began. A pause that repeats comes again at its next\n" +
 			"time. resume lists the due times that were missed and, on a terminal, asks which of them to run.",
 		Example:           "  orrery resume\n  orrery resume deploy --dry-run\n  orrery resume deploy --missed skip",
@@ -334,7 +334,7 @@ func printHeldSummary(w io.Writer, h api.Held) {
 func jobSkipCommand() *cobra.Command {
 	return eachJobCommand(&cobra.Command{
 		Use:   "skip NAME…",
-		Short: "Skip the next run of jobs",
+		Short: "Skip the next due time of jobs",
 		Long: "Skip the next due time of each job. Repeat the command to skip one more. This creates a pause, so\n" +
 			"`orrery resume` undoes it. NAME can be a quoted pattern, such as 'web-*'.",
 	}, func(cmd *cobra.Command, c *client.Client, name string) error {

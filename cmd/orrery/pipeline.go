@@ -36,7 +36,7 @@ func tokenExchangeCommand() *cobra.Command {
 	t := &connection{exchanges: true}
 	return t.withClient(&cobra.Command{
 		Use:   "exchange",
-		Short: "Print a token of 15 minutes for a run of a CI system",
+		Short: "Print a token of 15 minutes for a CI pipeline",
 		Long: "Exchange the ID token of a CI system for a token of 15 minutes, and print it, for programs such as curl.\n" +
 			"A scope must list the pipeline. ORRERY_ID_TOKEN is the ID token, or `github` to request one from GitHub Actions.\n" +
 			"Other commands of orrery make this exchange themselves.",

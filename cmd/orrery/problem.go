@@ -52,9 +52,8 @@ func problemAcknowledgeCommand() *cobra.Command {
 	var span time.Duration
 	var withdraw bool
 	cmd := withClient(&cobra.Command{
-		Use:     "acknowledge ID…",
-		Aliases: []string{"ack"},
-		Short:   "Say that somebody knows of a problem",
+		Use:   "acknowledge ID…",
+		Short: "Say that somebody knows of a problem",
 		Long: "Acknowledge problems of `problem list`. They then no longer count in `status`, and are shown with your\n" +
 			"name and note. That ends with the problem, or after a day. With --for, it also covers a problem that\n" +
 			"ends and comes back.",
@@ -80,9 +79,9 @@ func problemAcknowledgeCommand() *cobra.Command {
 	})
 	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
 	cmd.Flags().Var((*daysFlag)(&span), "for", "how long it lasts, even if the problem ends and comes back")
-	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw the acknowledgement")
-	cmd.MarkFlagsMutuallyExclusive("withdraw", "note")
-	cmd.MarkFlagsMutuallyExclusive("withdraw", "for")
+	cmd.Flags().BoolVar(&withdraw, "undo", false, "remove the acknowledgement")
+	cmd.MarkFlagsMutuallyExclusive("undo", "note")
+	cmd.MarkFlagsMutuallyExclusive("undo", "for")
 	return cmd
 }
 

@@ -44,12 +44,13 @@ func rehearseCommand() *cobra.Command {
 	var r rehearseFlags
 	cmd := &cobra.Command{
 		Use:   "rehearse",
-		Short: "Simulate a day, and show which runs will be late, missed or skipped",
-		Long: "Simulate a day with the production scheduler, and show when members will be full and which runs will be\n" +
-			"late, missed or skipped. Jobs come from the cluster, a snapshot or files; nothing is run or changed.\n" +
-			"Durations come from each job's past runs, or from --takes.\n\n" +
+		Short: "Simulate a day, and show which executions will be late, missed or skipped",
+		Long: "Simulate a day with the production scheduler, and show when members will be full and which executions\n" +
+			"will be late, missed or skipped. Jobs come from the cluster, a snapshot or files; nothing is run or\n" +
+			"changed. Durations come from each job's past executions, or from --takes.\n\n" +
 			"--with, --without and --backfill compare a changed day with the current plan; the exit code is 1 if more\n" +
-			"runs are late, missed or skipped, or miss their finish_by. Ctrl-C stops and shows the partial result.",
+			"executions are late, missed or skipped, or miss their finish_by. Ctrl-C stops and shows the partial\n" +
+			"result.",
 		Example: "  orrery rehearse --day tomorrow --from 22:00 --for 8h\n" +
 			"  orrery rehearse --crontab /etc/crontab --takes 10s --takes 'backup*=40m'\n" +
 			"  orrery rehearse --with changed.yml --without app4 --fault '02:10 power-loss leader for 30m'\n" +
@@ -79,13 +80,13 @@ func (r *rehearseFlags) addFlags(cmd *cobra.Command) {
 	f.StringVar(&r.scope, "scope", "", "report only the jobs of this scope; the others still take slots and resources")
 	f.BoolVar(&r.suggesting, "suggest", false, "print definitions with better start times for jobs that may be moved")
 	f.StringArrayVar(&r.moves, "move", nil, "with --suggest: how much later jobs may start, such as 'backup-*=1h'; repeatable (default: orrery/move in their labels)")
-	f.BoolVar(&r.source.check, "check", false, "rehearse a past day, and list the runs that differed from the forecast")
+	f.BoolVar(&r.source.check, "check", false, "rehearse a past day, and list the executions that differed from the forecast")
 	f.BoolVar(&r.source.score, "score", false, "rehearse a past day, and report the forecast's accuracy")
-	f.Float64Var(&r.agree, "agree", 0, "with --check or --score: exit with 1 if less than this `percentage` of the runs matched the forecast to within --late")
+	f.Float64Var(&r.agree, "agree", 0, "with --check or --score: exit with 1 if less than this `percentage` of the executions matched the forecast to within --late")
 	f.StringVar(&r.day, "day", "tomorrow", "day to rehearse: yesterday, today, tomorrow or a date such as 2027-03-28; --check and --score default to yesterday")
 	f.StringVar(&r.start, "from", "00:00", "start time on that day, in the zone of --timezone")
 	f.Var((*daysFlag)(&r.length), "for", "length of the rehearsal, such as 8h or 7d; at most 366d")
-	f.DurationVar(&r.late, "late", time.Minute, "delay after which a run counts as late")
+	f.DurationVar(&r.late, "late", time.Minute, "delay after which an execution counts as late")
 	f.IntVar(&r.seeds, "seeds", 1, "number of rehearsals with different random durations; the median one is shown")
 }
 

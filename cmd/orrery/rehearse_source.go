@@ -56,7 +56,7 @@ func (r *sourceFlags) addFlags(cmd *cobra.Command) {
 	fileFlag(cmd, &r.files)
 	f := cmd.Flags()
 	f.StringVar(&r.snapshot, "snapshot", "", "rehearse the jobs of this snapshot instead of the cluster's")
-	f.StringVar(&r.recording, "recording", "", "with --check or --score: compare with this recording, from orrery recording save, instead of the history, which has only the latest runs of each job")
+	f.StringVar(&r.recording, "recording", "", "with --check or --score: compare with this recording, from orrery recording save, instead of the history, which has only the latest executions of each job")
 	f.StringSliceVar(
 		&r.crontabs,
 		"crontab",

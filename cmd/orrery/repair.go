@@ -49,16 +49,16 @@ func jobRetryCommand() *cobra.Command {
 		Use:   "retry NAME…",
 		Short: "Retry the latest failure of jobs, and let their chains continue",
 		Long: "Retry the latest execution of each job that failed or was lost, and print the new execution's ID. Unlike\n" +
-			"`job run`, this keeps the date and the parameters, and the jobs that wait for the failed one follow.\n" +
-			"A failure that has stopped a chain comes first. Otherwise, if the job has run again since, a terminal asks first.\n" +
-			"For another execution, use `execution retry`.\n\n" +
+			"`job run`, this keeps the date and the parameters, and the jobs that wait for the failed one follow. A\n" +
+			"failure that has stopped a chain comes first. Otherwise, if the job has run again since, a terminal asks\n" +
+			"first. For another execution, use `execution retry`.\n\n" +
 			"NAME can be a quoted pattern, such as 'web-*'. Without --all, patterns and --scope choose only jobs whose\n" +
-			"last run has failed.",
+			"last execution has failed.",
 		Example: "  orrery job retry enrich --wait\n  orrery job retry 'import-*'\n  orrery job retry --scope shop",
 	}
 	chooseJobs(cmd)
 	r.addFlags(cmd)
-	all := cmd.Flags().Bool("all", false, "retry every run that is not done, oldest first")
+	all := cmd.Flags().Bool("all", false, "retry every execution that is not done, oldest first")
 	cmd.MarkFlagsMutuallyExclusive("all", "param")
 	cmd.MarkFlagsMutuallyExclusive("all", "item")
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
@@ -204,11 +204,12 @@ func showRepair(cmd *cobra.Command, c *client.Client, x api.Execution, wait bool
 
 func executionDoneCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "done [JOB] ID",
+		Use:   "done JOB | [JOB] ID",
 		Short: "Mark a failed execution or item as done, and let the chain continue",
 		Long: "Record a success in place of an execution that did not succeed, and print its ID. Nothing runs, but the\n" +
 			"jobs that need a success follow. A warning names each of them that the results do not fit, and the items\n" +
-			"that have never started. About those, a terminal asks first.\n\n" +
+			"that have never started. About those, a terminal asks first. JOB alone selects its only execution that is\n" +
+			"left undone.\n\n" +
 			"With --item, or the ID of an item such as 41.3, only those items are marked, and `execution retry` runs\n" +
 			"the rest. JOB alone then selects the execution that has left the first of them undone.",
 		Example: "  orrery execution done 41 -p rows=0\n  orrery execution done invoice --item acme --skip",

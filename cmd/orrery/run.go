@@ -51,13 +51,14 @@ func jobRunCommand() *cobra.Command {
 	var chosen []string
 	cmd := &cobra.Command{
 		Use:   "run NAME",
-		Short: "Run a job now, or book a run",
+		Short: "Run a job now, or book it for later",
 		Long: "Start an execution of a job and print its ID. With --wait, show its output, and exit with 1\n" +
 			"if it fails.\n\n" +
-			"With --at or --key, book the run instead, and print the booking's key. Each key runs only once, so the\n" +
-			"command is safe to repeat. Before its time, the same key replaces the booking.\n\n" +
-			"With --item, the run has only those items or members, and so have the jobs after it. If the job's list\n" +
-			"comes from a result or a parameter, they are the list. To repair an earlier run, use `execution retry`.",
+			"With --at or --key, book the execution instead, and print the booking's key. Each key runs only once, so\n" +
+			"the command is safe to repeat. Before its time, the same key replaces the booking.\n\n" +
+			"With --item, the execution has only those items or members, and so have the jobs after it. If the job's\n" +
+			"list comes from a result or a parameter, they are the list. To repair an earlier execution, use\n" +
+			"`execution retry`.",
 		Example: "  orrery job run report -p customer=42 --wait\n" +
 			"  orrery job run remind -p customer=42 --at 2027-03-03T09:00 --key customer-42",
 		Args:              checkArgs(cobra.ExactArgs(1)),
@@ -69,11 +70,11 @@ func jobRunCommand() *cobra.Command {
 		&date,
 		"date",
 		"",
-		"the date that the run is for, such as 2027-01-31 (default: today, moved by the job's for_date)",
+		"the date that the execution is for, such as 2027-01-31 (default: today, moved by the job's for_date)",
 	)
 	itemsFlag(cmd, &chosen, "run")
 	f.StringVar(&at, "at", "", "book it for this time, or after this duration"+zoneHelp("the job's zone"))
-	f.StringVar(&key, "key", "", "book the run under this key (default: with --at, a new one)")
+	f.StringVar(&key, "key", "", "book the execution under this key (default: with --at, a new one)")
 	return withClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		switch {
 		case f.Changed("at") && at == "", f.Changed("key") && key == "":

@@ -180,7 +180,7 @@ func secretDeleteCommand() *cobra.Command {
 		func(c *client.Client, ctx context.Context, name string) (any, error) {
 			return nil, c.RemoveSecret(ctx, name, force)
 		})
-	cmd.Flags().BoolVar(&force, "force", false, "delete them even if jobs use them; their next runs will fail")
+	cmd.Flags().BoolVar(&force, "force", false, "delete them even if jobs use them; their next executions will fail")
 	return cmd
 }
 

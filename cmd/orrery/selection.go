@@ -93,7 +93,7 @@ func eachJobCommand(
 		names, err := matchJobs(cmd.Context(), c, patterns)
 		for _, name := range names {
 			if failed := do(cmd, c, name); failed != nil {
-				err = errors.Join(err, fmt.Errorf("%s: %w", name, failed))
+				err = errors.Join(err, argumentError{fmt.Errorf("%s: %w", name, failed), name})
 			}
 		}
 		return err

@@ -36,7 +36,7 @@ func snapshotRestoreCommand() *cobra.Command {
 			"it changes nothing.\n\n" +
 			"What the cluster, the archive or a broker knows to have run since the snapshot does not run again. Other due\n" +
 			"times are skipped, and other bookings, files and messages are held until you release or discard them.\n" +
-			"--run-missed runs them instead, by each job's misfire and on_lost policies.\n\n" + fromArchiveHelp,
+			"With --run-missed they run instead, by each job's misfire and on_lost policies.\n\n" + fromArchiveHelp,
 		Args: checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error { return f.restore(cmd, c, files[0]) })
 	f.source.addFlags(cmd)

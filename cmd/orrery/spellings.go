@@ -12,6 +12,7 @@ import (
 
 // The help and the docs show one spelling of each command. This file has the others: those of earlier releases, which
 // must keep working, and what people try. A guess works if it can mean only one thing, and otherwise points the way.
+// The [vocabulary] combines these words, and adds those of other tools.
 
 // synonyms maps a spelling to the command that it runs, with the switches that it implies.
 var synonyms = map[string]string{
@@ -36,13 +37,16 @@ var synonyms = map[string]string{
 }
 
 // verbSynonyms has other words for a verb, in every group that has it.
-var verbSynonyms = map[string][]string{"list": {"ls"}, "get": {"show", "describe"}, "delete": {"rm", "remove"}}
-
-// flagSynonyms has the flags that are named after their JSON keys, which differ between jobs and executions.
-var flagSynonyms = map[string]struct{ spelling, flag string }{
-	"job list":       {"state", "status"},
-	"job history":    {"status", "state"},
-	"execution list": {"status", "state"},
+var verbSynonyms = map[string][]string{
+	"acknowledge": {"ack"},
+	"delete":      {"rm", "remove", "del"},
+	"get":         {"show", "describe", "view", "inspect"},
+	"list":        {"ls"},
+	"list-peers":  {"list", "ls", "peers"},
+	"logs":        {"log"},
+	"rename":      {"mv"},
+	"reset":       {"unset"},
+	"run":         {"trigger"},
 }
 
 // commandHints maps the spellings that do nothing to what they say instead. NAME stands for their first argument.
@@ -51,7 +55,10 @@ var commandHints = map[string]string{
 	"job resume":      "to enable a job, run orrery job enable NAME; to end a pause, see orrery pause list and run orrery resume PAUSE",
 	"job cancel":      cancelHint,
 	"job stop":        cancelHint,
-	"job create":      "write its definition into a file, and run orrery job apply -f FILE",
+	"job create":      createHint,
+	"calendar create": createHint,
+	"scope create":    createHint,
+	"member add":      "on the new machine, run orrery agent with --retry-join, or with --connect for a remote worker",
 	"job edit":        "run orrery job export NAME > job.yml, edit that file, and run orrery job apply -f job.yml",
 	"booking delete":  "to cancel a booking, run orrery booking cancel NAME KEY",
 	"pause create":    "run orrery pause set NAME --for 1h",
@@ -59,7 +66,9 @@ var commandHints = map[string]string{
 	"secret create":   "run orrery secret set NAME",
 }
 
-const cancelHint = "to end a run, find it with orrery job history NAME and run orrery execution cancel ID; to prevent further ones, run orrery job disable NAME"
+const createHint = "write its definition into a file, and run orrery job apply -f FILE"
+
+const cancelHint = "to end its execution, run orrery execution cancel NAME; to prevent further ones, run orrery job disable NAME"
 
 // relatives maps a command to a similar one with more flags, which an unknown flag may be meant for.
 var relatives = map[string]string{"pause": "pause set", "execution logs": "logs"}
@@ -75,12 +84,7 @@ func addSpellings(root *cobra.Command) {
 		relative, _ := find(other)
 		suggestFlagsOf(relative, cmd)
 	}
-	for path, synonym := range flagSynonyms {
-		cmd, _ := find(path)
-		cmd.Flags().AddFlag(&pflag.Flag{Name: synonym.spelling, Value: cmd.Flag(synonym.flag).Value, Hidden: true})
-		complete, _ := cmd.GetFlagCompletionFunc(synonym.flag)
-		_ = cmd.RegisterFlagCompletionFunc(synonym.spelling, complete)
-	}
+	eachCommand(root, addFlagSynonyms)
 	for path, meaning := range synonyms {
 		parent, name := find(path)
 		cmd, switches := find(meaning)
@@ -119,7 +123,7 @@ func synonymOf(cmd *cobra.Command, name string, switches []string) *cobra.Comman
 	return synonym
 }
 
-// hintCommand returns a hidden command that fails with a text, whatever its flags are.
+// hintCommand returns a hidden command that fails with a text, with any flags.
 func hintCommand(name, text string) *cobra.Command {
 	return &cobra.Command{
 		Use:                name,

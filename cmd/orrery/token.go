@@ -344,8 +344,8 @@ func scopeTable(all []api.NamedView) printer.Table {
 }
 
 func scopeCommand() *cobra.Command {
-	cmd := group("scope", "Manage the scopes of teams", scopeKind.commands()...)
-	cmd.Long = "Manage scopes: where and as whom the jobs of a team run, and who may see, run and change them. `job apply`\n" +
+	cmd := group("scope", "Manage scopes, which keep teams apart", scopeKind.commands()...)
+	cmd.Long = "Manage scopes: where and as whom their jobs run, and who may see, run and change them. `job apply`\n" +
 		"creates and updates them. A scope cannot be deleted while anything belongs to it."
 	return cmd
 }

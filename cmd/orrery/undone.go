@@ -22,9 +22,9 @@ func jobAttentionCommand() *cobra.Command {
 	cmd := withClient(&cobra.Command{
 		Use:   "attention [NAME]",
 		Short: "List the work that is not done, and other problems of jobs",
-		Long: "List each reason why a job needs attention, with its cause and its cure. A run for its own date or with\n" +
-			"its own values has its own row, until it has succeeded or is dismissed. Without NAME, each job shows\n" +
-			"its latest 20 runs at most.",
+		Long: "List each reason why a job needs attention, with its cause and its cure. An execution for its own date\n" +
+			"or with its own values has its own row, until it has succeeded or is dismissed. Without NAME, each job\n" +
+			"shows its latest 20 executions at most.",
 		Example:           "  orrery job attention\n  orrery job attention invoice -o json",
 		Args:              checkArgs(cobra.MaximumNArgs(1)),
 		ValidArgsFunction: completeFirst(jobNames),
@@ -62,10 +62,10 @@ func jobDismissCommand() *cobra.Command {
 	cmd := eachJobCommand(&cobra.Command{
 		Use:   "dismiss NAME…",
 		Short: "Let work go that is no longer needed",
-		Long: "Say that a run which failed, was missed or is late need not be done. It no longer needs attention, nor do\n" +
-			"the jobs that are stranded behind it. Nothing runs, and it can still be retried. If the work was done by\n" +
-			"hand and its chain should continue, use `execution done` instead.\n\n" +
-			"If the job has left several runs undone, choose with --execution, --date or --all.",
+		Long: "Say that an execution which failed, was missed or is late need not be done. It no longer needs\n" +
+			"attention, nor do the jobs that are stranded behind it. Nothing runs, and it can still be retried. If\n" +
+			"the work was done by hand and its chain should continue, use `execution done` instead.\n\n" +
+			"If the job has left several executions undone, choose with --execution, --date or --all.",
 		Example: "  orrery job dismiss invoice --execution 41 --note 'the account is closed'",
 	}, func(cmd *cobra.Command, c *client.Client, name string) error {
 		before, err := c.Attention(cmd.Context(), name)

@@ -24,8 +24,8 @@ func upcomingCommand() *cobra.Command {
 	var job string
 	cmd := withClient(&cobra.Command{
 		Use:   "upcoming",
-		Short: "Show how many runs are due over time",
-		Long: "Count the due runs of enabled jobs in each interval, and name the most frequent jobs. Jobs that run\n" +
+		Short: "Show how many executions are due over time",
+		Long: "Count the due executions of enabled jobs in each interval, and name the most frequent jobs. Jobs that run\n" +
 			"after other jobs are not counted.",
 		Example: "  orrery upcoming --for 7d\n" +
 			"  orrery upcoming --from 2027-01-31T22:00 --for 8h --step 10m --job 'backup-*'",

@@ -16,12 +16,13 @@ import (
 func executionReleaseCommand() *cobra.Command {
 	var wait bool
 	cmd := withExecution(&cobra.Command{
-		Use:   "release [JOB] ID",
-		Short: "Start a run that waits for other jobs or a pause",
+		Use:   "release JOB | [JOB] ID",
+		Short: "Start an execution that waits for other jobs or a pause",
 		Long: "Let an execution start that waits for the jobs in wait_for, for a pause to end or for its job to be\n" +
 			"enabled. It keeps its date, so the date runs once. Overlap and resources still apply, and so does\n" +
-			"anything that holds it later, such as another pause.",
-	}, byOwnID, func(cmd *cobra.Command, c *client.Client, job, id string) error {
+			"anything that holds it later, such as another pause.\n\n" +
+			"JOB alone selects its only execution that waits like this.",
+	}, byHeld, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		if _, err := c.Release(cmd.Context(), id); err != nil {
 			return err
 		}

@@ -489,7 +489,7 @@ func Flags(fs *pflag.FlagSet) {
 	)
 	for _, k := range keys {
 		f := fs.VarPF(&flagValue{key: k}, k.flagName(), "", k.usage())
-		f.Hidden = k.ignored != "" // accepted, but without effect
+		f.Hidden = k.ignored != "" || k.aliasOf != "" // accepted, but without effect or under another name
 		if k.kind == kindBool {
 			f.NoOptDefVal = "true"
 		}

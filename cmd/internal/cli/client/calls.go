@@ -24,10 +24,11 @@ import (
 
 // JobQuery selects jobs. The zero value selects all.
 type JobQuery struct {
-	Text     string            // in the name or the display name
-	Search   string            // in these, the owner or the command, ignoring case
-	Status   string            // such as succeeded or failed
-	Disabled string            // true or false
+	Text     string // in the name or the display name
+	Search   string // in these, the owner or the command, ignoring case
+	Status   string // such as succeeded or failed
+	Disabled string // true or false
+	Labels   map[string]string
 	Metadata map[string]string // all must match
 	Scope    string
 	Sort     string
@@ -43,6 +44,9 @@ func (q JobQuery) values() url.Values {
 	set(v, "_sort", q.Sort)
 	if q.Desc {
 		v.Set("_order", "DESC")
+	}
+	for key, value := range q.Labels {
+		v.Set("labels["+key+"]", value)
 	}
 	for key, value := range q.Metadata {
 		v.Set("metadata["+key+"]", value)

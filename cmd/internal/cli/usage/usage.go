@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -53,19 +55,39 @@ func (o *output) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// FlagError adds a suggestion, or a reference to the help, to an error about a flag.
-func FlagError(cmd *cobra.Command, err error) error {
-	var unknown *pflag.NotExistError
-	if errors.As(err, &unknown) && len(unknown.GetSpecifiedName()) > 1 {
-		var names []string
+// maxFlagsListed is how many flags an error lists: about three lines.
+const maxFlagsListed = 24
+
+// FlagError adds advice to an error about a flag. An unknown flag gets the one with the nearest name, or else a list
+// of the command's flags, without the common ones.
+func FlagError(cmd *cobra.Command, err error, common ...string) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		var all, own []string
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if !f.Hidden {
-				names = append(names, f.Name)
+			if f.Hidden {
+				return
+			}
+			all = append(all, f.Name)
+			if f.Name != "help" && !slices.Contains(common, f.Name) {
+				own = append(own, "--"+f.Name)
 			}
 		})
-		if near := orrery.Nearest(unknown.GetSpecifiedName(), names); near != "" {
+		name := unknown.GetSpecifiedName()
+		if near := orrery.Nearest(name, all); near != "" && len(name) > 1 {
 			return fmt.Errorf("%w: did you mean --%s?", err, near)
+		}
+		if len(own) > 0 && len(own) <= maxFlagsListed && !cmd.HasSubCommands() {
+			err = fmt.Errorf("%w: expected %s", err, Alternatives(own))
 		}
 	}
 	return fmt.Errorf("%w; see %s --help", err, cmd.CommandPath())
+}
+
+// Alternatives joins words as in "a, b or c".
+func Alternatives(words []string) string {
+	last := len(words) - 1
+	if last < 1 {
+		return strings.Join(words, "")
+	}
+	return strings.Join(words[:last], ", ") + " or " + words[last]
 }

@@ -119,8 +119,8 @@ func TestMisspelledFlag(t *testing.T) {
 	_ = cmd.Flags().MarkHidden("http-adds")
 	for given, want := range map[string]string{
 		"--http-adr":   "unknown flag: --http-adr: did you mean --http-addr?",
-		"--frobnicate": "unknown flag: --frobnicate; see agent --help",
-		"-x":           "unknown shorthand flag: 'x' in -x; see agent --help",
+		"--frobnicate": "unknown flag: --frobnicate: expected --http-addr; see agent --help",
+		"-x":           "unknown shorthand flag: 'x' in -x: expected --http-addr; see agent --help",
 	} {
 		if got := FlagError(cmd, cmd.ParseFlags([]string{given})).Error(); got != want {
 			t.Errorf("%s: %s, want %s", given, got, want)

@@ -116,7 +116,7 @@ var Measurements = []Measurement{
 		false,
 		(*Bench).midnight,
 	},
-	{"items", "one run of 1024 items of true, or as many as --rate, beside separate runs; and how late other jobs start meanwhile", false, (*Bench).items},
+	{"items", "one execution of 1024 items of true, or as many as --rate, beside separate executions; and how late other jobs start meanwhile", false, (*Bench).items},
 	{"remote", "start delay on a remote worker beside that on a member, near and far; and what 500 idle ones, or as many as --rate, cost each server", false, (*Bench).remote},
 	{
 		"reconnect",
@@ -126,7 +126,7 @@ var Measurements = []Measurement{
 	},
 	{
 		"search",
-		"logs --grep over 300 archived runs whose worker is gone, and over 100 and 1000 items: requests, bytes and time",
+		"logs --grep over 300 archived executions whose worker is gone, and over 100 and 1000 items: requests, bytes and time",
 		false,
 		(*Bench).search,
 	},

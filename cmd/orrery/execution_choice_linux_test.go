@@ -1,0 +1,35 @@
+package main
+
+import "testing"
+
+func TestCancelTakesAJobWithOneOpenExecution_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: nap, schedule: "@manually", overlap: allow, command: "sleep 600"}`)
+	s.pipe("", "execution cancel nap", exitNotFound, "has no execution waiting or running")
+	first := s.id("job run nap")
+	second := s.id("job run nap")
+	s.pipe("", "execution cancel nap", exitUsage, "executions "+first+".* "+second+" are")
+	s.do("execution cancel " + second)
+	s.latest("nap", "cancelled")
+	s.do("execution cancel nap", "execution "+first+" is being cancelled")
+}
+
+func TestDoneTakesAJobWithOneUndoneExecution_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: load, schedule: "@manually", params: {shop: {}}, command: "false"}`)
+	s.pipe("", "job run load -p shop=a --wait", exitFailed)
+	first := s.latest("load", "failed")
+	s.pipe("", "job run load -p shop=b --wait", exitFailed)
+	s.pipe("", "execution done load", exitUsage, "expected one of these IDs")
+	s.do("execution done " + s.latest("load", "failed"))
+	s.do("execution get "+first, `repaired_by: "`+s.id("execution done load"))
+	s.pipe("", "execution done load", exitNotFound, "has no execution left undone")
+}
+
+func TestReleaseTakesAJobWithOneHeldExecution_long(t *testing.T) {
+	s := newSession(t)
+	s.waitingReport()
+	s.do("execution release report --wait")
+	s.untilFile("report", "old")
+	s.pipe("", "execution release report", exitNotFound, "has no execution waiting")
+}

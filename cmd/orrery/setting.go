@@ -1,0 +1,185 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+)
+
+func settingCommand() *cobra.Command {
+	cmd := group("setting", "Show and change the settings of the cluster",
+		listCommand("list", "List the settings, with their values and defaults", false, listSettings, settingTable),
+		settingGetCommand(), settingSetCommand(), settingResetCommand())
+	cmd.Long = "Show and change the settings that all members share, such as the time zone and the retention of the\n" +
+		"history. For the configuration of one member, see `orrery agent --help`."
+	return cmd
+}
+
+// settingView is a setting as list and get show it. Its values are in the form that set accepts.
+type settingView struct {
+	Name        string `json:"name"`
+	Value       string `json:"value"`
+	Default     string `json:"default"`
+	Description string `json:"description"`
+}
+
+func (s setting) view(all client.Settings) settingView {
+	return settingView{s.name, s.valueIn(all), s.valueIn(defaultSettings()), s.description}
+}
+
+func listSettings(c *client.Client, ctx context.Context) (views []settingView, err error) {
+	all, err := c.Settings(ctx)
+	for _, s := range clusterSettings {
+		views = append(views, s.view(all))
+	}
+	return views, err
+}
+
+func settingTable(all []settingView) printer.Table {
+	t := printer.Table{Columns: []string{"NAME", "VALUE", "DEFAULT", "DESCRIPTION"}}
+	for _, v := range all {
+		t.Add(v.Name, orDash(v.Value), orDash(v.Default), v.Description)
+	}
+	return t
+}
+
+func settingGetCommand() *cobra.Command {
+	var output outputFlags
+	cmd := withClient(&cobra.Command{
+		Use:               "get NAME",
+		Short:             "Print the value of a setting",
+		Args:              checkArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: completeWords(settingNames()...),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		s, err := findSetting(names[0])
+		if err != nil {
+			return err
+		}
+		return show(cmd, output, func(ctx context.Context) (settingView, error) {
+			all, err := c.Settings(ctx)
+			return s.view(all), err
+		}, func(v settingView) printer.Table { return printer.Table{Rows: [][]string{{v.Value}}} })
+	})
+	output.addFlags(cmd, false)
+	return cmd
+}
+
+func settingSetCommand() *cobra.Command {
+	return withClient(&cobra.Command{
+		Use:   "set NAME VALUE | NAME=VALUE…",
+		Short: "Change settings",
+		Long: "Change settings, all or none. The others keep their values, even if somebody changes them at the same\n" +
+			"time. `setting list` describes them. Needs the role admin.",
+		Example: "  orrery setting set history_max_age 90d\n" +
+			"  orrery setting set lost_after=2m heartbeat_every=5s",
+		Args:              checkArgs(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: completeSetting,
+	}, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		changes, err := parseSettings(args)
+		if err != nil {
+			return err
+		}
+		return changeSettings(cmd, c, changes)
+	})
+}
+
+// completeSetting completes a name, and then its value.
+func completeSetting(_ *cobra.Command, args []string, _ string) (words []string, _ cobra.ShellCompDirective) {
+	switch len(args) {
+	case 0:
+		words = settingNames()
+	case 1:
+		s, _ := findSetting(args[0])
+		words = s.kind.choices
+	}
+	return words, cobra.ShellCompDirectiveNoFileComp
+}
+
+// parseSettings parses NAME VALUE, or any number of NAME=VALUE.
+func parseSettings(args []string) (client.Settings, error) {
+	if len(args) == 2 && !strings.Contains(args[0], "=") {
+		args = []string{args[0] + "=" + args[1]}
+	}
+	changes := client.Settings{}
+	for _, arg := range args {
+		name, text, _ := strings.Cut(arg, "=")
+		s, err := findSetting(name)
+		switch {
+		case err != nil:
+			return nil, err
+		case text == "": // an unset variable must not shorten the history
+			return nil, usagef("expected %s=VALUE; for its default, run orrery setting reset %[1]s", s.name)
+		case changes[s.name] != nil:
+			return nil, usagef("%s is given twice", s.name)
+		}
+		value, err := s.kind.parse(text)
+		if err != nil {
+			return nil, usagef("%s: %w", s.name, err)
+		}
+		changes[s.name], _ = json.Marshal(value) // a text, a number, a boolean or a list of texts
+	}
+	return changes, nil
+}
+
+func settingResetCommand() *cobra.Command {
+	return withClient(&cobra.Command{
+		Use:               "reset NAME…",
+		Short:             "Give settings their default values",
+		Args:              checkArgs(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: completeWords(settingNames()...),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		changes := client.Settings{}
+		for _, name := range names {
+			s, err := findSetting(name)
+			if err != nil {
+				return err
+			}
+			changes[s.name] = nil
+		}
+		return changeSettings(cmd, c, changes)
+	})
+}
+
+// changeSettings makes changes, and prints each with the former value, so that it can be undone.
+func changeSettings(cmd *cobra.Command, c *client.Client, changes client.Settings) error {
+	before, after, err := c.ChangeSettings(cmd.Context(), changes)
+	if err != nil {
+		return err
+	}
+	for _, s := range clusterSettings {
+		if _, changed := changes[s.name]; !changed {
+			continue
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "%s is %s (was %s)\n", s.name, orDash(s.valueIn(after)), orDash(s.valueIn(before)))
+		if s.overwritten != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "note: after an election or a reload, the leader overwrites %s %s\n",
+				s.name, s.overwritten)
+		}
+	}
+	return nil
+}
+
+func settingNames() []string {
+	return namesOf(clusterSettings, func(s setting) string { return s.name })
+}
+
+// findSetting also accepts names as the configuration of an agent spells them.
+func findSetting(name string) (setting, error) {
+	names := settingNames()
+	if i := slices.Index(names, strings.NewReplacer("-", "_", "timezone", "zone").Replace(name)); i >= 0 {
+		return clusterSettings[i], nil
+	}
+	if near := didYouMean(name, names); near != "" {
+		return setting{}, usagef("no setting %q%s", name, near)
+	}
+	return setting{}, usagef("no setting %q: expected one of %s", name, strings.Join(names, ", "))
+}

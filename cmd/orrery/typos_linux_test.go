@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+func TestAMistypedNameGetsASuggestion_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`[{name: backup, schedule: "@manually", command: "true"}, {calendar: holidays, dates: [01-01]},
+		{resource: database, capacity: 1}, {scope: shop}]`)
+	s.do("pause set deploy --for 1h")
+	s.pipe("a long value", "secret set password", exitOK)
+	for _, command := range []string{
+		"job get", "job run", "run", "job history", "job delete", "job enable backup", "job next", "job export",
+		"job retry", "job attention", "job versions", "execution why", "execution logs", "execution cancel",
+		"execution done", "booking list", "logs",
+	} {
+		if _, err := s.try("", command+" bakcup", exitNotFound, `did you mean backup\?\n$`); err != nil {
+			t.Error(err)
+		}
+	}
+	for command, want := range map[string]string{
+		"calendar get holiday": "holidays", "resource queue databse": "database", "scope get shpo": "shop",
+		"resume deplyo": "deploy", "member drain n1": "m1", "secret delete pasword": "password",
+		"run list": "orrery execution list", "get events": "orrery audit",
+	} {
+		if _, err := s.try("", command, exitNotFound, "did you mean "+want); err != nil {
+			t.Error(err)
+		}
+	}
+
+	var many strings.Builder
+	for i := range 600 {
+		fmt.Fprintf(&many, "- {name: a%d, schedule: '@manually', command: 'true'}\n", i)
+	}
+	s.apply(many.String())
+	s.pipe("", "job get bakcup", exitNotFound, "did you mean backup")
+	s.pipe("", "execution get a99", exitNotFound, `has no executions\n$`)
+}
+
+func TestNoNameOfAnotherScopeIsSuggested_long(t *testing.T) {
+	longtest.Only(t)
+	m, _, admin := withTwoUsers(t)
+	admin.start(m)
+	admin.apply("[{scope: shop}, {scope: finance}]")
+	admin.apply(twoTeams)
+	admin.pipe("", "job get payrol", exitNotFound, "did you mean payroll")
+	token := " --token " + admin.id("token create ci --role read --scope shop")
+	shop := session{t, m.URL(), admin.dir}
+	shop.pipe("", "job get shop-fed"+token, exitNotFound, "did you mean shop-feed")
+	shop.pipe("", "job get payrol"+token, exitNotFound, `"payrol"\n$`)
+	shop.pipe("", "scope get financ"+token, exitNotFound, `"financ"\n$`)
+}
