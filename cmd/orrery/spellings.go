@@ -59,7 +59,7 @@ var commandHints = map[string]string{
 	"calendar create": createHint,
 	"scope create":    createHint,
 	"member add":      "on the new machine, run orrery agent with --retry-join, or with --connect for a remote worker",
-	"job edit":        "run orrery job export NAME > job.yml, edit that file, and run orrery job apply -f job.yml",
+	"job edit":        "run orrery job export NAME --keys orrery > job.yml, edit that file, and run orrery job apply -f job.yml",
 	"booking delete":  "to cancel a booking, run orrery booking cancel NAME KEY",
 	"pause create":    "run orrery pause set NAME --for 1h",
 	"resource create": "run orrery resource set NAME CAPACITY",
