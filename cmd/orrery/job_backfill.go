@@ -76,7 +76,10 @@ func jobBackfillCommand() *cobra.Command {
 			return all, err
 		}, backfillTable)
 		if err == nil && s.format == "table" {
-			printFailedDates(cmd.ErrOrStderr(), all, b.Jobs)
+			printFailedDates(cmd.ErrOrStderr(), all)
+			if !wait { // its error says that
+				printHowToRepeat(cmd.ErrOrStderr(), all, b.Jobs)
+			}
 		}
 		if sum := sumBackfills(all); err == nil && wait && sum.Succeeded < sum.Total {
 			return exitError{
@@ -114,19 +117,21 @@ func jobBackfillCommand() *cobra.Command {
 	return cmd
 }
 
-// printFailedDates lists all dates that did not succeed, of which a table shows only the first. Once the backfill has
-// ended, it says how to repeat them. named are the jobs that the user has asked about.
-func printFailedDates(w io.Writer, all []api.BackfillJob, named []string) {
-	var failed []api.BackfillJob
+// printFailedDates lists all dates that did not succeed, of which a table shows only the first.
+func printFailedDates(w io.Writer, all []api.BackfillJob) {
 	for _, b := range all {
 		if len(b.FailedDates) > 0 {
-			failed = append(failed, b)
 			fmt.Fprintf(w, "%s did not succeed for %s\n", b.Job, strings.Join(b.FailedDates, ", "))
 		}
 	}
+}
+
+// printHowToRepeat names the command for each backfill that has ended with failed dates. named are the jobs that the
+// user has asked about.
+func printHowToRepeat(w io.Writer, all []api.BackfillJob, named []string) {
 	advised := map[string]bool{}
-	for _, b := range failed {
-		if b.Open || advised[b.ID] || len(b.Jobs) == 0 {
+	for _, b := range all {
+		if len(b.FailedDates) == 0 || b.Open || advised[b.ID] || len(b.Jobs) == 0 {
 			continue
 		}
 		advised[b.ID] = true
