@@ -124,8 +124,7 @@
 - name: office-backup
   owner: platform
   schedule: 0 4 * * *
-  executor: elsewhere
-  executor_config: {uuid: 5d0c7a52-9b1e-4c36-8f47-2a6e0b3d91c8}
+  elsewhere: {uuid: 5d0c7a52-9b1e-4c36-8f47-2a6e0b3d91c8}
 
 # The backup shares a lock with the export.
 - resource: orders-db
