@@ -168,9 +168,10 @@ func comparesEmptyValues(m *member, b *browsertest.Tab) {
 	m.ask("POST", "v1/jobs",
 		job+`"params":{"cc":{},"to":{"default":""}},"approval":true,"history":0,"processors":{"log":{}}}`)
 	goTo(b, "jobs/sparse?tab=versions&version=2")
-	for _, field := range []string{"approval", "params.cc", "processors.log"} {
+	for _, field := range []string{"params.cc", "processors.log"} {
 		b.Says(field + " not set → set")
 	}
+	b.Says("approval not set → true")
 	b.Says("params.to.default not set → empty")
 	b.Says("history not set → 0")
 	inspect(b, "empty-values")
