@@ -293,7 +293,7 @@
 
 # ---- Notifications by mail and through other services
 
-# service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks or cronitor (reloadable)
+# service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks, cronitor or webhook (reloadable)
 #notify: []
 
 # events to notify about for jobs that do not set notify.when: failure, recovery, missed, slow or late (default: all but slow) (reloadable)

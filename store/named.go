@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/receiver"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
@@ -36,6 +37,8 @@ var writeNamedCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Writ
 	Since: feature.Named,
 	Fields: func(command *orrerypb.WriteNamed) feature.Feature {
 		switch named := command.GetNamed(); {
+		case slices.ContainsFunc(named.GetTeam().GetNotify(), receiver.IsWebhook):
+			return feature.Receivers
 		case access.AdmitsPrograms(named.GetTeam()):
 			return feature.Pipelines
 		case len(named.GetTeam().GetQuotas()) > 0, named.GetKind() == wire.KindResource && named.GetScope() != "":

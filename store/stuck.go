@@ -226,7 +226,7 @@ func stuckRun(t *tx, j *orrerypb.JobState) (id uint64) {
 
 // wantsStuck reports whether a receiver is to be notified that an execution is stuck: about one of a job at a time.
 func (s *State) wantsStuck(t *tx, j *orrerypb.JobState, x *orrerypb.ExecutionRecord) bool {
-	cluster := s.catalog.Scope(x.Scope).Notifies(s.Config().Notify)
+	cluster := s.notifies(t, s.meta, x.Scope)
 	_, members := s.definition(t, x.Uid, x.JobVersion).Job.Receivers(cluster, orrery.Occasion{News: jobs.NewsStuck})
 	return members == orrery.AudienceAll && stuckRun(t, j) == 0
 }

@@ -20,6 +20,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/web/manual"
+	"github.com/orrery-scheduler/orrery/docs"
 )
 
 // signalContext returns a context that ends with SIGINT or SIGTERM. A second signal kills the process.
@@ -40,6 +42,7 @@ func hangups(ctx context.Context) <-chan os.Signal {
 // adaptToPlatform completes the options for an operating system.
 func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, error) {
 	o.Health = healthServer(ctx, o.Config.DataDir, o.Log)
+	o.Manual = manual.Site(docs.Files, o.Version)
 	return ctx, nil
 }
 

@@ -29,7 +29,7 @@ func addCommands(root *cobra.Command) {
 	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(),
 		raftCommand(), snapshotCommand(), archiveCommand(), recordingCommand(), notifyCommand(),
 		settingCommand(), keygenCommand(), tlsCommand())
-	under("Tools", demoCommand(), mcpCommand(), benchCommand(), docCommand(), versionCommand())
+	under("Tools", manualCommand(), demoCommand(), mcpCommand(), benchCommand(), docCommand(), versionCommand())
 	root.SetHelpCommandGroupID("Tools")
 	root.SetCompletionCommandGroupID("Tools")
 	root.AddCommand(superviseCommand(), pluginCommand(), rehearsalCommand())

@@ -21,7 +21,7 @@ func docCommand() *cobra.Command {
 		Args:  checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if man != "" {
-				return manual(cmd.Root(), man)
+				return writeManPages(cmd.Root(), man)
 			}
 			out := cmd.OutOrStdout()
 			fmt.Fprint(out, "# The command line\n\n<!-- written by make golden -->\n\n", cmd.Root().Long, "\n\n",
@@ -33,15 +33,15 @@ func docCommand() *cobra.Command {
 			return nil
 		},
 	}
-	if manual != nil {
+	if writeManPages != nil {
 		cmd.Flags().StringVar(&man, "man", "", "write a manual page for each command into this folder instead")
 	}
 	return cmd
 }
 
-// manual writes a manual page for each command into a folder. It is nil unless the program is built
+// writeManPages writes a manual page for each command into a folder. It is nil unless the program is built
 // with the tag manual, as for packages, because it adds half a megabyte.
-var manual func(root *cobra.Command, folder string) error
+var writeManPages func(root *cobra.Command, folder string) error
 
 // writeReference writes a section for each command that is not just a group. It omits the flags in common.
 func writeReference(w io.Writer, cmd *cobra.Command, common *pflag.FlagSet) {

@@ -11,7 +11,7 @@ import (
 
 // The pages are dated SOURCE_DATE_EPOCH, or else today.
 func init() {
-	manual = func(root *cobra.Command, folder string) error {
+	writeManPages = func(root *cobra.Command, folder string) error {
 		root.DisableAutoGenTag = true
 		header := &doc.GenManHeader{Section: "1", Source: "Orrery " + release(), Manual: "Orrery"}
 		if err := doc.GenManTree(root, header, folder); err != nil {

@@ -12,28 +12,33 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 )
 
 func notifyCommand() *cobra.Command {
-	return group("notify", "Test notifications", notifyTestCommand())
+	return group("notify", "Manage and test the receivers of notifications",
+		notifySetCommand(), notifyListCommand(), notifyTestCommand(), notifyDeleteCommand())
 }
 
 func notifyTestCommand() *cobra.Command {
 	var to string
 	var when []string
-	cmd := &cobra.Command{
-		Use:   "test",
-		Short: "Send test messages to every configured receiver",
-		Long: "Send test messages to every webhook, mail server and service in the local agent's configuration, and\n" +
-			"report the results. Receivers get a made-up failure, missed due time, slow execution, late chain and\n" +
-			"recovery; the recovery resolves the PagerDuty incident that the others open. Job monitoring services get\n" +
-			"a start and a success. The agent's command-line flags are not taken into account.",
-		Example: "  sudo -u orrery orrery notify test --to me@example.org\n" +
-			"  sudo -u orrery orrery notify test --when slow",
-		Args: noArgs("did you mean --to %s?"),
-	}
+	cmd := withClient(&cobra.Command{
+		Use:   "test [NAME…]",
+		Short: "Send test messages to receivers",
+		Long: "Have the leader send test messages to receivers that orrery notify list names, and report the answers.\n" +
+			"Without a name, send them from here to all in the local agent's configuration file and environment.\n\n" +
+			"Receivers get a made-up message of each kind. The last is a recovery, which resolves the PagerDuty\n" +
+			"incident that the others open. Job monitoring services get a start and a success.",
+		Example: "  orrery notify test ops --when failure\n" +
+			"  sudo -u orrery orrery notify test --to me@example.org",
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: completeNames(receiverNames),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		return testReceivers(cmd, c, names, to, when)
+	})
 	cmd.Flags().String("config", "", "configuration file (default: the agent's)")
 	cmd.Flags().StringVar(&to, "to", "", "address to send the test mail to (default: mail-from)")
 	cmd.Flags().StringSliceVar(
@@ -42,10 +47,20 @@ func notifyTestCommand() *cobra.Command {
 		orrery.News(orrery.NewsAll).Names(),
 		"kinds of messages to send (default: all)",
 	)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	throughLeader := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		news, err := orrery.ParseNews(when)
 		if err != nil {
 			return exitError{exitUsage, fmt.Errorf("--when %w", err)}
+		}
+		if len(names) > 0 && strings.Contains(names[0], "@") {
+			return noArgs("did you mean --to %s?")(cmd, names)
+		}
+		if len(names) > 0 {
+			return throughLeader(cmd, names)
+		}
+		if cmd.Flags().Changed("addr") {
+			return usagef("--addr needs the name of a receiver: see orrery notify list")
 		}
 		cfg, _, err := config.Load(config.Source{Flags: cmd.Flags(), Environ: os.Environ()})
 		if err := receiverErrors(err); err != nil {
@@ -58,7 +73,7 @@ func notifyTestCommand() *cobra.Command {
 		host, _ := os.Hostname() // only used in the text
 		tried := notify.Try(cmd.Context(), network.System(), hooks, host, to, news)
 		if len(tried) == 0 {
-			return exitError{exitUsage, errors.New("no receiver is configured: set notify, mail-host or webhook-endpoint, and check that you can read the configuration")}
+			return exitError{exitUsage, errors.New("no receiver is configured: set notify, mail-host or webhook-endpoint, and check that you can read the configuration; or name one from orrery notify list")}
 		}
 		return printTestResults(cmd, tried)
 	}

@@ -191,6 +191,9 @@ func secretNames(ctx context.Context, c *client.Client) ([]string, error) {
 
 // secretUsers names the jobs that use a secret, and the scopes whose notify does.
 func secretUsers(s api.Secret) string {
+	if s.Receiver != "" && s.JobCount == 0 {
+		return "the receiver " + s.Receiver
+	}
 	jobs := usersCell(s.Jobs, int(s.JobCount))
 	if len(s.Notifies) == 0 {
 		return jobs

@@ -161,6 +161,7 @@ const (
 	KeptValues    // an execution keeps its values when its version of the job is dropped
 	LeftNames     // a rename does not reach the ended executions in a scope that the job has left
 	WorkerLives   // remote workers record absences and copies of their key; they can be drained, forgotten, or resign
+	Receivers     // secrets can be receivers of notifications; a scope can notify a webhook
 	LeftOut       // a run on all members records those that it has left out
 	Costs         // executions and jobs add up the CPU time and memory of their attempts
 	SettingsMatch // a change of the settings can name those that it replaces

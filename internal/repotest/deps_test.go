@@ -36,6 +36,7 @@ var mayImport = map[string][]string{
 	"internal/gate":         {"internal/access", "internal/check", "internal/execution", "proto/orrerypb"},
 	"internal/snapshotfile": {"internal/check", "proto/orrerypb"},
 	"internal/execution":    {"internal/check"},
+	"internal/receiver":     {"internal/check"},
 	"internal/restore":      {"internal/check", "internal/execution", "proto/orrerypb"},
 	"internal/gap":          {"internal/access", "proto/orrerypb"},
 	"internal/formerscope":  {"proto/orrerypb"},
@@ -74,13 +75,13 @@ var mayImport = map[string][]string{
 	"store/internal/archive":  append(forSubject("teams"), "internal/restore"),
 	"store/internal/audit":    forSubject("listing", "teams", "archive"),
 	"store/internal/access":   append(forSubject("teams", "audit"), "internal/placement"),
-	"store/internal/secrets":  forSubject("teams", "access"),
+	"store/internal/secrets":  append(forSubject("teams", "access"), "internal/receiver"),
 	"store": append(
 		forSubject(
 			"snapshot", "listing", "fired", "teams", "requests", "notices", "archive", "audit", "access", "secrets",
 		),
 		"internal/attention", "internal/gate", "internal/job", "internal/placement", "internal/schedule",
-		"internal/clusterid", "internal/execution", "internal/items", "internal/restore", "internal/snapshotfile"),
+		"internal/clusterid", "internal/execution", "internal/items", "internal/receiver", "internal/restore", "internal/snapshotfile"),
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
 	"actors": {
@@ -91,6 +92,7 @@ var mayImport = map[string][]string{
 	"actors/envtest":         {"proto/orrerypb", "actors"},
 	"actors/supervisortest":  {".", "proto/orrerypb", "actors"},
 	"scenarios":              {},
+	"docs":                   {},
 	"netsim":                 {},
 	"netsim/socket":          {},
 	"netsim/worldtest":       {"netsim"},
@@ -165,6 +167,7 @@ var exceptions = map[string][]string{
 	// The page's script and style are part of the binary.
 	"sim/report/assets.go":   {"embed"},
 	"scenarios/scenarios.go": {"embed"}, // and so are the scenarios
+	"docs/docs.go":           {"embed"}, // and the manual
 	// Where protoactor becomes deterministic.
 	"sim/host.go":                 {"github.com/asynkron/", "log/slog", "sync"},
 	"proto/orrerypb/orrery.pb.go": {"sync", "unsafe"}, // generated

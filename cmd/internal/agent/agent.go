@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/link"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/web"
 )
 
 // Options are the options of an agent.
@@ -26,6 +27,7 @@ type Options struct {
 	Now     func() time.Time // the clock that jobs are scheduled by; nil: the system's
 	Log     *slog.Logger
 	Level   *slog.LevelVar // of Log, changed by reloads; nil: fixed
+	Manual  web.Manual     // nil: none is served
 
 	Reload <-chan config.Config // new configurations; nil: none
 	Orders <-chan Order         // orders from the operator; nil: none

@@ -97,6 +97,7 @@ func (m *clusterMember) apiOptions(tokens []auth.Token, out error) httpapi.Optio
 		MaxBody:        int64(m.cfg.HTTPMaxBody),
 		Rate:           m.cfg.HTTPRate,
 		Pages:          m.cfg.UI,
+		Manual:         m.opts.Manual,
 		Metrics:        metrics,
 		OpenMetrics:    m.cfg.MetricsAnonymous,
 		Log:            m.withAudit(m.logger("api")),
@@ -104,6 +105,7 @@ func (m *clusterMember) apiOptions(tokens []auth.Token, out error) httpapi.Optio
 		Key:            m.key,
 		Rehearse:       worker.Run,
 		TestRun:        m.testRun,
+		Notifier:       m.notifier,
 		Links:          http.HandlerFunc(m.serveLink),
 		ArchivedOutput: m.outputs.reader,
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"github.com/orrery-scheduler/orrery/internal/receiver"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -15,10 +16,12 @@ type Secret struct {
 	Jobs     []string `json:"jobs" doc:"jobs that refer to the secret, at most 100"`
 	Notifies []string `json:"notifies,omitempty" doc:"scopes whose notify refers to the secret"`
 	JobCount uint64   `json:"job_count" doc:"number of jobs that refer to the secret"`
+	Receiver string   `json:"receiver,omitempty" doc:"the receiver of notifications whose address it holds"`
 }
 
 // FromSecret converts a secret to its JSON form.
 func FromSecret(s *orrerypb.SecretView) Secret {
+	id, _ := receiver.Of(s)
 	return Secret{
 		Name:     s.GetName(),
 		Scope:    s.GetScope(),
@@ -28,6 +31,7 @@ func FromSecret(s *orrerypb.SecretView) Secret {
 		Jobs:     append([]string{}, s.GetJobs()...),
 		JobCount: s.GetUses(),
 		Notifies: s.GetNotifies(),
+		Receiver: id.Name,
 	}
 }
 

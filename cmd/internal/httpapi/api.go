@@ -33,6 +33,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/plan"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
+	"github.com/orrery-scheduler/orrery/cmd/internal/web"
 )
 
 // Options configure the API.
@@ -52,6 +53,8 @@ type Options struct {
 	Rate       int   // maximum requests per second from one client; 0: unlimited
 	Pages      bool  // serve the web interface
 
+	Manual web.Manual // a part of the web interface; nil: none
+
 	TrustedProxies []netip.Prefix // whose X-Forwarded-For names the client
 
 	Withheld []string // names of the agent's variables that jobs do not inherit
@@ -68,6 +71,7 @@ type Options struct {
 	Vault       *vault.Vault // nil: secrets cannot be set
 	Rehearse    Rehearse     // nil: the member cannot rehearse
 	TestRun     TestRun      // nil: the member cannot start test runs
+	Notifier    Notifier     // only asked while the member leads; nil: it sends no notifications
 
 	// The cluster's secret, which makes session cookies valid on all members; nil: they are valid on this one only.
 	Key []byte

@@ -229,7 +229,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"renameJob": true, "acknowledgeJob": true, "unacknowledgeJob": true, "cancelExecution": true,
 		"dismissWork": true, "acknowledgeProblem": true, "unacknowledgeProblem": true,
 		"pause": true, "unpause": true, "pauseSchedule": true,
-		"resumeSchedule": true, "setSecret": true, "removeSecret": true,
+		"resumeSchedule": true, "setSecret": true, "removeSecret": true, "setReceiver": true, "deleteReceiver": true,
 		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true,
 		"pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
 		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true,
@@ -251,6 +251,8 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"recording":   true,
 		"planRestore": true,
 		"getArchive":  true,
+
+		"listReceivers": true,
 	}
 	for id, noted := range httpapi.AuditActions() {
 		if known := byChange[id] || reads[id]; known == (noted != "") {

@@ -116,6 +116,7 @@ func furnish(empty *world) *teams {
 }
 
 func fakeWorkers(o *httpapi.Options) {
+	o.Notifier = fakeNotifier{}
 	o.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, planted) })
 	o.Rehearse = func(context.Context, worker.Order, func(float64)) (*api.Rehearsal, error) {
 		return &api.Rehearsal{}, nil
@@ -368,6 +369,11 @@ var cells = map[string]cell{
 
 	"listDropped":    {},
 	"dismissDropped": {},
+
+	"listReceivers":  {},
+	"setReceiver":    {path: "/v1/receivers/ops", body: aReceiver},
+	"deleteReceiver": {path: "/v1/receivers/ops", prepare: sending("PUT", "/v1/receivers/ops", aReceiver)},
+	"testReceiver":   {path: "/v1/receivers/ops/test"},
 
 	"listSecrets": {},
 	"setSecret": {

@@ -240,6 +240,7 @@ func responseHeaders(op operation) map[string]*huma.Header {
 var bodyTypes = map[bodyKind]reflect.Type{
 	bodyConfig:       typeOf[api.ClusterConfig](),
 	bodySecret:       typeOf[api.SecretValue](),
+	bodyReceiver:     typeOf[api.ReceiverAddress](),
 	bodyBulk:         typeOf[api.Bulk](),
 	bodyMove:         typeOf[api.Moving](),
 	bodyLogin:        typeOf[api.Login](),

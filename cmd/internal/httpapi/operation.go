@@ -29,6 +29,7 @@ var operations = slices.Concat(
 	tokenRoutes,
 	pipelineRoutes,
 	secretRoutes,
+	receiverRoutes,
 	jobRoutes,
 	jobListRoutes,
 	jobWriteRoutes,
@@ -104,6 +105,7 @@ const (
 	bodyFile                  // a form with a file
 	bodyStream                // a snapshot
 	bodySecret                // the value of a secret
+	bodyReceiver              // the address of a receiver
 	bodyLogin                 // a token
 	bodyLoginStart            // where a login leads
 	bodyBulk                  // names of jobs

@@ -90,9 +90,31 @@ func serveUI(c *call) error {
 	if !below || !c.api.pages.Load() {
 		return showStartPage(c)
 	}
+	if name == "manual" || strings.HasPrefix(name, "manual/") {
+		return serveManual(c, name)
+	}
 	file := web.Find(name)
 	if file == nil {
 		return orrery.Errorf(orrery.NotFound, "the web interface has no file %q: start at ui/", name)
+	}
+	file.Serve(c.w, c.r, c.w.acceptsGzip)
+	return nil
+}
+
+// serveManual serves a file of the manual. Like the other files, it needs no login.
+func serveManual(c *call, path string) error {
+	if c.api.opts.Manual == nil {
+		return orrery.Errorf(orrery.NotFound, "this build has no manual")
+	}
+	name, below := strings.CutPrefix(path, "manual/")
+	if !below {
+		c.w.Header().Set("Location", "manual/")
+		c.w.WriteHeader(http.StatusSeeOther)
+		return nil
+	}
+	file := c.api.opts.Manual(name, c.r.URL.Query().Get("q"))
+	if file == nil {
+		return orrery.Errorf(orrery.NotFound, "the manual has no page %q: its contents are at ui/manual/", name)
 	}
 	file.Serve(c.w, c.r, c.w.acceptsGzip)
 	return nil

@@ -129,7 +129,10 @@ func (s *Sender) repeatAlerts(ctx context.Context) error {
 	if !s.cfg.Leads() {
 		return nil
 	}
-	hooks := s.hooks.Load()
+	hooks, err := s.currentHooks(ctx)
+	if err != nil {
+		return err
+	}
 	scopes, err := s.scopes(ctx, "")
 	if err != nil {
 		return err

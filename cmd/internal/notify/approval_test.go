@@ -56,7 +56,7 @@ func TestAQuestionReachesPeopleAndRaisesNoAlert(t *testing.T) {
 		texts = append(texts, letter.Text)
 	}
 	slices.Sort(receivers)
-	want := []string{"/discord", "/ntfy", "/slack", "/teams", "/webhook", "backup needs an approval"}
+	want := []string{"/discord", "/ntfy", "/slack", "/teams", "/webhook", "/webhook", "backup needs an approval"}
 	if !slices.Equal(receivers, want) {
 		t.Errorf("sent to %q, want %q", receivers, want)
 	}

@@ -31,17 +31,17 @@ type receivers struct {
 	now func() time.Time
 
 	mu      sync.Mutex
-	failing map[string]*receiver
+	failing map[string]*breaker
 }
 
-type receiver struct {
+type breaker struct {
 	failures int       // consecutive
 	until    time.Time // end of the pause
 	lastErr  error     // the last failure
 }
 
 func newReceivers() *receivers {
-	return &receivers{now: time.Now, failing: map[string]*receiver{}}
+	return &receivers{now: time.Now, failing: map[string]*breaker{}}
 }
 
 // pausedError means that a receiver is paused.
@@ -92,7 +92,7 @@ func (r *receivers) record(name string, ticket int, err error, pause time.Durati
 		if len(r.failing) >= maxReceivers {
 			clear(r.failing) // they will be detected again
 		}
-		failing = &receiver{}
+		failing = &breaker{}
 		r.failing[name] = failing
 	}
 	if failing.failures >= failuresUntilPause && ticket < failing.failures {

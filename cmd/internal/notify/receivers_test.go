@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/internal/receiver"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -476,7 +477,7 @@ func TestInvalidServices(t *testing.T) {
 			t.Errorf("%q: %v, want %q", line, err, want)
 		}
 	}
-	limit := slices.Repeat([]string{"pagerduty KEY"}, maxServices)
+	limit := slices.Repeat([]string{"pagerduty KEY"}, receiver.Max)
 	services(t, limit...)
 	if _, err := ParseServices(append(limit, limit[0])); err == nil {
 		t.Errorf("%d services are taken", len(limit)+1)

@@ -420,14 +420,24 @@ var exampleEvents = []orrery.News{
 // Try sends examples to one receiver after another: the given events, or a start and a success to services
 // that monitor jobs. Mail goes to the address to, or to the sender if it is "".
 func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string, events orrery.News) []Tried {
-	s := New(Config{
+	s := newTrial(net, hooks, self)
+	defer s.Close()
+	return s.try(ctx, to, events)
+}
+
+// newTrial returns a Sender for examples. It shares no pauses or batches with the real one.
+func newTrial(net network.Network, hooks Hooks, self string) *Sender {
+	return New(Config{
 		Self: self, Network: net, Hooks: hooks, Log: slog.New(slog.DiscardHandler),
 		Ask: func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 			// An example has none.
 			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
 		},
 	})
-	defer s.Close()
+}
+
+func (s *Sender) try(ctx context.Context, to string, events orrery.News) []Tried {
+	hooks, self := s.hooks.Load(), s.cfg.Self
 	var all []Tried
 	try := func(
 		name, of string,

@@ -74,6 +74,9 @@ func (s *Sender) scopes(ctx context.Context, only string) (map[string]*orrery.Sc
 // withSecrets returns a service with the values of the secrets that it refers to. Errors are never final, as secrets
 // can be set again.
 func (s *Sender) withSecrets(ctx context.Context, service Service) (_ Service, err error) {
+	if service.stored != "" {
+		return s.openStored(ctx, service)
+	}
 	if service.scope == nil {
 		return service, nil
 	}
@@ -95,20 +98,27 @@ func (s *Sender) withSecrets(ctx context.Context, service Service) (_ Service, e
 
 // secret returns the value of a secret, if any job of the scope could use it.
 func (s *Sender) secret(ctx context.Context, scope *orrery.Scope, name string) (string, error) {
-	found, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListSecrets{
-		ListSecrets: &orrerypb.ListSecretsRequest{Names: []string{name}, Sealed: true},
-	}})
+	secret, err := s.sealed(ctx, name)
 	if err != nil {
 		return "", err
 	}
-	for _, secret := range found.GetSecrets() {
-		if orrery.MayUseSecret(scope.Name, scope, name, secret.GetScope()) &&
-			!secret.GetAdmin() && s.cfg.OpenSecret != nil {
-			value, err := s.cfg.OpenSecret(name, secret.GetSealed())
-			return strings.TrimSpace(value), err
-		}
+	mayUse := secret != nil && !secret.Admin && orrery.MayUseSecret(scope.Name, scope, name, secret.Scope)
+	if !mayUse || s.cfg.OpenSecret == nil {
+		return "", fmt.Errorf("secret %q is not set for this scope, or is reserved for admins", name)
 	}
-	return "", fmt.Errorf("secret %q is not set for this scope, or is reserved for admins", name)
+	value, err := s.cfg.OpenSecret(name, secret.Sealed)
+	return strings.TrimSpace(value), err
+}
+
+// sealed returns a secret with its encrypted value, or nil if it is not set.
+func (s *Sender) sealed(ctx context.Context, name string) (*orrerypb.SecretView, error) {
+	found, err := s.read(ctx, &orrerypb.Request{Body: &orrerypb.Request_ListSecrets{
+		ListSecrets: &orrerypb.ListSecretsRequest{Names: []string{name}, Sealed: true},
+	}})
+	if len(found.GetSecrets()) == 0 {
+		return nil, err
+	}
+	return found.GetSecrets()[0], nil
 }
 
 // receiver identifies the service in errors and for pausing, without revealing a secret.

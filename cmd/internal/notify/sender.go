@@ -141,6 +141,7 @@ type Sender struct {
 	progress  progress
 	failures  failures
 	inFlight  chan struct{}
+	answered  func(*http.Response) // sees each response of a test; nil: this is none
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -323,6 +324,9 @@ func (s *Sender) exchange(
 		return err
 	}
 	defer response.Body.Close()
+	if s.answered != nil {
+		s.answered(response)
+	}
 	_, _ = io.CopyN(io.Discard, response.Body, 64<<10) // so the connection can be reused
 	if err = statusError(host, response); err != nil && accepted != nil && accepted(response.StatusCode) {
 		err = nil

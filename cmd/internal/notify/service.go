@@ -15,6 +15,7 @@ import (
 	"unicode"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -27,6 +28,8 @@ type Service struct {
 
 	scope *orrery.Scope // that defines it; nil: the member's configuration does
 	alias string        // secret://NAME, if url came from there
+
+	stored string // the name under which the cluster stores it; url and key are then still sealed
 
 	cluster string // name of this cluster; "": unknown
 }
@@ -74,18 +77,32 @@ var serviceKinds = []*serviceKind{
 	{name: "alertmanager", alerts: true, expires: true, request: alertmanager},
 	{name: "healthchecks", pings: true, request: healthchecks},
 	{name: "cronitor", pings: true, request: cronitor},
+	{name: receiver.Webhook, request: webhook},
 }
 
-// maxServices exceeds any real need, and is low enough to notify all concurrently.
-const maxServices = 20
+// ServiceNames returns the names of the known services.
+func ServiceNames() (names []string) {
+	for _, kind := range serviceKinds {
+		names = append(names, kind.name)
+	}
+	return names
+}
+
+// kindNamed returns a kind of service, or nil.
+func kindNamed(name string) *serviceKind {
+	if at := slices.Index(ServiceNames(), name); at >= 0 {
+		return serviceKinds[at]
+	}
+	return nil
+}
 
 // ParseServices parses services in the form "NAME URL" or "NAME URL KEY". Errors omit URLs and
 // keys, which are secret.
 func ParseServices(lines []string) ([]Service, error) { return parseServices(lines, false) }
 
 func parseServices(lines []string, secrets bool) ([]Service, error) {
-	if len(lines) > maxServices {
-		return nil, orrery.Invalidf("%d services: expected at most %d", len(lines), maxServices)
+	if len(lines) > receiver.Max {
+		return nil, orrery.Invalidf("%d services: expected at most %d", len(lines), receiver.Max)
 	}
 	var all []Service
 	for i, line := range lines {
@@ -99,18 +116,14 @@ func parseServices(lines []string, secrets bool) ([]Service, error) {
 }
 
 func parseService(fields []string, secrets bool) (Service, error) {
-	var names []string
-	for _, kind := range serviceKinds {
-		names = append(names, kind.name)
-	}
 	if len(fields) == 0 {
 		return Service{}, fmt.Errorf(`expected "NAME URL", such as "ntfy https://ntfy.sh/topic"`)
 	}
-	at := slices.Index(names, strings.ToLower(fields[0]))
-	if at < 0 {
-		return Service{}, fmt.Errorf("expected a line that begins with one of %s", strings.Join(names, ", "))
+	kind := kindNamed(strings.ToLower(fields[0]))
+	if kind == nil {
+		return Service{}, fmt.Errorf("expected a line that begins with one of %s", strings.Join(ServiceNames(), ", "))
 	}
-	s, rest := Service{Name: names[at], kind: serviceKinds[at]}, fields[1:]
+	s, rest := Service{Name: kind.name, kind: kind}, fields[1:]
 	s.url = s.kind.preset
 	if len(rest) > 0 &&
 		(s.url == "" || len(rest) > 1 || (strings.Contains(rest[0], "://") && secretName(rest[0]) == "")) {
@@ -172,6 +185,18 @@ func (m message) truncated(limit int) string {
 		m.output = cut(m.output, max(0, len(m.output)-over-len("…")))
 	}
 	return cut(m.body(), limit)
+}
+
+// webhook posts the summary that other webhooks get without a payload.
+func webhook(s Service, r *report, _ message) orrery.Webhook {
+	h, err := orrery.Webhook{}.Fill(r.Notice)
+	if err != nil {
+		panic("notify: " + err.Error()) // there is no template that could fail
+	}
+	if s.key != "" {
+		h.Headers["Authorization"] = "Bearer " + s.key
+	}
+	return h
 }
 
 // slackEscapes escapes Slack's special characters, so that a job's output cannot mention users.

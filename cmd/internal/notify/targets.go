@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// target is a receiver from the member's configuration, or from the scope of a job.
+// target is a receiver from the member's configuration, from the cluster, or from the scope of a job.
 type target struct {
 	name string // stable for the same receiver; never shown
 	send func(ctx context.Context) error
@@ -55,7 +56,10 @@ func (s *Sender) notifyConfigured(ctx context.Context, n *orrerypb.Notification)
 // targets returns the receivers of a notification. The notification's details are only read if
 // there are receivers other than webhooks: for webhooks, the state has already decided.
 func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]target, error) {
-	hooks := *s.hooks.Load()
+	hooks, err := s.currentHooks(ctx)
+	if err != nil {
+		return nil, err
+	}
 	before := kindOf(n) == store.NotificationBefore
 	audience := orrery.Audience(n.GetAudience())
 	scope, err := s.scopeOf(ctx, n)
@@ -105,7 +109,7 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 		}
 		if service.kind.pings || (!before && audience == orrery.AudienceAll && r.isNotable()) {
 			all = append(all, target{
-				service.Name + " " + service.url + " " + service.key,
+				service.Name + " " + service.url + " " + service.key + " " + service.stored,
 				func(ctx context.Context) error { return s.notifyService(ctx, service, r, hooks.Link) },
 			})
 		}
@@ -169,6 +173,9 @@ func (s *Sender) notifyService(ctx context.Context, service Service, r *report, 
 		return err
 	}
 	post := func(others []string) error { return s.post(ctx, service, r, r.message(others, link)) }
+	if service.Name == receiver.Webhook { // a program wants each event, not a summary
+		return post(nil)
+	}
 	if service.kind.pings || service.kind.alerts {
 		if err := post(nil); err != nil || !r.isProblem() {
 			return err

@@ -1634,6 +1634,31 @@ export interface QuotaUse {
   waiting?: number;
 }
 
+export interface Receiver {
+  /** those that the cluster does not store are named after their place, such as config:mail or scope:shop:1 */
+  name: string;
+  service: string;
+  /** the scheme, host and port of its URL */
+  host?: string;
+  /** where it is defined; configuration is the leader's */
+  source: "cluster" | "configuration" | "scope";
+  /** that defines it */
+  scope?: string;
+  /** why nothing can be sent to it */
+  error?: string;
+}
+
+export interface ReceiverTest {
+  /** that sent them: the leader */
+  member: string;
+  /** which ones were to be sent */
+  messages: string;
+  /** the status of the last HTTP response, and the start of its body */
+  answer?: string;
+  /** why one was not accepted */
+  error?: string;
+}
+
 export interface Recording {
   member: string;
   /** time of the oldest decision; absent if nothing is recorded */
@@ -1989,6 +2014,8 @@ export interface Secret {
   notifies?: Array<string>;
   /** number of jobs that refer to the secret */
   job_count: number;
+  /** the receiver of notifications whose address it holds */
+  receiver?: string;
 }
 
 export interface Session {

@@ -131,7 +131,7 @@ func TestTheEditorCompletes_long(t *testing.T) {
 	b.Says("retry.on ↗ retry after any unsuccessful attempt, only after failures, or only after lost ones. Values: any, failure, lost. Default: any.")
 	b.Check(
 		"the key links to its section",
-		`document.querySelector(".key-reference a").href.endsWith("/docs/reference.md#failures-and-notifications")`,
+		`document.querySelector(".key-reference a").href.endsWith("/ui/manual/reference#failures-and-notifications")`,
 	)
 
 	b.Keys(kb.Enter + "n")

@@ -329,7 +329,7 @@ func TestFindFindsEachKind_long(t *testing.T) {
 	finds := func(b *browsertest.Tab, text, want string) {
 		b.T.Helper()
 		b.Fill("Find", text)
-		b.Wait(fmt.Sprintf(`[...document.querySelectorAll(".find li")].map((li) => li.querySelector(".kind").textContent + " " + li.querySelector("span").textContent).join(", ") === %q`, want))
+		b.Wait(fmt.Sprintf(`[...document.querySelectorAll(".find li")].map((li) => li.querySelector(".kind").textContent + " " + li.querySelector("span").textContent).filter((hit) => !hit.startsWith("manual ")).join(", ") === %q`, want))
 	}
 	o.as(t, "support", o.issue("shop", "run"), "", func(_ *testing.T, b *browsertest.Tab) {
 		b.Keys("/")

@@ -105,7 +105,7 @@ func newSite(folder fs.FS) (*site, error) {
 			return err
 		}
 		plain, err := fs.ReadFile(folder, name)
-		s.files[name] = newFile(name, plain)
+		s.files[name] = NewFile(name, plain)
 		fmt.Fprintln(hash, name, s.files[name].tag)
 		return err
 	})
@@ -130,10 +130,10 @@ func newSite(folder fs.FS) (*site, error) {
 	quoted, _ := json.Marshal(compactStyles(late))
 	rest = withoutBreaks(withoutSpaces(rest)) + fmt.Sprintf(adoptStyles, quoted)
 	page := strings.ReplaceAll(string(s.files["index.html"].plain), "{version}", s.version)
-	s.files["index.html"] = newFile("index.html", []byte(page)).cached(cachePage)
-	s.files[restName] = newFile(restName, []byte(rest)).cached(immutable)
-	s.files["main.js"].joined = newFile("main.js", []byte(withoutBreaks(withoutSpaces(first))))
-	s.files["ui.css"].joined = newFile("ui.css", []byte(compactStyles(styles)))
+	s.files["index.html"] = NewFile("index.html", []byte(page)).cached(cachePage)
+	s.files[restName] = NewFile(restName, []byte(rest)).cached(immutable)
+	s.files["main.js"].joined = NewFile("main.js", []byte(withoutBreaks(withoutSpaces(first))))
+	s.files["ui.css"].joined = NewFile("ui.css", []byte(compactStyles(styles)))
 	return s, nil
 }
 
@@ -142,7 +142,11 @@ func (f *File) cached(how string) *File {
 	return f
 }
 
-func newFile(name string, plain []byte) *File {
+// Manual returns the file at a path below manual/, or nil. query is what the reader searches for, or "".
+type Manual func(name, query string) *File
+
+// NewFile returns a file that browsers revalidate. The extension of its name decides its media type.
+func NewFile(name string, plain []byte) *File {
 	f := &File{
 		kind:  kinds[path.Ext(name)],
 		plain: plain,

@@ -49,7 +49,7 @@ func TestEachFileHasATypeAndComesWhole(t *testing.T) {
 }
 
 func TestCachedFilesAreNotModified(t *testing.T) {
-	f := newFile("a.js", bytes.Repeat([]byte("let a = 1\n"), 100))
+	f := NewFile("a.js", bytes.Repeat([]byte("let a = 1\n"), 100))
 	plain, packed := get(t, f, false), get(t, f, true)
 	if packed.Header.Get("Content-Encoding") != "gzip" || plain.Header.Get("Content-Encoding") != "" {
 		t.Fatalf("not packed for those alone who take it: %v, %v", packed.Header, plain.Header)
@@ -68,7 +68,7 @@ func TestCachedFilesAreNotModified(t *testing.T) {
 		if again := get(t, f, takes, "If-None-Match", tag); again.StatusCode != http.StatusNotModified {
 			t.Errorf("with gzip %t and ETag %s: %s", takes, tag, again.Status)
 		}
-		changed := get(t, newFile("a.js", []byte("let b")), takes, "If-None-Match", tag)
+		changed := get(t, NewFile("a.js", []byte("let b")), takes, "If-None-Match", tag)
 		if changed.StatusCode != http.StatusOK {
 			t.Errorf("with an outdated ETag: %s", changed.Status)
 		}

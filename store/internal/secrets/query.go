@@ -32,7 +32,7 @@ var secretSealed = peek.FieldOf((*orrerypb.SecretRecord)(nil), "sealed")
 func (q Query) List(req *orrerypb.ListSecretsRequest) (views []*orrerypb.SecretView) {
 	names := req.Names
 	if len(names) == 0 {
-		q.Tx.Scan(records.Secrets.Prefix, "", func(key, value string) bool {
+		q.Tx.Scan(records.Secrets.Prefix+req.Prefix, "", func(key, value string) bool {
 			if len(req.WithoutMark) == 0 || !strings.HasPrefix(peek.Bytes(value, secretSealed), string(req.WithoutMark)) {
 				names = append(names, records.Secrets.Name(key))
 			}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/receiver"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -33,6 +34,22 @@ func All(t *kv.Tx) (all []*orrerypb.SecretRecord) {
 	})
 	return all
 }
+
+// ReceiverServices returns the service of each secret that is a receiver of notifications.
+func ReceiverServices(t *kv.Tx) (services []string) {
+	t.Scan(receiverKeys, "", func(key, value string) bool {
+		if peek.Bytes(value, secretScope) != "" { // a scope must not slow down the executions of all
+			return true
+		}
+		if id, ok := receiver.Of(records.Load[orrerypb.SecretRecord](t, key)); ok {
+			services = append(services, id.Service)
+		}
+		return true
+	})
+	return services
+}
+
+var receiverKeys = records.Secrets.Prefix + receiver.SecretPrefix
 
 // Sealed returns the sealed values of the named secrets for a job of a scope. A secret that is not set is missing, and
 // one that the job may not use is empty. admin says that an admin wrote the job. The result is nil if none is set.

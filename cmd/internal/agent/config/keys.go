@@ -374,7 +374,7 @@ var keys = []key{
 		kind:       kindLines,
 		reloadable: true,
 		secret:     true,
-		help:       `service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks or cronitor; repeatable`,
+		help:       `service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks, cronitor or webhook; repeatable`,
 	},
 	{
 		name:       "notify-when",

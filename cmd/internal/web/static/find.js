@@ -2,7 +2,6 @@
 
 import {openDialog} from "./dialog.js";
 import {h, show} from "./dom.js";
-import {go} from "./navigation.js";
 
 /** typed is the debounce time for typing, in milliseconds. */
 const typed = 120;
@@ -65,7 +64,7 @@ export async function find() {
     /** @param {Hit} hit */
     const take = (hit) => {
       close();
-      go(hit.address);
+      location.assign(hit.address);
     };
     const draw = () => {
       show(list,

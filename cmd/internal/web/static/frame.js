@@ -27,6 +27,24 @@ const banners = h("div", { class: "banners" });
 const nav = h("nav", { "aria-label": "Pages" });
 const tools = h("div", { class: "tools" });
 const zoneLine = h("div", { class: "zone-line" });
+const manual = h("a", { target: "_blank", title: "What the manual says about this page" }, "Manual");
+
+/** topics has the manual's section for each page. The first pattern that matches its path counts. */
+const topics = /** @type {[RegExp, string][]} */ ([
+  [/^(scopes|teams)/, "manual/teams"],
+  [/^pauses/, "manual/pauses"],
+  [/^calendar/, "manual/calendars"],
+  [/^(resources|cluster\/)/, "manual/resources"],
+  [/^new|\/edit$/, "manual/reference"],
+  [/executions\//, "manual/repair"],
+  [/^executions/, "manual/history"],
+  [/^jobs/, "manual/jobs"],
+  [/^rehearse/, "manual/rehearsal"],
+  [/^cluster/, "manual/operations"],
+  [/^notifications/, "manual/notifications"],
+  [/^secrets/, "manual/recipes#a-password"],
+  [/^tokens/, "manual/tokens"],
+]);
 
 /** main holds the open page. */
 export const main = h("main", {id: "main", tabindex: -1});
@@ -36,6 +54,8 @@ export const main = h("main", {id: "main", tabindex: -1});
  * @param {string} open
  */
 export function mark(open) {
+  const path = location.hash.slice(2).split("?")[0];
+  manual.href = topics.find(([pattern]) => pattern.test(path))?.[1] ?? "manual/";
   const o = cluster.overview;
   const troubles = o ? (o.all_attention ?? 0) + others(o).length : 0;
   show(nav,
@@ -59,7 +79,7 @@ export function initFrame(redraw) {
       nav,
       h("button", { class: "finder", onclick: find, "aria-label": "Find a job, a booking, a page and more" },
         h("span", null, "Find"), h("kbd", null, "/")),
-      tools),
+      manual, tools),
     menu, h("div", { class: "progress", "aria-hidden": "true" }), banners, zoneLine, main);
   initAccount();
   applyTheme();

@@ -30,6 +30,7 @@ const routes = /** @type {[string, string, () => Promise<Module>][]} */ ([
   ["pauses/:pause/edit", "calendar", () => import("./pages/edit.js")],
   ["rehearse", "rehearse", () => import("./pages/rehearse.js")],
   ["cluster", "cluster", () => import("./pages/cluster.js")],
+  ["notifications", "cluster", () => import("./pages/receivers.js")],
   ["cluster/new", "cluster", () => import("./pages/edit.js")],
   ["resources/:resource/edit", "cluster", () => import("./pages/edit.js")],
   ["scopes", "access", () => import("./pages/scopes.js")],

@@ -135,7 +135,7 @@ export function notifyBoxes(write) {
       node.disabled = !written?.length;
       note.textContent = !written ? "Written in the text"
         : written.length
-        ? "Only these, also for its webhook; stuck runs are not reported"
+        ? "Only these, also for its webhook; stuck executions are not reported"
         : "In force without a list of its own";
       if (written?.length) tick(written);
     },

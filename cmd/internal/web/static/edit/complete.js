@@ -170,8 +170,9 @@ function explanation(root, entry) {
     if (at.key !== null) path.unshift(at.key);
   }
   const values = schema.enum || schema.items?.enum ? valuesOf(schema) : [];
+  const reference = schema["x-reference"]?.replace(/.*\//, "manual/").replace(".md", ""); // this member's own copy
   return [
-    h("a", { href: schema["x-reference"], target: "_blank", rel: "noopener noreferrer", title: "Open the reference" },
+    h("a", { href: reference, target: "_blank", rel: "noopener noreferrer", title: "Open the reference" },
       h("code", null, path.join(".")), " ↗"),
     " ",
     schema.description.split("\x60").map(

@@ -18,6 +18,9 @@ import {may} from "../state.js";
 /** listed is how many hits are shown. */
 const listed = 20;
 
+/** sectionsListed is how many sections of the manual follow them. */
+const sectionsListed = 3;
+
 /** requested is how many jobs or bookings are requested. The best of them are shown. */
 const requested = 100;
 
@@ -33,10 +36,12 @@ const pages = [
   ["New pause", newAddress("pause"), "write"],
   ["Rehearse a day", "#/rehearse"],
   ["Cluster", "#/cluster"],
+  ["Notifications and their receivers", "#/notifications", "admin", "*"],
   ["New resource", newAddress("resource"), "write"],
   ["Scopes", "#/scopes"],
   ["Secrets", "#/secrets", "write"],
   ["Tokens", "#/tokens", "admin"],
+  ["Manual", "manual/"],
 ];
 
 /**
@@ -72,6 +77,7 @@ export function searcher(closed) {
     };
     /** @type {Map<string, string[]>} what was not searched, by the reason */
     const failures = new Map();
+    const sections = manual(text, signal).catch(() => []); // members of earlier releases have none
     const found = await Promise.all(Object.entries(sources).map(([what, hits]) => hits.catch((error) => {
       failures.set(error.message, [...failures.get(error.message) ?? [], what]);
       return [];
@@ -85,7 +91,7 @@ export function searcher(closed) {
     if (!hits.length && !failures.size) {
       notes.unshift("No name, description, owner, command or booking key matches.");
     }
-    return { hits: hits.slice(0, listed), notes };
+    return { hits: [...hits.slice(0, listed), ...await sections], notes };
   };
 }
 
@@ -134,6 +140,19 @@ async function jobs(filter, signal) {
       ? badge("failed")
       : null,
   }));
+}
+
+/**
+ * manual returns the sections that answer a text best.
+ * @param {string} q
+ * @param {AbortSignal} signal
+ * @returns {Promise<Hit[]>}
+ */
+async function manual(q, signal) {
+  /** @type {{address: string, title: string, excerpt: string}[]} */
+  const all = await get("ui/manual/search.json", { q }, signal);
+  return all.slice(0, sectionsListed)
+    .map((hit) => ({ text: hit.title, kind: "manual", about: hit.excerpt, address: `manual/${hit.address}` }));
 }
 
 /**

@@ -76,6 +76,10 @@ export async function open(page) {
   const archived = may("admin", "*") ? archive(page.signal) : null;
   const did = audit(page, () => query.get("who") ?? "");
 
+  const notifications = may("admin", "*")
+    && h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Notifications")),
+      h("p", { class: "body" }, h("a", { href: "#/notifications" }, "Set up and test receivers"),
+        ", such as Slack or a webhook."));
   const snapshot = h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Snapshot")));
   const body = h("div", { class: "body" });
   snapshot.append(body);
@@ -106,7 +110,7 @@ export async function open(page) {
   return {
     node: h("div", { class: "cluster" }, head, filter, members.node,
       h("div", { class: "columns" }, config.node,
-        h("div", null, pauses, definitions("resource", page.signal).node, archived?.node, snapshot)),
+        h("div", null, pauses, notifications, definitions("resource", page.signal).node, archived?.node, snapshot)),
       did.node),
     queryChanged: (/** @type {URLSearchParams} */ now) => {
       query = now;
@@ -213,6 +217,7 @@ const words = /** @type {Record<string, string>} */ ({
   enable_job: "enabled",
   disable_job: "disabled",
   run_job: "ran",
+  test_receiver: "tested the receiver",
   test_job: "started a test run of",
   backfill_job: "backfilled",
   book_job: "booked",

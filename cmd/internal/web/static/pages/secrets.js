@@ -38,8 +38,8 @@ function row(secret, refresh) {
   return h("li", { "data-key": name, "data-row": true },
     h("div", null, h("b", null, name), " ", h("span", { class: "word" }, scope || "no scope"),
       admin && h("span", { class: "word" }, "only for admins’ jobs"),
-      h("p", { class: "soft" }, secret.job_count ? ["Used by ", users(secret)] : "Not used by a job", " · set ",
-        time(secret.set_at, { seconds: false }), secret.set_by !== "anonymous" && ` by ${secret.set_by}`)),
+      h("p", { class: "soft" }, usage(secret), " · set ", time(secret.set_at, { seconds: false }),
+        secret.set_by !== "anonymous" && ` by ${secret.set_by}`)),
     h("div", { class: "does" }, action({
       label: "Copy reference",
       name: `Copy the reference to ${name}`,
@@ -63,6 +63,12 @@ function row(secret, refresh) {
           act: () => remove(secret).then(refresh)
         }),
       ]));
+}
+
+/** @param {Secret} secret */
+function usage(secret) {
+  if (secret.receiver) return ["The address of the receiver ", h("a", { href: "#/notifications" }, secret.receiver)];
+  return secret.job_count ? ["Used by ", users(secret)] : "Not used by a job";
 }
 
 /** @param {Secret} secret */
@@ -158,7 +164,7 @@ async function remove(secret) {
         ({ definition }) => definition.notify?.some((line) => line.split(" ").includes(`secret://${secret.name}`)))
       .map(({ name }) => name);
   const text = [
-    "Its value cannot be restored.",
+    "Its value cannot be restored.", secret.receiver && ` This deletes the receiver ${secret.receiver}.`,
     used && [" Jobs still refer to it, and their next executions will fail: ", users(secret), "."],
     notified.length > 0 && ` Notifications will fail for the jobs of ${notified.join(", ")}.`
   ];

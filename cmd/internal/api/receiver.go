@@ -1,0 +1,33 @@
+package api
+
+// Where a receiver is defined.
+const (
+	ReceiverOfCluster       = "cluster"
+	ReceiverOfConfiguration = "configuration"
+	ReceiverOfScope         = "scope"
+)
+
+// Receiver describes a receiver of notifications without its URL and key.
+type Receiver struct {
+	Name    string `json:"name" doc:"those that the cluster does not store are named after their place, such as config:mail or scope:shop:1"`
+	Service string `json:"service"`
+	Host    string `json:"host,omitempty" doc:"the scheme, host and port of its URL"`
+	Source  string `json:"source" enum:"cluster,configuration,scope" doc:"where it is defined; configuration is the leader's"`
+	Scope   string `json:"scope,omitempty" doc:"that defines it"`
+	Error   string `json:"error,omitempty" doc:"why nothing can be sent to it"`
+}
+
+// ReceiverAddress is the request body that sets a receiver.
+type ReceiverAddress struct {
+	Service string `json:"service" doc:"slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks, cronitor or webhook"`
+	URL     string `json:"url,omitempty" doc:"stored encrypted; only pagerduty has a default"`
+	Key     string `json:"key,omitempty" doc:"the routing key of pagerduty, or a bearer token for ntfy, alertmanager or webhook; stored encrypted"`
+}
+
+// ReceiverTest is the result of sending made-up messages to a receiver.
+type ReceiverTest struct {
+	Member   string `json:"member" doc:"that sent them: the leader"`
+	Messages string `json:"messages" doc:"which ones were to be sent"`
+	Answer   string `json:"answer,omitempty" doc:"the status of the last HTTP response, and the start of its body"`
+	Error    string `json:"error,omitempty" doc:"why one was not accepted"`
+}

@@ -1,0 +1,127 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/internal/receiver"
+)
+
+var receiverRoutes = []operation{{
+	method:   "GET",
+	path:     "/v1/receivers",
+	id:       "listReceivers",
+	summary:  "the receivers of notifications, without their URLs and keys",
+	needs:    adminCluster,
+	common:   prettyRead,
+	response: typeOf[[]api.Receiver](),
+	handler:  plain(listReceivers),
+}, {
+	method:   "PUT",
+	path:     "/v1/receivers/{name}",
+	id:       "setReceiver",
+	summary:  "store a receiver in the cluster, or replace its URL and key",
+	needs:    adminCluster,
+	common:   plainWrite,
+	body:     bodyReceiver,
+	response: typeOf[string](),
+	handler:  plain(setReceiver),
+}, {
+	method:   "DELETE",
+	path:     "/v1/receivers/{name}",
+	id:       "deleteReceiver",
+	summary:  "delete a receiver that the cluster stores",
+	needs:    adminCluster,
+	common:   plainWrite,
+	response: typeOf[string](),
+	handler:  plain(deleteReceiver),
+}, {
+	method:      "POST",
+	path:        "/v1/receivers/{name}/test",
+	id:          "testReceiver",
+	summary:     "have the leader send made-up messages to a receiver; the status is 200 even if that refuses them",
+	needs:       adminCluster,
+	auditAction: "test_receiver",
+	response:    typeOf[api.ReceiverTest](),
+	handler:     withParams(testReceiver),
+}}
+
+// Notifier knows the receivers of notifications. It is [notify.Sender].
+type Notifier interface {
+	Receivers(ctx context.Context) ([]api.Receiver, error)
+	Test(ctx context.Context, name, to string, events orrery.News) (api.ReceiverTest, error)
+}
+
+// toNotifier forwards a request to the leader, whose configuration and network count. done is false there.
+func toNotifier(c *call) (done bool, err error) {
+	if err := c.client().CheckReceivers(); err != nil {
+		return true, err
+	}
+	done, err = toLeader(c)
+	if !done && c.api.opts.Notifier == nil {
+		return true, orrery.Errorf(orrery.Unavailable, "%s sends no notifications", c.api.self)
+	}
+	return done, err
+}
+
+func listReceivers(c *call) error {
+	if done, err := toNotifier(c); done {
+		return err
+	}
+	all, err := c.api.opts.Notifier.Receivers(c.r.Context())
+	return c.replyList(all, len(all), err)
+}
+
+// setReceiver never quotes the body in its errors.
+func setReceiver(c *call) error {
+	name := c.r.PathValue("name")
+	body, err := c.body()
+	if err != nil {
+		return err
+	}
+	var sent api.ReceiverAddress
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(&sent) != nil {
+		return orrery.Invalidf(`expected {"service": "…", "url": "…"}, and "key" if the service needs one`)
+	}
+	value, err := notify.SecretOf(sent)
+	if err := cmp.Or(receiver.CheckName(name), err); err != nil {
+		return err
+	}
+	id := receiver.ID{Service: sent.Service, Name: name}
+	return c.reply("receiver "+name+" is set", c.client().PutReceiver(id, value))
+}
+
+func deleteReceiver(c *call) error {
+	name := c.r.PathValue("name")
+	return c.reply("receiver "+name+" is deleted", c.client().DeleteReceiver(name))
+}
+
+type testReceiverParams struct {
+	When string `query:"when" doc:"the events to send, separated by commas; default failure,recovery"`
+	To   string `query:"to" doc:"the address for a test of mail; default mail-from"`
+}
+
+// receiverTestTimeout ends a test before its client gives up.
+const receiverTestTimeout = 20 * time.Second
+
+func testReceiver(c *call, q testReceiverParams) error {
+	events, err := orrery.ParseNews(strings.Split(cmp.Or(q.When, "failure,recovery"), ","))
+	if err != nil {
+		return orrery.Invalidf("when %v", err)
+	}
+	if done, err := toNotifier(c); done {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.r.Context(), receiverTestTimeout)
+	defer cancel()
+	return c.reply(c.api.opts.Notifier.Test(ctx, c.r.PathValue("name"), q.To, events))
+}

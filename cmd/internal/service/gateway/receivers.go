@@ -1,0 +1,64 @@
+package gateway
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/receiver"
+)
+
+// CheckReceivers fails with Conflict while a server may run a release that would ignore stored receivers.
+func (c *Client) CheckReceivers() error {
+	knows := func(s Settings) bool { return s.Has(feature.Receivers) }
+	s, err := c.Settings()
+	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
+		return orrery.Errorf(orrery.Conflict, "receivers are managed here once all servers run this release")
+	}
+	return err
+}
+
+// PutReceiver creates a receiver, or replaces its address. The error is Conflict if the name is that of another
+// service, or if there are too many.
+func (c *Client) PutReceiver(id receiver.ID, address string) error {
+	if err := c.CheckReceivers(); err != nil {
+		return err
+	}
+	all, err := c.receivers()
+	switch former, exists := all[id.Name]; {
+	case err != nil:
+		return err
+	case exists && former != id:
+		return orrery.Errorf(orrery.Conflict, "receiver %s is for %s: delete it first, or choose another name",
+			id.Name, former.Service)
+	case !exists && len(all) >= receiver.Max:
+		return orrery.Errorf(orrery.Conflict, "the cluster has %d receivers, the maximum: delete one", len(all))
+	}
+	return c.PutSecret(id.SecretName(), api.SecretValue{Value: address, Admin: true, Scope: orrery.AllScopes})
+}
+
+// DeleteReceiver deletes a stored receiver.
+func (c *Client) DeleteReceiver(name string) error {
+	all, err := c.receivers()
+	if err != nil {
+		return err
+	}
+	id, exists := all[name]
+	if !exists {
+		c = c.Unless(orrery.Errorf(orrery.NotFound, "the cluster stores no receiver %q", name))
+	}
+	return c.RemoveSecret(id.SecretName(), false)
+}
+
+// receivers returns the stored receivers by name, from the leader.
+func (c *Client) receivers() (map[string]receiver.ID, error) {
+	request := secretsRequest(nil, false)
+	request.GetListSecrets().Prefix = receiver.SecretPrefix
+	response, err := c.readFromLeader(request)
+	all := map[string]receiver.ID{}
+	for _, secret := range response.GetSecrets() {
+		if id, ok := receiver.Of(secret); ok {
+			all[id.Name] = id
+		}
+	}
+	return all, err
+}
