@@ -51,7 +51,7 @@ func statusTable(s api.Status) printer.Table {
 	now := time.Now()
 	t := printer.Table{Columns: []string{"STATUS", "all is well"}, NoTruncate: true}
 	if len(s.Problems) > 0 {
-		t.Columns[1] = needAttention(len(s.Problems))
+		t.Columns[1] = needAttention(s.CountProblems())
 	}
 	for _, problem := range s.Problems {
 		t.Add("", "- "+problem)

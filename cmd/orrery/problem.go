@@ -29,10 +29,23 @@ func problemListCommand() *cobra.Command {
 			"For the others, run `orrery job list --status attention`.",
 		Args: checkArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return show(cmd, s, c.Problems, problemTable)
+		err := show(cmd, s, c.Problems, problemTable)
+		if err == nil && s.format == "table" {
+			noteProblemsOfJobs(cmd, c)
+		}
+		return err
 	})
 	s.addFlags(cmd, true)
 	return cmd
+}
+
+// noteProblemsOfJobs says why status counts more than the list has, if it does.
+func noteProblemsOfJobs(cmd *cobra.Command, c *client.Client) {
+	s, _ := c.Status(cmd.Context()) // it is only a hint, so errors do not matter
+	if s.AllAttention > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s, including %s not listed here: see orrery job attention\n",
+			needAttention(s.CountProblems()), printer.Plural(s.AllAttention, "job"))
+	}
 }
 
 func problemTable(all []api.Finding) printer.Table {

@@ -38,6 +38,18 @@ func TestAPauseWithoutAnEndCanBeAcknowledged_long(t *testing.T) {
 	s.pipe("", "status", exitFailed, "2 things need attention")
 }
 
+func TestEveryCommandCountsTheSameProblems_long(t *testing.T) {
+	s := newSession(t)
+	for _, job := range strings.Fields("a b c d e f g") { // more than have a sentence
+		s.apply(`{name: ` + job + `, schedule: "@manually", command: "false"}`)
+		s.do("job run " + job)
+	}
+	s.do("pause")
+	s.untilStatus("8 things need attention")
+	s.pipe("", "status -o json", exitFailed, `"all_problems": 8`)
+	s.do("problem list", "8 things need attention, including 7 jobs")
+}
+
 func TestCancelCuresAStuckRun_long(t *testing.T) {
 	s := newSession(t)
 	const job = `{name: sync, schedule: "@manually", command: "test ! -e DIR/hang || sleep 100"`

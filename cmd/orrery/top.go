@@ -277,7 +277,7 @@ func (v *topView) summary(now time.Time) []styledLine {
 	}
 	verdict := styledLine{"All is well", good}
 	if len(v.Problems) > 0 {
-		verdict = styledLine{needAttention(len(v.Problems)), bad}
+		verdict = styledLine{needAttention(v.CountProblems()), bad}
 	}
 	if v.err != nil {
 		since := v.loaded.In(printer.Zone()).Format("15:04:05 MST")

@@ -159,7 +159,7 @@ func TestTopFitsTheTerminal(t *testing.T) {
 		text.WriteString(line.text + "\n")
 	}
 	for _, want := range []string{
-		"2 things need attention", "- member b does not answer",
+		"22 things need attention", "- member b does not answer",
 		"a has been leader for ", "ATTENTION", "WAITING", "RUNNING", "NEXT", "z ",
 	} {
 		if !strings.Contains(text.String(), want) {

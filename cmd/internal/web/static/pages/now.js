@@ -128,7 +128,7 @@ function drawVerdict(node, o) {
       .map(String);
   const sentence = parts.length > 1 ? `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` : parts[0] ?? "";
   const problems = others(o);
-  const minor = problems.length === 1 ? "One thing needs attention." : `${problems.length} things need attention.`;
+  const minor = o.all_problems === 1 ? "One thing needs attention." : `${o.all_problems} things need attention.`;
   const onlyAsks = parts.length === 1 && counted.length === 1 && o.attention_kinds?.approval;
   const alarm = onlyAsks ? "amber" : "bad";
   const calm = o.all_acknowledged || known.size ? "Nothing new needs attention." : "All is well.";
