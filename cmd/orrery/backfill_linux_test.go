@@ -14,7 +14,7 @@ func TestABackfillPassesItsDatesAlongTheChain_long(t *testing.T) {
 	s.do("job backfill ledger --from 2024-02-29 --to 2024-03-04 --latest-first --wait")
 	s.untilFile("ledger", "2024-03-04", "2024-03-01", "2024-02-29")
 	s.untilFile("publish", "2024-03-04", "2024-03-01", "2024-02-29")
-	s.do("job history publish", `DATE\n`, `2024-02-29\n`)
+	s.do("job history publish", `DATE +CPU +MEMORY\n`, `2024-02-29 +\S+ +\S+\n`)
 	s.pipe(
 		"", "job backfill ledger --from 2024-03-05 --to 2024-03-06 --wait", exitFailed, "1 of 3 runs did not succeed",
 	)

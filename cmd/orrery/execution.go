@@ -203,9 +203,9 @@ func executionTable(all []api.Execution) printer.Table {
 	t := printer.Table{
 		Columns: []string{
 			"ID", "JOB", "ITEM", "STATE", "ITEMS", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER",
-			"ATTEMPT", "EXIT", "DATE", "REPAIRED BY", "STARTED BY", "VALUES", "LEFT OUT",
+			"ATTEMPT", "EXIT", "DATE", "REPAIRED BY", "STARTED BY", "VALUES", "LEFT OUT", "CPU", "MEMORY",
 		},
-		Optional: []string{"ATTEMPT", "CAUSE", "DUE", "DATE"},
+		Optional: []string{"ATTEMPT", "CAUSE", "DUE", "MEMORY", "CPU", "DATE"},
 	}
 	for _, x := range all {
 		exit := "-"
@@ -215,9 +215,9 @@ func executionTable(all []api.Execution) printer.Table {
 		t.Add(x.ID, x.JobName, orDash(api.ShortItem(x.Item)), x.State, itemsCell(x), orDash(x.Reason), x.Cause, x.Due,
 			x.StartedAt, tookCell(x), orDash(x.NodeName), x.Attempt, exit, orDash(x.Date), orDash(x.RepairedBy),
 			orDash(x.StartedBy()), orDash(api.DescribeValues(x.Values)),
-			orDash(api.ListLeftOut(x.LeftOut, x.LeftOutCount)))
+			orDash(api.ListLeftOut(x.LeftOut, x.LeftOutCount)), cpuCell(x.Cost), memoryCell(x.Cost))
 	}
-	return t.WithoutEmpty("ITEM", "ITEMS", "DATE", "REPAIRED BY", "STARTED BY", "VALUES", "LEFT OUT")
+	return t.WithoutEmpty("ITEM", "ITEMS", "DATE", "REPAIRED BY", "STARTED BY", "VALUES", "LEFT OUT", "CPU", "MEMORY")
 }
 
 func tookCell(x api.Execution) string {

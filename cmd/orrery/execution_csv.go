@@ -4,6 +4,7 @@ package main
 
 import (
 	"io"
+	"slices"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/sheet"
@@ -20,6 +21,12 @@ func (s *outputFlags) isCSV() bool { return s.format == formatCSV || s.format ==
 func (s *outputFlags) writeCSV(w io.Writer, all []api.Execution) error {
 	if s.format == formatExcelCSV {
 		return sheet.WriteExcel(w, all)
+	}
+	if !s.cost { // a loader such as SQL's COPY fails on columns that it does not expect
+		all = slices.Clone(all)
+		for i := range all {
+			all[i].Cost = nil
+		}
 	}
 	return sheet.Write(w, all)
 }

@@ -72,8 +72,8 @@ func stateForPeople(x api.Execution) string {
 
 func itemTable(all []api.Execution, forPeople bool) printer.Table {
 	t := printer.Table{
-		Columns:  []string{"ID", "ITEM", "STATE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "WHY"},
-		Optional: []string{"ATTEMPT", "STARTED"},
+		Columns:  []string{"ID", "ITEM", "STATE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "WHY", "CPU", "MEMORY"},
+		Optional: []string{"ATTEMPT", "STARTED", "MEMORY", "CPU"},
 	}
 	for _, x := range all {
 		why := x.WaitsFor
@@ -90,10 +90,10 @@ func itemTable(all []api.Execution, forPeople bool) printer.Table {
 		}
 		t.Add(
 			x.ID, orDash(api.ShortItem(x.Item)), x.State, x.StartedAt, tookCell(x),
-			orDash(x.NodeName), x.Attempt, orDash(why),
+			orDash(x.NodeName), x.Attempt, orDash(why), cpuCell(x.Cost), memoryCell(x.Cost),
 		)
 	}
-	return t.WithoutEmpty("ITEM", "WHY")
+	return t.WithoutEmpty("ITEM", "WHY", "CPU", "MEMORY")
 }
 
 // itemsCell returns the progress of an execution with items for a table: "9/12, 3 failed".

@@ -28,12 +28,16 @@ type outputFlags struct {
 	after  func() // prints notes after each result; may be nil
 
 	withCSV bool // the command also accepts the forms of CSV, and writes them itself
+	cost    bool // plain CSV has the columns of the cost
 }
 
 // addFlags adds --output, and also --watch if the result can change.
 func (s *outputFlags) addFlags(cmd *cobra.Command, changes bool) {
 	cmd.Flags().StringVarP(&s.format, "output", "o", "table", "output format: "+s.describeFormats())
 	completeFlag(cmd, "output", s.formats()...)
+	if s.withCSV {
+		cmd.Flags().BoolVar(&s.cost, "cost", false, "add CPU time and memory to -o csv; the other formats always have them")
+	}
 	if changes {
 		cmd.Flags().BoolVarP(&s.watch, "watch", "w", false, "refresh the output until interrupted")
 		cmd.Flags().DurationVar(&s.every, "every", 2*time.Second, "refresh interval of --watch")

@@ -12,7 +12,7 @@ import (
 )
 
 // executionRows returns a header and a row for each part. Fixed columns are followed by the item, if any, one for
-// each parameter, and the members that were left out, if any. text makes a cell of a text.
+// each parameter, and the members that were left out and the cost, if any. text makes a cell of a text.
 func executionRows(all []api.Execution, text func(string) string) iter.Seq[[]string] {
 	names := map[string]bool{}
 	for _, x := range all {
@@ -36,6 +36,10 @@ func executionRows(all []api.Execution, text func(string) string) iter.Seq[[]str
 	withLeftOut := slices.ContainsFunc(all, func(x api.Execution) bool { return x.LeftOutCount > 0 })
 	if withLeftOut {
 		header = append(header, "left_out", "left_out_count")
+	}
+	withCost := slices.ContainsFunc(all, func(x api.Execution) bool { return x.Cost != nil })
+	if withCost {
+		header = append(header, "cpu_seconds", "memory_bytes", "memory_at_most")
 	}
 	rowOf := func(x api.Execution) []string {
 		var seconds, exit string
@@ -63,6 +67,9 @@ func executionRows(all []api.Execution, text func(string) string) iter.Seq[[]str
 		if withLeftOut {
 			row = append(row, text(strings.Join(x.LeftOut, " ")), strconv.Itoa(x.LeftOutCount))
 		}
+		if withCost {
+			row = append(row, costCells(x.Cost)...)
+		}
 		return row
 	}
 	return func(yield func([]string) bool) {
@@ -74,6 +81,17 @@ func executionRows(all []api.Execution, text func(string) string) iter.Seq[[]str
 				return
 			}
 		}
+	}
+}
+
+func costCells(cost *api.Cost) []string {
+	if cost == nil {
+		return []string{"", "", ""}
+	}
+	return []string{
+		strconv.FormatFloat(cost.CPUSeconds, 'f', 3, 64),
+		strconv.FormatInt(cost.MemoryBytes, 10),
+		strconv.FormatBool(cost.MemoryAtMost),
 	}
 }
 

@@ -4,6 +4,7 @@ import {axis} from "../axis.js";
 import {h} from "../dom.js";
 import {badge, isBad} from "../parts.js";
 import {instant, plural, span} from "../time.js";
+import {costText} from "./cost.js";
 
 /** @typedef {import("../../api").Execution & {retry_at?: string}} Part */
 
@@ -130,11 +131,12 @@ function bars(x, now) {
     const reason = attempt.reason ? ` (${attempt.reason.replaceAll("_", " ")})` : "";
     const ending = attempt.exit_code ? ` with exit code ${attempt.exit_code}` : reason;
     const how = state === "running" ? "runs for" : `${state}${ending} after`;
+    const cost = attempt.cost ? `; ${costText(attempt.cost)}` : "";
     all.push({
       from: begun,
       to: Math.max(ended, begun + 1),
       state,
-      caption: `Attempt ${attempt.n} on ${attempt.node_name} ${how} ${span((ended - begun) / 1000)}`,
+      caption: `Attempt ${attempt.n} on ${attempt.node_name} ${how} ${span((ended - begun) / 1000)}${cost}`,
       text: attempts.length > 1 && attempt.n
     });
     at = ended;

@@ -2,6 +2,7 @@
 
 import {jobPath, request} from "../api.js";
 import {h} from "../dom.js";
+import {costText} from "../executions/cost.js";
 import {completeSince, cutNote, warningNotes, warnings} from "../executions/cut.js";
 import {namedItems} from "../executions/named.js";
 import {chosenValues, origin} from "../executions/origin.js";
@@ -220,6 +221,7 @@ function row(x, job, items) {
     h("a", { href: executionAddress(job, x.id) }, time(began ? x.started_at : x.created_at)),
     h("span", null, badge(x.state)), h("span", { class: "why" }, why, why && " · ", origin(x), chosenValues(x), items),
     h("span", { class: "soft member" }, x.node_name, x.attempt > 1 && `, attempt ${x.attempt}`),
+    h("span", { class: "soft cost", title: "CPU time, and the largest process" }, x.cost && costText(x.cost)),
     h("span", { class: "end" }, began && (open ? lasting(x.started_at) : span(took(x)))));
 }
 

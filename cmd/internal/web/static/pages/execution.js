@@ -6,6 +6,7 @@ import {cancel} from "../cures.js";
 import {confirm, toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {course} from "../executions/attempts.js";
+import {memoryText} from "../executions/cost.js";
 import {starter} from "../executions/origin.js";
 import {runsOf} from "../job/runs.js";
 import {go} from "../navigation.js";
@@ -392,6 +393,8 @@ function facts({ part, parts }, around) {
           whole > lasts + 1 && h("span", { class: "soft" }, `; ${span(whole)} with all attempts`)
         ]
     ],
+    [part.attempt > 1 ? "CPU time of all attempts" : "CPU time", part.cost && span(part.cost.cpu_seconds)],
+    ["Largest process", part.cost && memoryText(part.cost)],
     [
       "Definition",
       part.job_version

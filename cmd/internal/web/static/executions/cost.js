@@ -1,0 +1,22 @@
+// What an execution has cost: its CPU time, and its largest process.
+
+import {span} from "../time.js";
+
+/** @typedef {import("../../api").Cost} Cost */
+
+/**
+ * memoryText is the size of the largest process. It is rounded up, so that a
+ * bound stays one.
+ * @param {Cost} cost
+ */
+export function memoryText(cost) {
+  const mib = Math.ceil(cost.memory_bytes / (1 << 20));
+  const size = mib < 1024 ? `${mib} MiB` : `${Math.ceil(10 * mib / 1024) / 10} GiB`;
+  return cost.memory_at_most ? `≤ ${size}` : size;
+}
+
+/**
+ * costText has both figures, for a row or a tooltip.
+ * @param {Cost} cost
+ */
+export const costText = (cost) => `${span(cost.cpu_seconds)} CPU, ${memoryText(cost)}`;
