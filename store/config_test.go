@@ -10,6 +10,9 @@ import (
 
 func TestOnlyOneOfTwoChangesReplacesTheSameSettings(t *testing.T) {
 	c := some(t)
+	c.do(&orrerypb.Command{Body: &orrerypb.Command_RaiseVersion{
+		RaiseVersion: &orrerypb.RaiseVersion{Version: c.s.Offers()},
+	}})
 	read := wire.FromConfig(c.s.Config())
 	set := func(zone string) orrery.Code {
 		change := &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{Zone: zone}, Replaces: read}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"strings"
 
 	public "github.com/orrery-scheduler/orrery/cmd/client"
 )
@@ -46,7 +47,7 @@ func (c *Client) tryChangeSettings(ctx context.Context, changes Settings) (befor
 	maps.DeleteFunc(wanted, func(_ string, value json.RawMessage) bool { return value == nil })
 	put := public.Request{Method: http.MethodPut, Path: settingsPath, Body: wanted}
 	if tag := header.Get("ETag"); tag != "" {
-		put.Header = http.Header{"If-Match": {tag}}
+		put.Header = http.Header{"If-Match": {strings.TrimPrefix(tag, "W/")}} // a proxy that compresses weakens it
 	} else if c.notice != nil {
 		c.notice("warning: until all servers are upgraded, this can undo a change that is made at the same moment")
 	}

@@ -120,10 +120,12 @@ function form(before, close) {
       event.preventDefault();
       const given = new FormData(/** @type {HTMLFormElement} */ (event.target));
       try {
-        const now = await get("v1/cluster/config"); // another setting may have changed meanwhile
+        const now = await request("GET", "v1/cluster/config"); // another setting may have changed meanwhile
+        const version = now.headers.get("ETag")?.replace("W/", "") ?? "*"; // a proxy that compresses weakens it
         const changed = changes(before, given);
         if (changed.notify_when?.join() === (await loadDefaults()).notify_when_unset.join()) changed.notify_when = [];
-        await request("PUT", "v1/cluster/config", { body: {...now, ...changed } });
+        await request(
+          "PUT", "v1/cluster/config", { body: {...now.data, ...changed }, headers: { "If-Match": version } });
         close(true);
       } catch (error) {
         show(trouble, /** @type {Error} */ (error).message);
