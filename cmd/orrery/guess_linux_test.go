@@ -65,7 +65,7 @@ func TestCompletionKnowsParametersScopesAndStates_long(t *testing.T) {
 		"job disable --scope finance _":       "payroll :4",
 		"token create ci --role _":            "read run write admin ping proxy worker :4",
 		"pause set p --jobs payroll,_":        "payroll,shop-feed payroll,shop-mail :4",
-		"job history a --state queued,lost,_": "queued,lost,running queued,lost,backoff queued,lost,cancelling queued,lost,succeeded queued,lost,failed queued,lost,cancelled queued,lost,skipped :4",
+		"job history a --state queued,lost,_": "queued,lost,waiting queued,lost,running queued,lost,backoff queued,lost,cancelling queued,lost,succeeded queued,lost,failed queued,lost,cancelled queued,lost,skipped :4",
 	} {
 		words := strings.Split(strings.TrimSuffix(typed, "_"), " ")
 		args := slices.Concat([]string{"__complete"}, words[:1], []string{"--addr=" + s.addr}, words[1:])

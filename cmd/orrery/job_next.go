@@ -60,7 +60,7 @@ func jobNextCommand() *cobra.Command {
 			defer showClusterTimes(cmd, c)()
 			job, err := c.Job(cmd.Context(), names[0])
 			if err != nil {
-				return err
+				return withNearName(cmd.Context(), cmd, c, names, err)
 			}
 			zone, stored := time.UTC, storedSchedule(job)
 			if stored != nil {

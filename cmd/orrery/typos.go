@@ -27,7 +27,7 @@ func (e argumentError) Unwrap() error { return e.error }
 // withNearName adds a suggestion to the error of cmd if it has not found the name in its first argument, or in an
 // [argumentError]. The candidates come from the caller's own lists, so they reveal nothing of other scopes.
 func withNearName(ctx context.Context, cmd *cobra.Command, c *client.Client, args []string, err error) error {
-	if orrery.CodeOf(err) != orrery.NotFound || len(args) == 0 || cmd.Flags().Changed("file") {
+	if orrery.CodeOf(err) != orrery.NotFound || len(args) == 0 {
 		return err
 	}
 	name := args[0]

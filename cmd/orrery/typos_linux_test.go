@@ -11,7 +11,7 @@ import (
 func TestAMistypedNameGetsASuggestion_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`[{name: backup, schedule: "@manually", command: "true"}, {calendar: holidays, dates: [01-01]},
-		{resource: database, capacity: 1}, {scope: shop}]`)
+		{resource: database, capacity: 1}]`)
 	s.do("pause set deploy --for 1h")
 	s.pipe("a long value", "secret set password", exitOK)
 	for _, command := range []string{
@@ -24,7 +24,7 @@ func TestAMistypedNameGetsASuggestion_long(t *testing.T) {
 		}
 	}
 	for command, want := range map[string]string{
-		"calendar get holiday": "holidays", "resource queue databse": "database", "scope get shpo": "shop",
+		"calendar get holiday": "holidays", "resource queue databse": "database",
 		"resume deplyo": "deploy", "member drain n1": "m1", "secret delete pasword": "password",
 		"run list": "orrery execution list", "get events": "orrery audit",
 	} {
@@ -46,12 +46,13 @@ func TestNoNameOfAnotherScopeIsSuggested_long(t *testing.T) {
 	longtest.Only(t)
 	m, _, admin := withTwoUsers(t)
 	admin.start(m)
-	admin.apply("[{scope: shop}, {scope: finance}]")
+	admin.apply("[{scope: shop, run_as: [any]}, {scope: finance, run_as: [any]}]")
 	admin.apply(twoTeams)
 	admin.pipe("", "job get payrol", exitNotFound, "did you mean payroll")
 	token := " --token " + admin.id("token create ci --role read --scope shop")
 	shop := session{t, m.URL(), admin.dir}
 	shop.pipe("", "job get shop-fed"+token, exitNotFound, "did you mean shop-feed")
 	shop.pipe("", "job get payrol"+token, exitNotFound, `"payrol"\n$`)
+	shop.pipe("", "scope get shpo"+token, exitNotFound, "did you mean shop")
 	shop.pipe("", "scope get financ"+token, exitNotFound, `"financ"\n$`)
 }
