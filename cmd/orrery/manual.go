@@ -25,7 +25,7 @@ func manualCommand() *cobra.Command {
 			"manual at /ui/manual/.",
 		Example: "  orrery manual how do I skip holidays\n" +
 			"  orrery manual jobs | less\n" +
-			"  orrery manual jobs#schedules",
+			"  orrery manual 'jobs#schedules'",
 		ValidArgsFunction: completePages,
 		RunE:              showManual,
 	}
@@ -43,7 +43,7 @@ func showManual(cmd *cobra.Command, words []string) error {
 	}
 	var entries []string
 	for _, hit := range book.Search(query, manualHits) {
-		entries = append(entries, fmt.Sprintf("%s\n  %s\n  orrery manual %s\n", hit.Title, hit.Excerpt, hit.Address))
+		entries = append(entries, fmt.Sprintf("%s\n  %s\n  orrery manual '%s'\n", hit.Title, hit.Excerpt, hit.Address))
 	}
 	if len(entries) == 0 {
 		return exitError{exitFailed, fmt.Errorf("nothing matches %q: orrery manual lists the pages", query)}

@@ -14,7 +14,7 @@ func TestManualPrintsOrSearches(t *testing.T) {
 	}{
 		"":                        {text: "(notifications.md)"},
 		"notifications.md#events": {text: "## Events\n"},
-		"how do I skip holidays":  {text: "\n  orrery manual calendars"},
+		"how do I skip holidays":  {text: "\n  orrery manual 'calendars"},
 		"xyzzy":                   {`nothing matches "xyzzy"`, exitFailed},
 	} {
 		stdout, stderr, code := run(t, "", strings.Fields("manual "+words)...)
