@@ -142,7 +142,8 @@ function sentence({ job, runs, isCut, last, failing, attention }) {
   const failed = ended.filter(isBad).length;
   const latest = ended[0];
   const waits = last && ["queued", "backoff"].includes(last.state) ? last.waits_for ?? reasonText(last) : "";
-  const isBehind = attention.some((a) => ["late", "stranded", "missed"].includes(a.kind) || a.job !== job.name);
+  const isBehind = attention.some(
+    (a) => a.stranded?.includes(job.name) || (a.job === job.name && ["late", "stranded", "missed"].includes(a.kind)));
   const succeeded = isBehind ? "Its last success was " : "Succeeded ";
   const isDated = job.for_date || job.parent_job || job.needs?.length || job.wait_for?.length;
   const date = isDated && runs.find((x) => String(x.group) === latest?.id)?.date;

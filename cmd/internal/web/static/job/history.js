@@ -147,8 +147,7 @@ export function history(page, job) {
   const bar = h("div", { class: "bar history-filter" });
   const drawBar = () => {
     bar.replaceChildren(
-      text("search", "Find an execution", "Find an execution",
-        "By a value, an item, the key of its booking, or who started it"),
+      text("search", "Find an execution", "Find", "By a value, an item, the key of its booking, or who started it"),
       ...filters.map(([name, choices]) => select(name, choices)), text("member", "Member", "Any member"),
       h("a", { href: `#/executions?job=${encodeURIComponent(job)}` }, "More filters and CSV"));
   };
