@@ -118,12 +118,14 @@ func TestSecretsCannotBeGuessed(t *testing.T) {
 func TestReadersSeeOnlyHarmlessArguments(t *testing.T) {
 	w := newWorld(t, withTokens)
 	job := func(password string) string {
-		return `{"name":"a","schedule":"@manually","command":"mytool --all ` + password + `"}`
+		return `{"name":"a","schedule":"@manually","env":{"PASSWORD":"` + password + `"},` +
+			`"command":"mytool --all ` + password + `"}`
 	}
 	const shown = "mytool --all " + orrery.Redacted
 	w.a.ask("POST", "/v1/jobs", job("swordfish"), with("write")).want(201, "")
 	for _, path := range []string{
 		"/v1/jobs", "/v1/jobs/a", "/v1/jobs?fields=name,command", "/v1/jobs/a/versions", "/v1/jobs/a/definition",
+		"/v1/jobs/a/definition?keys=orrery",
 	} {
 		if r := w.b.ask("GET", path, "", with("read")).want(200, shown); strings.Contains(r.body, "swordfish") {
 			t.Errorf("%s shows %s", path, r.body)

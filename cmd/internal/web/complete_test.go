@@ -20,10 +20,13 @@ var suggested = map[string]struct{ text, want string }{
 	"keys that begin so come first":  {"name: a\ntime‸", "timezone timeout"},
 	"then those that contain it":     {"name: a\ndead‸", "deadline start_deadline"},
 	"no key twice, even one below":   {"name: a\ntime‸\ntimeout: 1h", "timezone"},
-	"a key that is being changed":    {"name: a\nretr‸ies: 1", "retries retry"},
+	"a key that is being changed":    {"name: a\nretr‸ies: 1", "retries"},
+	"no other spelling":              {"name: a\nmeta‸", ""},
+	"keys beside a command":          {"name: a\ncommand: ls\ncw‸", "cwd"},
+	"keys below an executor":         {"name: a\nhttp:\n  expect‸", "expectCode expectBody"},
 	"no read-only field":             {"name: a\nsuccess‸", ""},
-	"keys below a key":               {"name: a\nretry:\n  backoff:\n    max: 1h\n    ‸", "initial factor jitter"},
-	"back at the outer level":        {"name: a\nretry:\n  backoff:\n    max: 1h\n  ‸", "on node"},
+	"keys below a key":               {"name: a\nretries:\n  backoff:\n    max: 1h\n    ‸", "initial factor jitter"},
+	"back at the outer level":        {"name: a\nretries:\n  backoff:\n    max: 1h\n  ‸", "count on member"},
 	"keys in braces":                 {"name: a\ndays: {only: [SUN], ‸}", "except instead"},
 	"braces that are not closed yet": {"name: a\ndst: {g‸\nowner: b", "gap"},
 	"braces over several lines":      {"name: a\ndst: {\n  gap: skip,\n  ‸\n}", "repeat"},
@@ -119,26 +122,27 @@ func TestTheEditorCompletes_long(t *testing.T) {
 	complete("sched", "schedule", kb.Enter)
 	complete("@d", "@daily", kb.Enter)
 	b.Keys(kb.Enter)
-	complete("retry", "retry", kb.Enter)
+	complete("retr", "retries", kb.Enter)
+	b.Keys(kb.Backspace + kb.Enter)
 	askForSuggestions(b)
 	b.Press("on")
 	b.Press("lost")
-	const want = "name: load\ncommand: ls\nneeds:\n- job: shop-export\nschedule: \"@daily\"\nretry:\n  on: lost"
+	const want = "name: load\ncommand: ls\nneeds:\n- job: shop-export\nschedule: \"@daily\"\nretries:\n  on: lost"
 	if got := browsertest.JS[string](b, text); got != want {
 		t.Errorf("the text is\n%s", got)
 	}
 	b.Says("Creates load")
-	b.Says("retry.on ↗ retry after any unsuccessful attempt, only after failures, or only after lost ones. Values: any, failure, lost. Default: any.")
+	b.Says("retries.on ↗ retry after any unsuccessful attempt, only after failures, or only after lost ones. Values: any, failure, lost. Default: any.")
 	b.Check(
 		"the key links to its section",
 		`document.querySelector(".key-reference a").href.endsWith("/ui/manual/reference#failures-and-notifications")`,
 	)
 
-	b.Keys(kb.Enter + "n")
-	b.Says("retry.node ↗ run the next attempt on any member")
+	b.Keys(kb.Enter + "m")
+	b.Says("retries.member ↗ run the next attempt on any member")
 	inspect(b, "editor-keys")
 	b.Keys(kb.Escape + kb.Tab)
-	b.Check("Esc closes only the list", text+`.endsWith("\n  n  ") && document.querySelector(".suggestions").hidden`)
+	b.Check("Esc closes only the list", text+`.endsWith("\n  m  ") && document.querySelector(".suggestions").hidden`)
 
 	b.Fill("Definition", "name: a\nnotify:\n  when:")
 	b.Keys(" ")
@@ -179,7 +183,7 @@ func TestEveryTemplateIsValid_long(t *testing.T) {
 	b.Press("Jobs")
 	b.Press("New job")
 	for label, says := range map[string]string{
-		"A container":     "executor: docker",
+		"A container":     "docker:",
 		"A job elsewhere": "executor: elsewhere",
 		"By webhook":      "call:",
 	} {

@@ -86,3 +86,20 @@ func TestAnExecutorTellsAJobFromAScope(t *testing.T) {
 		t.Errorf("got %+v, %v", d, err)
 	}
 }
+
+// The command line sends the decoded job, so a server that would ignore the other keys never gets them.
+func TestADecodedJobHasTheFieldsOfTheAPI(t *testing.T) {
+	for keys, want := range map[string]string{
+		"command: ls\nenv: {A: b}":          `"executor_config":{"env":"A=b"}`,
+		"http: {url: u}":                    `"executor":"http","executor_config":{"url":"u"}`,
+		"retries: {count: 2, member: same}": `"retry":{"node":"same"}`,
+	} {
+		all, err := ParseFile("", []byte("name: a\n"+keys))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := string(all[0].Job.AppendJSON(nil)); !strings.Contains(got, want) {
+			t.Errorf("%q: %s lacks %s", keys, got, want)
+		}
+	}
+}
