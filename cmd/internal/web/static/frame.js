@@ -8,7 +8,7 @@ import {h, s, show} from "./dom.js";
 import {find} from "./find.js";
 import {chooseTeam, go, team} from "./navigation.js";
 import {action} from "./parts.js";
-import {cluster, loadOverview, may, me, others, unknownSince, watch} from "./state.js";
+import {cluster, loadOverview, may, me, unknownSince, watch} from "./state.js";
 import {plural, zone, zoneName} from "./time.js";
 
 /** @typedef {import("./dom.js").Child} Child */
@@ -56,8 +56,7 @@ export const main = h("main", {id: "main", tabindex: -1});
 export function mark(open) {
   const path = location.hash.slice(2).split("?")[0];
   manual.href = topics.find(([pattern]) => pattern.test(path))?.[1] ?? "manual/";
-  const o = cluster.overview;
-  const troubles = o ? (o.all_attention ?? 0) + others(o).length : 0;
+  const troubles = cluster.overview?.all_problems ?? 0;
   show(nav,
     parts.map(
       ([part, name, address, path]) => h("a", { href: address, "aria-current": part === open ? "page" : null },
