@@ -3,10 +3,12 @@
 package web_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -19,20 +21,29 @@ import (
 func TestTheManualIsReadBehindAPrefix_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	agent, _ := url.Parse(start(t).url)
+	m := start(t)
+	agent, _ := url.Parse(m.url)
 	proxy := httptest.NewServer(http.StripPrefix("/cron", httputil.NewSingleHostReverseProxy(agent)))
 	t.Cleanup(proxy.Close)
 	root := proxy.URL + "/cron/"
 	b := browsertest.Open(t, browsertest.Start(t), root+"ui/#/calendar", root)
 	b.Look(1300, 900, false)
 	b.Wait(drawn)
-	b.Wait(`document.querySelector(".top > a[target]").pathname === "/cron/ui/manual/calendars"`)
+	opens := func(title string) { // Wait does not outlast a page
+		m.until(title+" is open", func() bool {
+			now, _ := chromedp.Run(b.Ctx, chromedp.Evaluate[string](`document.readyState + " " + document.title`))
+			return strings.HasPrefix(now, "complete "+title)
+		})
+	}
+	help := browsertest.JS[string](b, `document.querySelector(".top > a[target]").href`)
 	b.Keys("/")
-	b.Keys("send failures to slack")
+	b.Fill("Find", "send failures to slack")
 	matches(b, "#hits li", "^Notifications.*manual$")
 	inspect(b, "manual-find")
-	b.Keys(kb.Enter)
-	matches(b, "article h1", "^Notifications$")
+	b.Do(chromedp.KeyEvent(kb.Enter))
+	opens("Notifications")
+	browsertest.JS[string](b, fmt.Sprintf("location.href = %q", help))
+	opens("Calendars")
 	for name, path := range map[string]string{
 		"contents": "", "search": "/?q=my+job+hangs", "picture": "/concepts", "tables": "/reference#when",
 	} {
