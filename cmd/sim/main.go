@@ -88,7 +88,7 @@ func rootCommand() *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.Version = usage.Release(version)
 	root.SetVersionTemplate(versionLine())
-	root.SetFlagErrorFunc(usage.FlagError)
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usage.FlagError(cmd, err) })
 	root.AddCommand(
 		runCommand(), listCommand(), showCommand(), checkCommand(), traceCommand(), replayCommand(),
 		exploreCommand(), randomCommand(), campaignCommand(), coverageCommand(), decisionsCommand(), mutantsCommand(),
