@@ -78,6 +78,7 @@ func TestTheLinksOfTheWebInterfaceResolve(t *testing.T) {
 		}
 	}
 	site := manual.Site(docs.Files, "1.2.3")
+	text += served(site("manual.js", ""))
 	for _, pattern := range []string{`"manual/([^"]*)"`, `"x-reference": ?"[^"]*/([^"]*)"`} {
 		matches := regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1)
 		if len(matches) < 10 {

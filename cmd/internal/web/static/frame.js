@@ -27,24 +27,7 @@ const banners = h("div", { class: "banners" });
 const nav = h("nav", { "aria-label": "Pages" });
 const tools = h("div", { class: "tools" });
 const zoneLine = h("div", { class: "zone-line" });
-const manual = h("a", { target: "_blank", title: "What the manual says about this page" }, "Manual");
-
-/** topics has the manual's section for each page. The first pattern that matches its path counts. */
-const topics = /** @type {[RegExp, string][]} */ ([
-  [/^(scopes|teams)/, "manual/teams"],
-  [/^pauses/, "manual/pauses"],
-  [/^calendar/, "manual/calendars"],
-  [/^(resources|cluster\/)/, "manual/resources"],
-  [/^new|\/edit$/, "manual/reference"],
-  [/executions\//, "manual/repair"],
-  [/^executions/, "manual/history"],
-  [/^jobs/, "manual/jobs"],
-  [/^rehearse/, "manual/rehearsal"],
-  [/^cluster/, "manual/operations"],
-  [/^notifications/, "manual/notifications"],
-  [/^secrets/, "manual/recipes#a-password"],
-  [/^tokens/, "manual/tokens"],
-]);
+const manual = h("a", { target: "_blank" }, "Manual");
 
 /** main holds the open page. */
 export const main = h("main", {id: "main", tabindex: -1});
@@ -54,8 +37,7 @@ export const main = h("main", {id: "main", tabindex: -1});
  * @param {string} open
  */
 export function mark(open) {
-  const path = location.hash.slice(2).split("?")[0];
-  manual.href = topics.find(([pattern]) => pattern.test(path))?.[1] ?? "manual/";
+  manual.href = `manual/${location.hash}`; // its script opens the fitting page
   const troubles = cluster.overview?.all_problems ?? 0;
   show(nav,
     parts.map(
