@@ -72,7 +72,7 @@ var modules = map[string]struct{ script, want string }{
 		"m is full|timed out||Try one failed.+See run 7#/executions/7|It failed.+See run 7#/executions/7|" +
 			"Attempt 1 of 1 of execution 7. From an older release.|2026-01-02T03:04:05|b+c: d+at 3: e|true|false"},
 	"a time on a clock is an instant, also when DST skips or repeats it": {`
-		const { instantOf, wallClock } = await import("/ui/time.js");
+		const { instantOf, wallClock } = await import("/ui/days.js");
 		return [["2026-03-29T02:30", "Europe/Berlin"], ["2026-10-25T02:30", "Europe/Berlin"], ["2026-10-25T03:00", "Europe/Berlin"], ["2026-09-06T00:00", "America/Santiago"], ["2026-01-01T00:00", "Asia/Kathmandu"]]
 			.map(([text, zone]) => instantOf(text, zone).toISOString().slice(5, 16) + " is " + wallClock(instantOf(text, zone), zone).slice(11)).join(", ");`,
 		"03-29T01:30 is 03:30, 10-25T00:30 is 02:30, 10-25T02:00 is 03:00, 09-06T04:00 is 01:00, 12-31T18:15 is 00:00"},
@@ -157,7 +157,7 @@ var modules = map[string]struct{ script, want string }{
 1 200 job starts. The busiest hour is Tue 22 Dec 2020, 02:00, with 900 starts.
 40 job starts. The busiest hour is Tue 22 Dec 2020, 02:00, with 40 starts.`},
 	"days with a DST change": {`
-		const { hourOf, midnight } = await import("/ui/time.js");
+		const { hourOf, midnight } = await import("/ui/days.js");
 		const zone = "Europe/Berlin";
 		const hours = (from, to) => (midnight(to, zone) - midnight(from, zone)) / 3600e3;
 		const [from, to] = hourOf("2026-10-25", 2, zone);

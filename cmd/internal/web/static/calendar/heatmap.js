@@ -2,9 +2,10 @@
 // periods.
 
 import {pauseText} from "../actions.js";
+import {addDays, dateName, midnight} from "../days.js";
 import {h} from "../dom.js";
 import {action, editAddress, empty, grouped, jobAddress, period} from "../parts.js";
-import {addDays, clock, dateName, day, fields, hour, instant, midnight, plural, span, zone} from "../time.js";
+import {clock, day, fields, hour, instant, plural, span, zone} from "../time.js";
 
 /** @typedef {import("../../api").Due} Bucket */
 /** @typedef {import("../../api").Upcoming} Upcoming */

@@ -1,8 +1,9 @@
 // The calendar's month: each day with its starts, holidays and pauses.
 
+import {addDays, dateName, midnight} from "../days.js";
 import {h} from "../dom.js";
 import {grouped} from "../parts.js";
-import {addDays, dateName, fields, instant, midnight, plural} from "../time.js";
+import {fields, instant, plural} from "../time.js";
 import {short} from "./heatmap.js";
 
 /** @typedef {import("../../api").Upcoming} Upcoming */

@@ -2,13 +2,14 @@
 
 import {pauseText} from "../actions.js";
 import {pathOf, request} from "../api.js";
+import {addDays, instantOf, wallClock} from "../days.js";
 import {h} from "../dom.js";
 import {ask, labelled, mistakes, segments} from "../form.js";
 import {team} from "../navigation.js";
 import {newAddress, undoable, withoutFields} from "../parts.js";
 import {heldJobs, heldWarnings} from "../resume.js";
 import {loadOverview, may, me} from "../state.js";
-import {addDays, digits, fields, hour, instantOf, plural, wallClock, zone, zoneName} from "../time.js";
+import {digits, fields, hour, plural, zone, zoneName} from "../time.js";
 
 /** @typedef {import("../../api").Named} Named */
 

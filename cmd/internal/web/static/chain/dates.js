@@ -1,6 +1,7 @@
 // What a chain's graph shows: one column of its history, or the date that finish_by is about.
 
-import {dateName, when} from "../time.js";
+import {dateName} from "../days.js";
+import {when} from "../time.js";
 
 /** @typedef {import("../../api").Chain} Chain */
 /** @typedef {import("../../api").ChainRuns} Grid */

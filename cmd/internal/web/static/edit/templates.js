@@ -1,6 +1,7 @@
 // The texts that new definitions start from.
 
-import {addDays, fields} from "../time.js";
+import {addDays} from "../days.js";
+import {fields} from "../time.js";
 
 const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
 

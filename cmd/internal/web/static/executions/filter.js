@@ -1,8 +1,9 @@
 // The filters of the list of executions. They live in the URL's query; typed times are in the display zone.
 
+import {addDays, instantOf, midnight, wallClock} from "../days.js";
 import {h} from "../dom.js";
 import {causeChoices, reasonText} from "../parts.js";
-import {addDays, fields, instant, instantOf, midnight, wallClock, zone} from "../time.js";
+import {fields, instant, zone} from "../time.js";
 
 /** @typedef {{from: Date | null, to: Date | null}} Period null: it is open at that end */
 

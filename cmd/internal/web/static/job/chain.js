@@ -3,10 +3,11 @@
 import {get, jobPath} from "../api.js";
 import {choices, choose, graphOf, isForgotten} from "../chain/dates.js";
 import {list, picture} from "../chain/graph.js";
+import {dateName} from "../days.js";
 import {h, show} from "../dom.js";
 import {panel} from "../panel.js";
 import {empty, executionAddress, jobAddress, reasonText, stateLabel, time} from "../parts.js";
-import {clock, dateName, day, plural, span, when, zone} from "../time.js";
+import {clock, day, plural, span, when, zone} from "../time.js";
 
 /**
  * chain shows the jobs before and after a job. It is hidden if there are none, and no finish_by.

@@ -4,6 +4,7 @@ import {run} from "../actions.js";
 import {jobPath, request} from "../api.js";
 import {predicate} from "../attention.js";
 import {setDisabled} from "../cures.js";
+import {dateName} from "../days.js";
 import {openDialog, toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {go, stays} from "../navigation.js";
@@ -27,7 +28,7 @@ import {
   time
 } from "../parts.js";
 import {isRedacted} from "../markers.js";
-import {dateName, instant, schedule, shortDuration} from "../time.js";
+import {instant, schedule, shortDuration} from "../time.js";
 import {addresses} from "./addresses.js";
 import {attentionNotices} from "./attention.js";
 import {describeFanOut} from "./items.js";

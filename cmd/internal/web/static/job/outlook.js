@@ -2,6 +2,7 @@
 
 import {pauseNotice, pauseText, sharedPauses} from "../actions.js";
 import {get, jobPath, pathOf, post, request} from "../api.js";
+import {addDays, instantOf} from "../days.js";
 import {loadDefaults} from "../defaults.js";
 import {h} from "../dom.js";
 import {ask, choice, labelled} from "../form.js";
@@ -9,7 +10,7 @@ import {touches} from "../live.js";
 import {panel} from "../panel.js";
 import {paramFields} from "../params.js";
 import {action, jobAddress, notStartable, time, undoable} from "../parts.js";
-import {addDays, fields, instantOf, plural, zone, zoneName} from "../time.js";
+import {fields, plural, zone, zoneName} from "../time.js";
 import {zoneOf} from "./due.js";
 import {failedDates, loadFailedDates} from "./failed.js";
 

@@ -4,6 +4,7 @@ import {get} from "../api.js";
 import {free, map, minutes, offTimes, sentence, shown} from "../calendar/heatmap.js";
 import {month, monthName, monthOf} from "../calendar/month.js";
 import {moveMinute} from "../calendar/move.js";
+import {addDays, dateName, hourOf, midnight} from "../days.js";
 import {definitions, planButton} from "../definitions.js";
 import {density} from "../density.js";
 import {h, show} from "../dom.js";
@@ -11,7 +12,7 @@ import {subscribe} from "../live.js";
 import {team} from "../navigation.js";
 import {panel} from "../panel.js";
 import {watch} from "../state.js";
-import {addDays, clock, dateName, day, fields, hour, hourOf, midnight, plural, zone} from "../time.js";
+import {clock, day, fields, hour, plural, zone} from "../time.js";
 
 /** @typedef {import("../../api").Upcoming} Upcoming */
 

@@ -1,12 +1,13 @@
 // The rehearsal form: a day, and the changes and failures to simulate.
 
 import {get, jobPath} from "../api.js";
+import {addDays, hourOf, midnight} from "../days.js";
 import {seconds} from "../defaults.js";
 import {toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {editor} from "../edit/editor.js";
 import {labelled} from "../form.js";
-import {addDays, fields, hour, hourOf, midnight, zone} from "../time.js";
+import {fields, hour, zone} from "../time.js";
 
 /** @typedef {import("../../api").Member} Member */
 
