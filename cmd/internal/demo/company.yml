@@ -34,7 +34,7 @@
   needs: [{job: export-orders}]
   command: |
     echo "fetching the bank statement of $ORRERY_DATE"; sleep 3
-    if [ "$OUTAGE" ]; then
+    if [ "${OUTAGE:-}" ]; then
       printf '\033[31mthe bank answered 503 Service Unavailable\033[0m\n' >&2
       exit 1
     fi
@@ -114,7 +114,7 @@
   parallel: 2
   command: |
     sleep 2
-    if [ "$OUTAGE" ] && [ "$store" = harbour ]; then
+    if [ "${OUTAGE:-}" ] && [ "$store" = harbour ]; then
       echo "the store $store is offline" >&2
       exit 1
     fi
