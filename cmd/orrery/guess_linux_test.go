@@ -107,7 +107,7 @@ func TestJobGetShowsWhatWasWritten_long(t *testing.T) {
 	get := func(flags ...string) string {
 		return strings.ReplaceAll(onScreen(t, append([]string{"job", "get", "--addr", s.addr}, flags...)...), "\r", "")
 	}
-	if got := get("load"); got != "# no run has ended yet; 0 succeeded, 0 failed; version 1\n"+written {
+	if got := get("load"); got != "# no execution has ended yet; 0 succeeded, 0 failed; version 1\n"+written {
 		t.Errorf("the terminal shows:\n%s", got)
 	}
 	s.apply(get("load")+"---\n"+get("export"), `^unchanged: 2 definitions\n`)

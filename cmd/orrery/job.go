@@ -155,9 +155,9 @@ func jobGetCommand() *cobra.Command {
 
 // describeJob returns the state of a job in a line.
 func describeJob(j api.Job) string {
-	facts := []string{"no run has ended yet"}
+	facts := []string{"no execution has ended yet"}
 	if j.Status != "" {
-		facts[0] = "last run: " + outcomeOf(j)
+		facts[0] = "last execution: " + outcomeOf(j)
 	}
 	switch {
 	case j.Disabled:

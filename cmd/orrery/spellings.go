@@ -51,19 +51,20 @@ var verbSynonyms = map[string][]string{
 
 // commandHints maps the spellings that do nothing to what they say instead. NAME stands for their first argument.
 var commandHints = map[string]string{
-	"job pause":       "to stop a job until you enable it, run orrery job disable NAME; to stop it for a time, add --until 2h",
-	"job resume":      "to enable a job, run orrery job enable NAME; to end a pause, see orrery pause list and run orrery resume PAUSE",
-	"job cancel":      cancelHint,
-	"job stop":        cancelHint,
-	"job create":      createHint,
-	"calendar create": createHint,
-	"scope create":    createHint,
-	"member add":      "on the new machine, run orrery agent with --retry-join, or with --connect for a remote worker",
-	"job edit":        "run orrery job export NAME --keys orrery > job.yml, edit that file, and run orrery job apply -f job.yml",
-	"booking delete":  "to cancel a booking, run orrery booking cancel NAME KEY",
-	"pause create":    "run orrery pause set NAME --for 1h",
-	"resource create": "run orrery resource set NAME CAPACITY",
-	"secret create":   "run orrery secret set NAME",
+	"job pause":           "to stop a job until you enable it, run orrery job disable NAME; to stop it for a time, add --until 2h",
+	"job resume":          "to enable a job, run orrery job enable NAME; to end a pause, see orrery pause list and run orrery resume PAUSE",
+	"job cancel":          cancelHint,
+	"job stop":            cancelHint,
+	"job create":          createHint,
+	"calendar create":     createHint,
+	"scope create":        createHint,
+	"member add":          "on the new machine, run orrery agent with --retry-join, or with --connect for a remote worker",
+	"job edit":            "run orrery job export NAME --keys orrery > job.yml, edit that file, and run orrery job apply -f job.yml",
+	"booking delete":      "to cancel a booking, run orrery booking cancel NAME KEY",
+	"pause create":        "run orrery pause set NAME --for 1h",
+	"resource create":     "run orrery resource set NAME CAPACITY",
+	"setting use-context": "to choose a cluster, set ORRERY_ADDR or pass --addr; to check it, run orrery whoami",
+	"secret create":       "run orrery secret set NAME",
 }
 
 const createHint = "write its definition into a file, and run orrery job apply -f FILE"

@@ -166,10 +166,20 @@ func (v Vocabulary) FlagError(cmd *cobra.Command, err error) error {
 			meant = append(meant, "--"+flag)
 		}
 	}
+	if meant == nil && takesArgument(cmd, name) {
+		return fmt.Errorf("%w: that is an argument, as in %s", err, cmd.UseLine())
+	}
 	if meant == nil {
 		return usage.FlagError(cmd, err, slices.Collect(maps.Keys(v.CommonFlags))...)
 	}
 	return didYouMean(err, meant)
+}
+
+// placeholder matches the name of an argument in a command's usage.
+var placeholder = regexp.MustCompile(`[A-Z]{2,}`)
+
+func takesArgument(cmd *cobra.Command, name string) bool {
+	return slices.Contains(placeholder.FindAllString(cmd.Use, -1), strings.ToUpper(name))
 }
 
 // OtherReading returns what a line that has failed may also stand for, or "". "run list" runs the job list, but if
