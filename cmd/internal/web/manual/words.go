@@ -66,6 +66,8 @@ email mail smtp
 secret password credential
 chain dependency dag workflow downstream upstream
 repair rerun again redo
+backfill rerun reprocess
+business working
 fail failure error broken
 crash die dead down lost outage
 lost lose forgot forgotten
