@@ -1,6 +1,6 @@
 # The jobs of a small shop, for orrery demo, the README's picture and the browser tests.
 # The commands only print and sleep. The webhook needs the secret deploy-key.
-# past.go has their durations in the simulated week, and sets OUTAGE in its last night.
+# past.go has their durations in the simulated week, and sets OUTAGE to 1 in its last night.
 
 # The nightly chain closes the previous day, and promises its report for 07:00.
 - name: export-orders
@@ -32,9 +32,10 @@
   owner: accounting
   description: If the bank did not answer, press Retry. The rest of the chain then follows.
   needs: [{job: export-orders}]
+  env: {OUTAGE: "0"}
   command: |
     echo "fetching the bank statement of $ORRERY_DATE"; sleep 3
-    if [ "${OUTAGE:-}" ]; then
+    if [ "$OUTAGE" = 1 ]; then
       printf '\033[31mthe bank answered 503 Service Unavailable\033[0m\n' >&2
       exit 1
     fi
@@ -112,9 +113,10 @@
   schedule: 0 5 * * *
   each: {store: [airport, campus, harbour, mall, old-town, station]}
   parallel: 2
+  env: {OUTAGE: "0"}
   command: |
     sleep 2
-    if [ "${OUTAGE:-}" ] && [ "$store" = harbour ]; then
+    if [ "$OUTAGE" = 1 ] && [ "$store" = harbour ]; then
       echo "the store $store is offline" >&2
       exit 1
     fi
