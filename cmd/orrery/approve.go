@@ -114,7 +114,7 @@ func (a *answer) find(ctx context.Context, c *client.Client, names []string) ([]
 		return nil, err
 	case len(asking) == 0:
 		return nil, orrery.Errorf(orrery.NotFound,
-			"no run of job %q waits for an approval; see orrery execution why %[1]s", names[0])
+			"no execution of job %q waits for an approval; see orrery execution why %[1]s", names[0])
 	case len(asking) > 1 && !a.all:
 		return nil, orrery.Invalidf("executions %s wait for an approval: expected one of these IDs, or --all",
 			listIDs(asking))

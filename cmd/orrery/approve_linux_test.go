@@ -11,7 +11,7 @@ each: {region: [eu]}
 approval: true
 overlap: queue
 command: echo $region-$version >> DIR/deployed`)
-	s.pipe("", "execution approve deploy", exitNotFound, "no run of job")
+	s.pipe("", "execution approve deploy", exitNotFound, "no execution of job")
 	first := s.id("job run deploy -p version=v1")
 	second := s.id("job run deploy -p version=v2")
 	s.do("job run deploy -p version=v3")

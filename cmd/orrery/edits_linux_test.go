@@ -56,7 +56,7 @@ func TestAStoppedChainLosesNoValueUnsaid_long(t *testing.T) {
 	s.apply(strings.ReplaceAll(jobs, "NAME", "who"))
 	s.do("job run count -p who=acme")
 	failed := s.latest("load", "failed")
-	s.apply(strings.ReplaceAll(jobs, "NAME", "customer"), "params.who: is removed while load has a run to retry")
+	s.apply(strings.ReplaceAll(jobs, "NAME", "customer"), "params.who: is removed while load has an execution to retry")
 	s.do("job run load -p who=acme", "does the work of execution "+failed+", but lacks what its chain gave to that: rows=12")
 	s.do("execution done "+failed, "the unsuccessful attempt has written for draft", "gets its default for customer and sum")
 
@@ -80,7 +80,7 @@ func TestTheCureForBookingsNamesAnOlderOneThatWasLost_long(t *testing.T) {
 	s.do("job run bill -p how=lost --key first")
 	s.latest("bill", "lost")
 	s.pipe("", "job run bill -p how=failed --key second --wait", exitFailed)
-	s.until("job attention bill", "the run of first.* was lost, and may have done the work")
+	s.until("job attention bill", "the execution of first.* was lost, and may have done the work")
 }
 
 func TestUndoneWorkIsCountedBeforeItIsLost_long(t *testing.T) {

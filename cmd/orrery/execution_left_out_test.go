@@ -28,7 +28,7 @@ func TestTheMembersThatWereLeftOutAreShown(t *testing.T) {
 	for _, part := range parts {
 		printRunWarnings(&stderr, public.Execution{Group: part.Group, Warnings: part.Warnings}, printed)
 	}
-	const want = "warning: this run left out w1 and w2, which were not available; see orrery execution why 7\n"
+	const want = "warning: this execution left out w1 and w2, which were not available; see orrery execution why 7\n"
 	if stderr.String() != want {
 		t.Errorf("it printed %q, want %q", &stderr, want)
 	}

@@ -106,7 +106,7 @@ func waitForChosen(cmd *cobra.Command, c *client.Client, job, id string) error {
 	if p == nil || orrery.Reason(x.Reason) != orrery.ReasonIncomplete || p.Total == 0 || p.Succeeded < p.Total {
 		return failed
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "execution %s: %s succeeded, but the run is incomplete\n",
+	fmt.Fprintf(cmd.ErrOrStderr(), "execution %s: %s succeeded, but the execution is incomplete\n",
 		id, printer.Plural(p.Total, "chosen "+p.Of))
 	return nil
 }

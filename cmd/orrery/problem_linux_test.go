@@ -72,8 +72,8 @@ func TestCancelCuresAStuckRun_long(t *testing.T) {
 - {name: rare, schedule: "0 0 2 * * * 2024,2100", command: "true"}
 - {name: report, schedule: "@every 1s", wait_for: [{job: import}], command: "true"}
 - {name: summary, schedule: "@every 1s", wait_for: [{job: rare}], command: "true"}`)
-	s.untilStatus("report is stuck: its run waits for import, which is disabled",
-		"summary is stuck: its run waits for rare, which is not going to run for ")
+	s.untilStatus("report is stuck: its execution waits for import, which is disabled",
+		"summary is stuck: its execution waits for rare, which is not going to run for ")
 }
 
 func TestADeletedSecretIsListedBeforeItsJobFails_long(t *testing.T) {

@@ -186,7 +186,7 @@ func printWitnesses(w io.Writer, plan api.RestorePlan) {
 	case plan.Archive == "":
 		fmt.Fprintln(w, "without an archive, nothing is known of what was booked, run, cancelled or revoked since the snapshot")
 	case len(plan.ArchiveWarnings) == 0:
-		fmt.Fprintf(w, "the archive %s knows the runs that have ended since the snapshot, except perhaps in the last hour\n",
+		fmt.Fprintf(w, "the archive %s knows the executions that have ended since the snapshot, except perhaps in the last hour\n",
 			plan.Archive)
 	}
 	fmt.Fprintln(w, "runs since the snapshot that the plan does not name leave the history, unless the archive has them")

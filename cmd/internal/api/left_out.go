@@ -36,6 +36,6 @@ func (x *Execution) setLeftOut(r *orrerypb.ExecutionRecord) {
 	x.LeftOut = r.GetAbsent()
 	x.LeftOutCount = int(r.GetAbsentCount())
 	if x.LeftOutCount > 0 {
-		x.Warnings = append(x.Warnings, "this run "+DescribeLeftOut(r))
+		x.Warnings = append(x.Warnings, "this execution "+DescribeLeftOut(r))
 	}
 }

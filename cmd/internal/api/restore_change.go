@@ -78,7 +78,7 @@ var changeWords = []struct {
 	{restore.Drop, restore.KindExecution, restore.Follows, "the job was to run after this execution of its parent, and is skipped: check it, and retry that skip"},
 	{restore.Drop, restore.KindBackfill, restore.NotInCluster, "ends: orrery job backfill lists the dates that are left"},
 	{restore.Drop, restore.KindSecret, restore.Revoked, "is the key of a webhook, and was changed or deleted since: set it again"},
-	{restore.Drop, "", restore.Since, "was booked after the snapshot, and no run is known: check it, and book it again"},
+	{restore.Drop, "", restore.Since, "was booked after the snapshot, and no execution is known: check it, and book it again"},
 	{restore.Drop, "", restore.Revoked, "was revoked or changed since the snapshot, and does not come back"},
 	{restore.Drop, "", restore.NotInCluster, "is only in the snapshot, and does not come back"},
 	{restore.Revive, restore.KindToken, "", "is valid, even if it was revoked unknown to the archive"},

@@ -187,7 +187,7 @@ func TestRulesCanBeNamed(t *testing.T) {
 	}
 	got := w.planOf(under("8"))
 	if !slices.Equal(got.Fields, []string{"rules"}) || len(got.Cautions) != 1 ||
-		!strings.Contains(got.Cautions[0], "with these rules, the run of ") {
+		!strings.Contains(got.Cautions[0], "with these rules, the execution of ") {
 		t.Errorf("the current rules: %+v", got)
 	}
 	w.a.ask("POST", "/v1/jobs", under("9")).want(400, "expected 8 for the current rules")

@@ -58,7 +58,7 @@ var unsetZeros = []struct{ path, warning string }{
 	{"retry.backoff.factor", "0 is the default, 2; write 1 for a constant delay"},
 	{"resource_queue", "0 is the default, so due times do wait; write 1 for the shortest queue"},
 	{"approval.within", "0 is the default, 24h; write a longer time to wait longer"},
-	{"notify.slow_after", "0 is the default, so a run can still be slow; write a long time to avoid that"},
+	{"notify.slow_after", "0 is the default, so an execution can still be slow; write a long time to avoid that"},
 	{"notify.when", "an empty list is the default; for no notifications, set notify.on to never"},
 	{"notify_when", "an empty list is the default; for no notifications, set notify.on to never in the jobs"},
 	{"days.only", "is empty, so all days are allowed; leave it out if you mean that"},

@@ -15,9 +15,9 @@ import (
 func Stuck(why *orrerypb.Stuck, now time.Time) string {
 	switch {
 	case why.GetDisabled():
-		return "its run waits for " + why.GetAwaited() + ", which is disabled or runs after a disabled job"
+		return "its execution waits for " + why.GetAwaited() + ", which is disabled or runs after a disabled job"
 	case why.GetAwaited() != "":
-		return fmt.Sprintf("its run waits for %s, which is not going to run for %s",
+		return fmt.Sprintf("its execution waits for %s, which is not going to run for %s",
 			why.GetAwaited(), orrery.Date(why.GetDate()))
 	}
 	text := "it has been running for " + api.Ago(wire.Time(why.GetSinceNs()), now)

@@ -94,7 +94,7 @@ func (r *Reader) Find(c *gateway.Client, job, id, attempt string) (Part, error) 
 	}
 	if runs.NamesPart(id) && slot >= len(record.GetSlots()) && api.RowAt(record, slot) != nil {
 		x := api.AllItems(record)[slot]
-		return Part{}, orrery.Errorf(orrery.NotFound, "%s did not run in execution %d; its last run: %s",
+		return Part{}, orrery.Errorf(orrery.NotFound, "%s did not run in execution %d; its last execution: %s",
 			api.ShortItem(x.Item), x.Group, cmp.Or(x.Earlier, "none"))
 	}
 	if n := len(record.GetSlots()); n > 1 && api.HasItems(record) && !runs.NamesPart(id) {

@@ -61,7 +61,7 @@ func movedDates(stored *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConf
 		return nil
 	}
 	return []string{
-		fmt.Sprintf("schedule: with these rules, the run of %s moves to %s; a pause or a skip of that day does not move with it", before, after),
+		fmt.Sprintf("schedule: with these rules, the execution of %s moves to %s; a pause or a skip of that day does not move with it", before, after),
 	}
 }
 

@@ -135,10 +135,10 @@ func (l *List) chainWarnings(before, after orrery.Job) (warnings []string) {
 		if busy := l.busyBefore(l.existing[after.Name], map[string]bool{}); busy != nil {
 			has := "an open run"
 			if busy.open == 0 {
-				has = "a run to retry"
+				has = "an execution to retry"
 			}
 			warnings = append(warnings, fmt.Sprintf(
-				"params.%s: is removed while %s has %s; the run that follows it will not get its value for %[1]s",
+				"params.%s: is removed while %s has %s; the execution that follows it will not get its value for %[1]s",
 				name, busy.name, has))
 		}
 	}

@@ -75,7 +75,7 @@ func checkMembers(c *gateway.Client, view *orrerypb.JobView, names []string) err
 				check.Quote(name), job.Name, cmp.Or(api.ListNames(slices.Sorted(maps.Keys(matching))), "there is none"))
 		}
 		if m.Status != api.MemberAlive || m.Draining {
-			c.Warn("", name+" is not available: this run waits for it, and counts for the job's overlap meanwhile")
+			c.Warn("", name+" is not available: this execution waits for it, and counts for the job's overlap meanwhile")
 		}
 	}
 	return nil
@@ -92,7 +92,7 @@ func checkHasList(c *gateway.Client, view *orrerypb.JobView, r Request) error {
 		return nil
 	}
 	job := gateway.DefinitionOf(view)
-	err := orrery.Invalidf("job %q takes its items from %s, so a run by itself has none: "+
+	err := orrery.Invalidf("job %q takes its items from %s, so an execution by itself has none: "+
 		"repeat what has failed with orrery job retry %[1]s, name items with orrery job run %[1]s --item NAME and -p for their values, "+
 		"or run the first job of its chain", job.Name, job.Each.From)
 	if r.Strict {
@@ -130,7 +130,7 @@ func warnOfChosen(c *gateway.Client, job *orrerypb.JobView, concerns []*orrerypb
 			return !chosen[row.Text] || items.StateOf(row).Settled()
 		})
 		if len(rows) > 0 && !isSameWork(k, x) {
-			c.Warn("", fmt.Sprintf("Execution %d has left %s undone, and this run does not repair it. "+
+			c.Warn("", fmt.Sprintf("Execution %d has left %s undone, and this execution does not repair it. "+
 				"For that, use orrery execution retry %d %s instead.",
 				old.Id, api.ListItems(rows), cmp.Or(k.Broken, old.Id), api.ItemFlag(old, rows[0])))
 			return

@@ -223,7 +223,7 @@ func (q Query) searchDeletedJob(c *gateway.Client, noJob error) (list api.Execut
 	case len(q.aliases) > 0, wasArchived(c, q.Job):
 		return list, nil
 	case len(merged.Gaps) > 0:
-		return list, orrery.Errorf(orrery.NotFound, "%v; the runs of a deleted one may lie in a gap of the history", noJob)
+		return list, orrery.Errorf(orrery.NotFound, "%v; the executions of a deleted one may lie in a gap of the history", noJob)
 	}
 	return list, noJob
 }

@@ -32,7 +32,7 @@ var wordings = map[attention.Kind]wording{
 		"more jobs were paused by their failures",
 	},
 	attention.Held:   {"they may have run", "has bookings that a restore holds", "more jobs have held bookings"},
-	attention.Stuck:  {"its run does not end", "is stuck", "more jobs are stuck"},
+	attention.Stuck:  {"its execution does not end", "is stuck", "more jobs are stuck"},
 	attention.Failed: {"no details are available", "failed", "more jobs failed"},
 	attention.Missed: {"it did not start in time", "missed a run", "more jobs missed a run"},
 	attention.Unplaced: {
@@ -146,7 +146,7 @@ func (s *survey) cautionForBookings(k *concern) string {
 	if lost == nil {
 		return ""
 	}
-	return "the run of " + api.ListNames(lost) + " was lost, and may have done the work; only if it has not, retry"
+	return "the execution of " + api.ListNames(lost) + " was lost, and may have done the work; only if it has not, retry"
 }
 
 // callsWithEffect reports whether a job makes an HTTP request that is not safe to repeat.

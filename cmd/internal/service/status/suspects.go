@@ -184,13 +184,13 @@ func describeDates(j orrery.Job, moved bool, cfg orrery.ClusterConfig, now time.
 	other.Rules = schedule.Rules6
 	if was, is, differs := jobs.FirstMove(other, j, cfg, now); moved && differs {
 		return fmt.Sprintf("was stored by release 1.0.0, and 1.1.0 has moved its dates, such as %s to %s: "+
-			"write rules: 6 for the former dates, or rules: 8 to count W in the month of the run's date", was, is)
+			"write rules: 6 for the former dates, or rules: 8 to count W in the month of the execution's date", was, is)
 	}
 	other.Rules = schedule.CurrentRules
 	other.Former = jobs.Replacing(other, j, cfg, now)
 	if is, would, differs := jobs.FirstMove(j, other, cfg, now); differs {
-		return fmt.Sprintf("counts W by the rules %d of an earlier release, not in the month of the run's date: "+
-			"rules: 8 corrects that, and moves the run of %s to %s", j.Rules, is, would)
+		return fmt.Sprintf("counts W by the rules %d of an earlier release, not in the month of the execution's date: "+
+			"rules: 8 corrects that, and moves the execution of %s to %s", j.Rules, is, would)
 	}
 	return ""
 }
