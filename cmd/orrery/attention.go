@@ -117,8 +117,13 @@ func withAttention(t printer.Table, byJob map[string]api.Attention) printer.Tabl
 
 // retryWanted returns the most urgent reason for attention that a retry of the job cures, or the zero value. Its
 // More counts the other runs that the job has left undone.
-func retryWanted(ctx context.Context, c *client.Client, job string) (a api.Attention) {
+func retryWanted(ctx context.Context, c *client.Client, job string) api.Attention {
 	all, _ := c.Attention(ctx, job) // an older release cannot tell
+	return retryAmong(all, job)
+}
+
+// retryAmong is retryWanted for a list that was read already.
+func retryAmong(all []api.Attention, job string) (a api.Attention) {
 	for _, a := range all {
 		if a.Cure.Action == api.CureRetry && a.Cure.Job == job {
 			a.More = max(0, countUndone(all, job)-1)
@@ -128,9 +133,30 @@ func retryWanted(ctx context.Context, c *client.Client, job string) (a api.Atten
 	return a
 }
 
-// warnOfJoins warns that a new run of a job does not start the jobs that wait for its failed execution.
-func warnOfJoins(cmd *cobra.Command, c *client.Client, job string) {
-	if a := retryWanted(cmd.Context(), c, job); len(a.Joins) > 0 {
+// problemsNamed is how many of a job's problems a warning names: enough for "late" and "stranded" together.
+const problemsNamed = 2
+
+// warnOfProblems prints the most urgent of a job's own problems with their cures, and reports whether it has any.
+func warnOfProblems(cmd *cobra.Command, all []api.Attention, job string) bool {
+	own := slices.DeleteFunc(slices.Clone(all), func(a api.Attention) bool { return a.Job != job })
+	for _, a := range own[:min(len(own), problemsNamed)] {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s needs attention (%s): %s; cure: %s\n",
+			job, a.Kind, printer.Plain(a.Cause), printer.Plain(a.Cure.String()))
+	}
+	if more := len(own) - problemsNamed; more > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "and %d more: see orrery job attention %s\n", more, job)
+	}
+	return len(own) > 0
+}
+
+// warnOfStoppedChains warns that a new execution does not continue a chain that has stopped at its job, or before it.
+func warnOfStoppedChains(cmd *cobra.Command, c *client.Client, job string) {
+	all, _ := c.Attention(cmd.Context(), job) // an older release cannot tell
+	before := slices.DeleteFunc(slices.Clone(all), func(a api.Attention) bool { return a.Cure.Job == job })
+	if warnOfProblems(cmd, before, job) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: this execution begins a new chain, and does not continue that one")
+	}
+	if a := retryAmong(all, job); len(a.Joins) > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: this run begins a chain of its own, and does not start %s: to continue the chain that has stopped, run %s\n",
 			printer.Plain(strings.Join(a.Joins, ", ")), a.Cure.Command)
 	}

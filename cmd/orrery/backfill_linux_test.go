@@ -47,9 +47,9 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 		"2 of 6 runs did not succeed",
 		`check .* 2024-03-01,2024-03-03`,
 	)
-	s.do("job backfill check", "check did not succeed for 2024-03-01, 2024-03-03", "job backfill load --failed")
+	s.do("job backfill check", "check did not succeed for 2024-03-01, 2024-03-03", "job retry check --all")
 	s.write("mended", "")
-	s.do("job backfill load --failed --wait")
+	s.do("job backfill load --failed --wait", "load: this repeats 2024-03-01 and 2024-03-03")
 	s.untilFile("load", "x2024-03-01", "x2024-03-02", "x2024-03-03", "x2024-03-01", "x2024-03-03")
 	s.pipe("", "job backfill load --failed", exitConflict, "has no dates that did not succeed")
 
@@ -60,6 +60,8 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 		exitFailed,
 		"3 of 4 runs did not succeed",
 	)
+	s.do("job dismiss stops")
+	s.do("job backfill stops", "did not succeed for 2024-03-03, 2024-03-04", "--state cancelled,skipped")
 	s.untilFile("stops", "2024-03-01", "2024-03-02")
 }
 

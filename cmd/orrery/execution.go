@@ -120,6 +120,10 @@ func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 	}, executionTable)
 	if err == nil && l.output.format == "table" && !l.output.watch {
 		l.printHiddenSkips(cmd, c)
+		if l.created.during != "" && l.query.Date == "" && len(list.Executions) == 0 {
+			fmt.Fprintln(cmd.ErrOrStderr(), "note: --during selects by when executions were created; "+
+				"for the date that they run for, as in a backfill, use --date")
+		}
 		if states == api.StateUnrepaired && len(list.Executions) > 0 {
 			fmt.Fprintln(cmd.ErrOrStderr(), "to repair one, run orrery execution retry ID; all of a job, orrery job retry JOB --all")
 		}
@@ -267,6 +271,10 @@ func executionWhyCommand() *cobra.Command {
 		due, err := times.read("due", due)
 		if err != nil {
 			return err
+		}
+		if namesOnlyJob(names) && due == "" && s.format == "table" { // the latest execution may hide what is wrong now
+			problems, _ := c.Attention(cmd.Context(), names[0]) // an older release cannot tell
+			warnOfProblems(cmd, problems, names[0])
 		}
 		return show(cmd, s, func(ctx context.Context) (api.Why, error) {
 			_, _, notID := api.ParseExecutionID(names[0])

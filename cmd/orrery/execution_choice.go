@@ -3,8 +3,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -62,29 +64,59 @@ func byHeld(ctx context.Context, c *client.Client, names []string) (job, id stri
 	return names[0], id, err
 }
 
-// byUndone is byOwnID, but JOB alone means its only execution that has left its work undone.
-func byUndone(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
-	if !namesOnlyJob(names) {
-		return byOwnID(ctx, c, names)
-	}
-	job = names[0]
+// findUndone returns the only execution of a job that has left its work undone, for a date unless that is "".
+func findUndone(ctx context.Context, c *client.Client, job, date string) (id string, err error) {
 	problems, err := c.Attention(ctx, job)
 	if err != nil {
-		return "", "", err
+		return "", err
 	}
-	var ids []string
+	dates := map[string]string{} // by ID
 	for _, a := range problems {
+		ownDate := ""
+		if a.Job == job && a.Owed {
+			ownDate = a.Date
+		}
 		repairs := a.Cure.Action == api.CureRetry || a.Cure.Action == api.CureDone
 		switch {
 		case a.Job == job && a.Bookings > 0: // these do not name their executions
-			return "", "", orrery.Invalidf("job %q has bookings that are not done: expected an ID; "+
+			return "", orrery.Invalidf("job %q has bookings that are not done: expected an ID; "+
 				"see orrery job history %[1]s", job)
 		case a.Cure.Job == job && repairs:
-			ids = append(ids, a.Cure.Execution)
+			dates[a.Cure.Execution] = cmp.Or(dates[a.Cure.Execution], ownDate)
 		case a.Job == job && a.Dismissible && a.Execution != "":
-			ids = append(ids, a.Execution)
+			dates[a.Execution] = cmp.Or(dates[a.Execution], ownDate)
 		}
 	}
-	id, err = onlyID(job, "left undone", ids)
-	return job, id, err
+	for id := range dates {
+		if dates[id] == "" { // only owed work names its date
+			x, _ := c.Execution(ctx, job, id) // it may have left the history
+			dates[id] = x.Date
+		}
+	}
+	return onlyUndone(job, date, dates)
+}
+
+// onlyUndone is onlyID for undone executions, given as their dates by ID. Unless date is "", only that one counts.
+func onlyUndone(job, date string, dates map[string]string) (string, error) {
+	ids := slices.Sorted(maps.Keys(dates))
+	switch {
+	case date != "":
+		ids = slices.DeleteFunc(ids, func(id string) bool { return dates[id] != date })
+		return onlyID(job, "left undone for "+date, ids)
+	case len(ids) < 2:
+		return onlyID(job, "left undone", ids)
+	}
+	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(dates[a], dates[b]) })
+	dated := namesOf(ids, func(id string) string { return id + " (" + cmp.Or(dates[id], "no date") + ")" })
+	return "", orrery.Invalidf("executions %s are left undone: expected one of these IDs, or --date; "+
+		"see orrery job attention %s", api.ListNames(dated), job)
+}
+
+// nameExecution returns a phrase such as "execution 41 of ledger for 2027-03-01", with the job and the date of x.
+func nameExecution(id string, x api.Execution) string {
+	name := "execution " + id + " of " + x.JobName
+	if x.Date != "" {
+		name += " for " + x.Date
+	}
+	return name
 }

@@ -29,7 +29,7 @@ func TestDoneTakesAJobWithOneUndoneExecution_long(t *testing.T) {
 func TestReleaseTakesAJobWithOneHeldExecution_long(t *testing.T) {
 	s := newSession(t)
 	s.waitingReport()
-	s.do("execution release report --wait")
+	s.do("execution release report --wait", `released execution \d+ of report`)
 	s.untilFile("report", "old")
 	s.pipe("", "execution release report", exitNotFound, "has no execution waiting")
 }

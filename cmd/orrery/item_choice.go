@@ -27,17 +27,6 @@ func hasName(x api.Execution, name string) bool {
 	return x.Item == name || (x.Index != nil && items.IndexName(uint32(*x.Index)) == name)
 }
 
-// byUndoneItem is byUndone, but with items, JOB alone means its execution that has left the first of them undone.
-func byUndoneItem(chosen *[]string) executionFinder {
-	return func(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
-		if len(*chosen) == 0 || !namesOnlyJob(names) {
-			return byUndone(ctx, c, names)
-		}
-		id, err = findUndoneItem(ctx, c, names[0], (*chosen)[0])
-		return names[0], id, err
-	}
-}
-
 // findUndoneItem returns the only execution of a job that has left an item undone, or else its latest.
 func findUndoneItem(ctx context.Context, c *client.Client, job, item string) (id string, err error) {
 	ids, err := executionsLacking(ctx, c, job, item)

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ func jobBackfillCommand() *cobra.Command {
 	var s outputFlags
 	var b api.Backfill
 	var values valuesFlag
-	var dryRun, wait, cancel, running bool
+	var dryRun, wait, cancel, running, yes bool
 	cmd := withClient(&cobra.Command{
 		Use:   "backfill NAME…",
 		Short: "Run jobs for past dates",
@@ -58,6 +59,11 @@ func jobBackfillCommand() *cobra.Command {
 		for name, value := range values {
 			b.Params[name] = api.Scalar(value)
 		}
+		if b.Failed && !dryRun && !yes {
+			if err := confirmRepeats(cmd, c, b); err != nil {
+				return err
+			}
+		}
 		var all []api.BackfillJob
 		err = show(cmd, s, func(ctx context.Context) (_ []api.BackfillJob, err error) {
 			switch {
@@ -74,23 +80,27 @@ func jobBackfillCommand() *cobra.Command {
 				all, err = awaitBackfills(cmd, c, b.Jobs)
 			}
 			return all, err
-		}, backfillTable)
+		}, func(all []api.BackfillJob) printer.Table {
+			return backfillTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
+		})
 		if err == nil && s.format == "table" {
 			printFailedDates(cmd.ErrOrStderr(), all)
-			if !wait { // its error says that
-				printHowToRepeat(cmd.ErrOrStderr(), all, b.Jobs)
+			if advice := howToRepeat(all, b.Jobs); advice != "" && !wait { // its error says that
+				fmt.Fprintln(cmd.ErrOrStderr(), advice)
 			}
 		}
 		if sum := sumBackfills(all); err == nil && wait && sum.Succeeded < sum.Total {
 			return exitError{
 				exitFailed,
-				fmt.Errorf("%d of %s did not succeed: to repeat their dates, run orrery job backfill %s --failed",
-					sum.Total-sum.Succeeded, printer.Plural(sum.Total, "run"), strings.Join(b.Jobs, " ")),
+				fmt.Errorf("%d of %s did not succeed: %s",
+					sum.Total-sum.Succeeded, printer.Plural(sum.Total, "run"),
+					cmp.Or(howToRepeat(all, b.Jobs), "see orrery job attention")),
 			}
 		}
 		return err
 	})
 	chooseJobs(cmd)
+	yesFlag(cmd, &yes)
 	s.addFlags(cmd, false)
 	values = addValuesFlag(cmd, "value of a parameter, for the jobs that declare it")
 	f := cmd.Flags()
@@ -117,18 +127,40 @@ func jobBackfillCommand() *cobra.Command {
 	return cmd
 }
 
+// confirmRepeats asks on a terminal before a backfill of failed dates repeats work that is not needed.
+func confirmRepeats(cmd *cobra.Command, c *client.Client, b api.Backfill) error {
+	if printer.Terminal(cmd.InOrStdin()) == nil {
+		return nil
+	}
+	plan, err := c.Backfill(cmd.Context(), b, true) // its warnings name that work
+	if len(plan) == 0 || len(plan[0].RepeatedDates) == 0 {
+		return err
+	}
+	return confirm(cmd, false, "Repeat that work too?")
+}
+
+// datesLeft returns the failed dates that are not settled.
+func datesLeft(b api.BackfillJob) []string {
+	isSettled := func(date string) bool { return slices.Contains(b.SettledDates, date) }
+	return slices.DeleteFunc(slices.Clone(b.FailedDates), isSettled)
+}
+
 // printFailedDates lists all dates that did not succeed, of which a table shows only the first.
 func printFailedDates(w io.Writer, all []api.BackfillJob) {
 	for _, b := range all {
-		if len(b.FailedDates) > 0 {
-			fmt.Fprintf(w, "%s did not succeed for %s\n", b.Job, strings.Join(b.FailedDates, ", "))
+		if left := datesLeft(b); len(left) > 0 {
+			fmt.Fprintf(w, "%s did not succeed for %s\n", b.Job, strings.Join(left, ", "))
+		}
+		if len(b.SettledDates) > 0 {
+			fmt.Fprintf(w, "%s is now done, dismissed or under way for %s\n", b.Job, strings.Join(b.SettledDates, ", "))
 		}
 	}
 }
 
-// printHowToRepeat names the command for each backfill that has ended with failed dates. named are the jobs that the
-// user has asked about.
-func printHowToRepeat(w io.Writer, all []api.BackfillJob, named []string) {
+// howToRepeat returns lines of advice for the backfills that have ended with failed dates, or "". named are the jobs
+// that the user has asked about.
+func howToRepeat(all []api.BackfillJob, named []string) string {
+	var lines []string
 	advised := map[string]bool{}
 	for _, b := range all {
 		if len(b.FailedDates) == 0 || b.Open || advised[b.ID] || len(b.Jobs) == 0 {
@@ -139,8 +171,47 @@ func printHowToRepeat(w io.Writer, all []api.BackfillJob, named []string) {
 		if !slices.Contains(jobs, b.Jobs[0]) { // they may only follow that one
 			jobs = b.Jobs[:1]
 		}
-		fmt.Fprintf(w, "to repeat exactly those dates, run orrery job backfill %s --failed\n", strings.Join(jobs, " "))
+		shares := slices.DeleteFunc(slices.Clone(all), func(other api.BackfillJob) bool { return other.ID != b.ID })
+		if repeatsOnlyFailures(shares, jobs) {
+			lines = append(lines, "to repeat those dates, run orrery job backfill "+strings.Join(jobs, " ")+" --failed")
+		} else {
+			lines = append(lines, howToRetry(shares)...)
+		}
 	}
+	return strings.Join(lines, "\n")
+}
+
+// repeatsOnlyFailures reports whether each of some jobs has yet to do every failed date of one backfill.
+func repeatsOnlyFailures(shares []api.BackfillJob, jobs []string) bool {
+	failed := map[string]bool{}
+	for _, b := range shares {
+		for _, date := range b.FailedDates {
+			failed[date] = true
+		}
+	}
+	return !slices.ContainsFunc(shares, func(b api.BackfillJob) bool {
+		return len(b.SettledDates) > 0 || (slices.Contains(jobs, b.Job) && len(b.FailedDates) < len(failed))
+	})
+}
+
+// howToRetry names the commands that do only what is left of one backfill.
+func howToRetry(shares []api.BackfillJob) (lines []string) {
+	for _, b := range shares {
+		if len(datesLeft(b)) == 0 {
+			continue
+		}
+		if b.Failed > 0 {
+			lines = append(lines, "to retry the failures that are left, run orrery job retry "+b.Job+" --all")
+		}
+		if b.Cancelled > 0 {
+			lines = append(lines, "to retry a cancelled or skipped date, run orrery execution retry ID; "+
+				"see orrery execution list "+b.Job+" --state cancelled,skipped")
+		}
+	}
+	if lines == nil {
+		return []string{"nothing is left to repeat in the backfill of " + shares[0].Job}
+	}
+	return lines
 }
 
 // eachBackfill returns the results of ask for each job. It stops at the first error.
@@ -209,19 +280,24 @@ func sumBackfills(all []api.BackfillJob) (sum api.BackfillJob) {
 	return sum
 }
 
-func backfillTable(all []api.BackfillJob) printer.Table {
+// backfillTable has a row for each job. In a pipe, the dates to repeat include the settled ones, as scripts expect.
+func backfillTable(all []api.BackfillJob, onTerminal bool) printer.Table {
 	t := printer.Table{
 		Columns: []string{
 			"JOB", "RUNS", "FROM", "TO", "FIRST DUE", "LAST DUE", "WAITING", "RUNNING",
-			"SUCCEEDED", "FAILED", "CANCELLED", "DATES TO REPEAT", "REPAIRS",
+			"SUCCEEDED", "FAILED", "CANCELLED", "DATES TO REPEAT", "REPAIRS", "SETTLED",
 		},
 		Optional: []string{"FIRST DUE", "LAST DUE"},
 	}
 	for _, b := range all {
+		dates := b.FailedDates
+		if onTerminal {
+			dates = datesLeft(b)
+		}
 		t.Add(
 			b.Job, b.Total, orDash(b.From), orDash(b.To), b.First, b.Last, orDash(b.Waiting), orDash(b.Running),
-			orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled), usersCell(b.FailedDates, len(b.FailedDates)),
-			orDash(b.Repairs),
+			orDash(b.Succeeded), orDash(b.Failed), orDash(b.Cancelled), usersCell(dates, len(dates)),
+			orDash(b.Repairs), usersCell(b.SettledDates, len(b.SettledDates)),
 		)
 	}
 	return t.WithoutEmpty(t.Columns[4:]...)

@@ -111,7 +111,8 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 			}
 			return r.retry(ctx, c, id)
 		}
-		if a := retryWanted(ctx, c, job); a.Cure.Execution != "" {
+		problems, _ := c.Attention(ctx, job) // an older release cannot tell
+		if a := retryAmong(problems, job); a.Cure.Execution != "" {
 			// Also one that has stopped a chain, although the job has run alone since.
 			fmt.Fprintf(cmd.ErrOrStderr(), "retrying execution %s of %s\n", a.Cure.Execution, job)
 			if a.More > 0 {
@@ -120,7 +121,11 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 			}
 			return c.Retry(ctx, a.Cure.Execution, r.values)
 		}
+		hasOtherCure := warnOfProblems(cmd, problems, job)
 		failure, err := latestFailure(ctx, c, job)
+		if hasOtherCure && orrery.CodeOf(err) == orrery.NotFound && countHeld(ctx, c, job) == 0 {
+			return nil, orrery.Errorf(orrery.NotFound, "job %q has no failed execution: use the cure above", job)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -209,7 +214,7 @@ func executionDoneCommand() *cobra.Command {
 		Long: "Record a success in place of an execution that did not succeed, and print its ID. Nothing runs, but the\n" +
 			"jobs that need a success follow. A warning names each of them that the results do not fit, and the items\n" +
 			"that have never started. About those, a terminal asks first. JOB alone selects its only execution that is\n" +
-			"left undone.\n\n" +
+			"left undone, and --date chooses among several.\n\n" +
 			"With --item, or the ID of an item such as 41.3, only those items are marked, and `execution retry` runs\n" +
 			"the rest. JOB alone then selects the execution that has left the first of them undone.",
 		Example: "  orrery execution done 41 -p rows=0\n  orrery execution done invoice --item acme --skip",
@@ -220,11 +225,14 @@ func executionDoneCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&d.skip, "skip", false, "let the items go: the jobs that follow the items skip them too")
 	cmd.Flags().BoolVar(&d.force, "force", false, "do not warn of results that do not fit a job that follows")
 	yesFlag(cmd, &d.yes)
-	return withExecution(cmd, byUndoneItem(&d.chosen), func(cmd *cobra.Command, c *client.Client, _, id string) error {
+	cmd.Flags().StringVar(&d.date, "date", "", "with JOB alone: its execution for this date, such as 2027-03-01")
+	cmd.MarkFlagsMutuallyExclusive("date", "item")
+	return withExecution(cmd, d.find, func(cmd *cobra.Command, c *client.Client, _, id string) error {
 		parts, err := d.mark(cmd, c, id)
 		if err != nil {
 			return err
 		}
+		fmt.Fprintln(cmd.ErrOrStderr(), printer.Plain(d.describe(id, parts[0])))
 		printOtherItems(cmd, c, parts[0])
 		return showRepair(cmd, c, parts[0], false)
 	})
@@ -234,7 +242,38 @@ func executionDoneCommand() *cobra.Command {
 type doneFlags struct {
 	results          valuesFlag
 	chosen           []string // items
+	date             string
 	skip, force, yes bool
+}
+
+// find is byOwnID, but JOB alone means its only execution that has left its work undone, or the first chosen item.
+func (d *doneFlags) find(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
+	_, invalidDate := orrery.ParseDate(d.date)
+	switch {
+	case d.date != "" && invalidDate != nil:
+		return "", "", usagef("--date: %v", invalidDate)
+	case d.date != "" && !namesOnlyJob(names):
+		return "", "", usagef("--date needs JOB alone, without an ID")
+	case !namesOnlyJob(names):
+		return byOwnID(ctx, c, names)
+	case len(d.chosen) > 0:
+		id, err = findUndoneItem(ctx, c, names[0], d.chosen[0])
+	default:
+		id, err = findUndone(ctx, c, names[0], d.date)
+	}
+	return names[0], id, err
+}
+
+// describe says what was marked, and which execution records that.
+func (d *doneFlags) describe(id string, record api.Execution) string {
+	what, as := nameExecution(id, record), "done"
+	if len(d.chosen) > 0 {
+		what = api.ListNames(d.chosen) + " in " + what
+	}
+	if d.skip {
+		as = "skipped"
+	}
+	return fmt.Sprintf("marked %s as %s; execution %d records that", what, as, record.Group)
 }
 
 func (d *doneFlags) mark(cmd *cobra.Command, c *client.Client, id string) ([]api.Execution, error) {

@@ -102,7 +102,7 @@ func jobRunCommand() *cobra.Command {
 			}
 			return showBooked(cmd, c, b, wait)
 		}
-		warnOfJoins(cmd, c, names[0])
+		warnOfStoppedChains(cmd, c, names[0])
 		id, err := c.RunWith(cmd.Context(), names[0], date, values)
 		if err != nil {
 			return err

@@ -26,6 +26,7 @@ func executionReleaseCommand() *cobra.Command {
 		if _, err := c.Release(cmd.Context(), id); err != nil {
 			return err
 		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "released execution %s of %s\n", id, job)
 		return showStarted(cmd, c, job, id, wait)
 	})
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the output and wait until it ends")

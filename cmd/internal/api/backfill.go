@@ -37,4 +37,7 @@ type BackfillJob struct {
 	FailedJobs  []string `json:"failed_jobs,omitempty" doc:"those of the jobs that have failed_dates"`
 	Open        bool     `json:"open,omitempty" doc:"runs of any of those jobs are still to end"`
 	Repairs     int      `json:"repairs,omitempty" doc:"of total, the repairs of earlier executions; only in the response to a start"`
+
+	SettledDates  []string `json:"settled_dates,omitempty" doc:"those of failed_dates whose work has since been done or dismissed, or is under way; absent while open"`
+	RepeatedDates []string `json:"repeated_dates,omitempty" doc:"dates on which any of the jobs runs again without need; only in the response to a start with failed"`
 }

@@ -22,6 +22,10 @@ const DefaultParallel = 1
 // StartBackfill runs the due times of past dates or, with dryRun, only counts them.
 func StartBackfill(c *gateway.Client, b api.Backfill, dryRun bool) (jobs []api.BackfillJob, err error) {
 	plan, err := planBackfill(c, b)
+	var repeated []int32
+	if err == nil && b.Failed {
+		repeated, err = warnOfRepeats(c, b.Jobs, plan)
+	}
 	var done gateway.Written
 	if !dryRun {
 		done, err = c.Unless(err).StartBackfill(plan.command.GetRequest())
@@ -37,6 +41,7 @@ func StartBackfill(c *gateway.Client, b api.Backfill, dryRun bool) (jobs []api.B
 		jobs[i].ID = api.FormatID(done.GetExecution())
 		jobs[i].From, jobs[i].To = b.From, b.To
 		jobs[i].Waiting = jobs[i].Total
+		jobs[i].RepeatedDates = formatDates(repeated)
 	}
 	return jobs, nil
 }
@@ -280,8 +285,13 @@ func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
 		p.Succeeded = int(j.Succeeded)
 		p.Failed = int(j.Failed)
 		p.Cancelled = int(j.Cancelled + j.Skipped)
-		for _, date := range j.GetFailedDates() {
-			p.FailedDates = append(p.FailedDates, orrery.Date(date).String())
+		p.FailedDates = formatDates(j.GetFailedDates())
+		if !p.Open {
+			settled, err := settledDates(c, b.GetId(), j)
+			if err != nil {
+				return p, err
+			}
+			p.SettledDates = formatDates(settled)
 		}
 	}
 	left := p.Total - p.Succeeded - p.Failed - p.Cancelled
