@@ -116,7 +116,6 @@ func furnish(empty *world) *teams {
 }
 
 func fakeWorkers(o *httpapi.Options) {
-	o.Notifier = fakeNotifier{}
 	o.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, planted) })
 	o.Rehearse = func(context.Context, worker.Order, func(float64)) (*api.Rehearsal, error) {
 		return &api.Rehearsal{}, nil

@@ -140,7 +140,7 @@ func newWorldOn(t testing.TB, state *store.State, version uint32, options ...fun
 
 func (w *world) member(name string, server bool, options []func(*httpapi.Options)) *member {
 	m := &member{world: w, name: name, server: server}
-	var o httpapi.Options
+	o := httpapi.Options{Notifier: fakeNotifier{}}
 	for _, option := range options {
 		option(&o)
 	}
