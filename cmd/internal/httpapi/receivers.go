@@ -75,6 +75,7 @@ func listReceivers(c *call) error {
 	if done, err := toNotifier(c); done {
 		return err
 	}
+	c.client().ReportIndex() // the notifier reads the same state, only later
 	all, err := c.api.opts.Notifier.Receivers(c.r.Context())
 	return c.replyList(all, len(all), err)
 }
