@@ -119,6 +119,25 @@ func TestQuestionsFindTheirAnswers(t *testing.T) {
 	}
 }
 
+func TestASymptomFindsItsCureFirst(t *testing.T) {
+	book := open(t, docs.Files)
+	for symptom, want := range map[string]string{
+		"exit code 127":      "troubleshooting#command-not-found",
+		"exit status 126":    "troubleshooting#command-not-found",
+		"daylight saving":    "jobs#time-zones",
+		"clock change":       "jobs#time-zones",
+		"forgot password":    "troubleshooting#i-forgot-my-password",
+		"no leader":          "troubleshooting#nothing-runs",
+		"disk full":          "troubleshooting#a-disk-is-full",
+		"connection refused": "troubleshooting#connection-refused",
+		"ran twice":          "troubleshooting#a-job-ran-twice",
+	} {
+		if hits := addresses(book.Search(symptom, 3)); len(hits) == 0 || !strings.HasPrefix(hits[0], want) {
+			t.Errorf("%q finds %q, want %s", symptom, hits, want)
+		}
+	}
+}
+
 // isWithin reports whether a hit is one of some sections, or a part of one.
 func isWithin(book *manual.Book, hit manual.Hit, sections []string) bool {
 	part, _ := book.Text(hit.Address)

@@ -29,7 +29,8 @@ func termOf(word string) string {
 // phrases unifies what has several spellings, and spells out negations.
 var phrases = strings.NewReplacer(
 	"back up", "backup", "log in ", "login ", "sign in ", "login ", "timezone", "time zone", "e-mail", "email",
-	"daylight saving", "dst", "summer time", "dst",
+	"daylight savings", "dst", "daylight saving", "dst", "summer time", "dst", "clock change", "dst",
+	"no leader", "leaderless leader", "exit status", "exit code",
 	"can't", "not", "cannot", "not", "won't", "not", "n't", " not", "n’t", " not",
 )
 
