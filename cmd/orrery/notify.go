@@ -3,10 +3,12 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -37,6 +39,9 @@ func notifyTestCommand() *cobra.Command {
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: completeNames(receiverNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if len(names) == 0 {
+			return askForReceiver(cmd.Context(), c)
+		}
 		return testReceivers(cmd, c, names, to, when)
 	})
 	cmd.Flags().String("config", "", "configuration file (default: the agent's)")
@@ -56,11 +61,8 @@ func notifyTestCommand() *cobra.Command {
 		if len(names) > 0 && strings.Contains(names[0], "@") {
 			return noArgs("did you mean --to %s?")(cmd, names)
 		}
-		if len(names) > 0 {
+		if len(names) > 0 || cmd.Flags().Changed("addr") {
 			return throughLeader(cmd, names)
-		}
-		if cmd.Flags().Changed("addr") {
-			return usagef("--addr needs the name of a receiver: see orrery notify list")
 		}
 		cfg, _, err := config.Load(config.Source{Flags: cmd.Flags(), Environ: os.Environ()})
 		if err := receiverErrors(err); err != nil {
@@ -72,12 +74,36 @@ func notifyTestCommand() *cobra.Command {
 		}
 		host, _ := os.Hostname() // only used in the text
 		tried := notify.Try(cmd.Context(), network.System(), hooks, host, to, news)
-		if len(tried) == 0 {
-			return exitError{exitUsage, errors.New("no receiver is configured: set notify, mail-host or webhook-endpoint, and check that you can read the configuration; or name one from orrery notify list")}
+		switch {
+		case len(tried) > 0:
+			return printTestResults(cmd, tried)
+		case cmd.Flags().Changed("config"):
+			return exitError{exitUsage, errNoReceiver}
 		}
-		return printTestResults(cmd, tried)
+		return exitError{exitUsage, throughLeader(cmd, nil)}
 	}
 	return cmd
+}
+
+var errNoReceiver = errors.New("no receiver is configured: set notify, mail-host or webhook-endpoint, " +
+	"and check that you can read the configuration; or name one from orrery notify list")
+
+// receiverLookup is how long an error message waits for the names of the receivers.
+const receiverLookup = 2 * time.Second
+
+// askForReceiver returns an error that names the cluster's receivers. To test them all unasked could page every team.
+func askForReceiver(ctx context.Context, c *client.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, receiverLookup)
+	defer cancel()
+	names, err := receiverNames(ctx, c)
+	switch {
+	case err != nil:
+		return usagef("%w (which failed: %v)", errNoReceiver, err)
+	case len(names) == 0:
+		return usagef("%w", errNoReceiver)
+	}
+	return usagef("name the receivers to test, as in orrery notify test %s; the cluster has %s",
+		names[0], strings.Join(names, ", "))
 }
 
 // receiverErrors drops configuration errors that do not concern notifications. Other settings, such as

@@ -14,7 +14,7 @@ type Receiver struct {
 	Host    string `json:"host,omitempty" doc:"the scheme, host and port of its URL"`
 	Source  string `json:"source" enum:"cluster,configuration,scope" doc:"where it is defined; configuration is the leader's"`
 	Scope   string `json:"scope,omitempty" doc:"that defines it"`
-	Error   string `json:"error,omitempty" doc:"why nothing can be sent to it"`
+	Error   string `json:"error,omitempty" doc:"its last error, while it does not work"`
 }
 
 // ReceiverAddress is the request body that sets a receiver.

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,9 +10,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 )
 
@@ -20,18 +23,32 @@ import (
 // entry is a receiver in that list.
 type entry struct {
 	api.Receiver
-	alone  Hooks  // with only this receiver, and its secrets filled in
-	secret string // its URL and credentials
+	alone   Hooks  // with only this receiver, and its secrets filled in
+	secret  string // its URL and credentials
+	address string // the name under which its URL is paused; "": it has none
 }
+
+func (e entry) identity() identity { return identity{e.Name, e.secret} }
 
 // Receivers lists the receivers of this member, of the cluster and of all scopes. It leaves out the jobs' own webhooks.
 func (s *Sender) Receivers(ctx context.Context) ([]api.Receiver, error) {
 	entries, err := s.entries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.failures.forgetFormer(entries)
+	latest := map[string]gateway.Undelivered{}
+	for _, u := range s.failures.list(time.Now()) {
+		if u.At.After(latest[u.Receiver].At) {
+			latest[u.Receiver] = u
+		}
+	}
 	all := []api.Receiver{}
 	for _, e := range entries {
+		e.Error = cmp.Or(e.Error, latest[e.Name].Err)
 		all = append(all, e.Receiver)
 	}
-	return all, err
+	return all, nil
 }
 
 func (s *Sender) entries(ctx context.Context) ([]entry, error) {
@@ -52,46 +69,64 @@ func (s *Sender) entries(ctx context.Context) ([]entry, error) {
 
 func (s *Sender) entriesOf(ctx context.Context, services []Service) (all []entry) {
 	for i, service := range services {
-		r := api.Receiver{Service: service.Name}
-		switch {
-		case service.stored != "":
-			r.Name, r.Source = service.stored, api.ReceiverOfCluster
-		case service.scope != nil:
-			r.Scope = service.scope.Name
-			r.Name, r.Source = fmt.Sprintf("scope:%s:%d", r.Scope, i+1), api.ReceiverOfScope
-		default:
-			r.Name, r.Source = fmt.Sprintf("config:%d", i+1), api.ReceiverOfConfiguration
-		}
-		opened, err := s.withSecrets(ctx, service)
-		if err != nil {
-			r.Error = err.Error()
-		} else {
-			r.Host = opened.receiver().Receiver()
-		}
-		all = append(all, entry{r, Hooks{Services: []Service{opened}}, opened.url + " " + opened.key})
+		all = append(all, s.entryOf(ctx, i, service))
 	}
 	return all
+}
+
+// entryOf opens the service that has the index i in its list.
+func (s *Sender) entryOf(ctx context.Context, i int, service Service) entry {
+	r := api.Receiver{Service: service.Name}
+	switch {
+	case service.stored != "":
+		r.Name, r.Source = service.stored, api.ReceiverOfCluster
+	case service.scope != nil:
+		r.Scope = service.scope.Name
+		r.Name, r.Source = fmt.Sprintf("scope:%s:%d", r.Scope, i+1), api.ReceiverOfScope
+	default:
+		r.Name, r.Source = fmt.Sprintf("config:%d", i+1), api.ReceiverOfConfiguration
+	}
+	opened, err := s.withSecrets(ctx, service)
+	if err != nil {
+		r.Error = err.Error()
+	} else {
+		r.Host = opened.receiver().Receiver()
+	}
+	return entry{r, Hooks{Services: []Service{opened}}, opened.url + " " + opened.key, nameOf(opened.receiver())}
 }
 
 func (h Hooks) webhooksAndMail() (all []entry) {
-	named := func(name, service, host string) api.Receiver {
-		return api.Receiver{Name: "config:" + name, Service: service, Host: host, Source: api.ReceiverOfConfiguration}
+	if h.Before.URL != "" {
+		all = append(all, h.beforeEntry())
 	}
-	add := func(name string, hook orrery.Webhook, alone Hooks) {
-		if hook.URL != "" {
-			all = append(all, entry{named(name, receiver.Webhook, hook.Receiver()), alone, fmt.Sprint(hook)})
-		}
+	if h.After.URL != "" {
+		all = append(all, h.afterEntry())
 	}
-	add("pre-webhook", h.Before, Hooks{Before: h.Before})
-	add("webhook", h.After, Hooks{After: h.After})
 	if h.Mail.Host != "" {
-		all = append(all, entry{Receiver: named("mail", "mail", h.Mail.receiver()), alone: Hooks{Mail: h.Mail}})
+		all = append(all, h.mailEntry())
 	}
 	return all
 }
 
+func (h Hooks) beforeEntry() entry {
+	return webhookEntry("pre-webhook", h.Before, Hooks{Before: h.Before})
+}
+func (h Hooks) afterEntry() entry { return webhookEntry("webhook", h.After, Hooks{After: h.After}) }
+
+func (h Hooks) mailEntry() entry {
+	return entry{inConfiguration("mail", "mail", h.Mail.receiver()), Hooks{Mail: h.Mail}, fmt.Sprintf("%#v", h.Mail), ""}
+}
+
+func webhookEntry(name string, hook orrery.Webhook, alone Hooks) entry {
+	return entry{inConfiguration(name, receiver.Webhook, hook.Receiver()), alone, fmt.Sprint(hook), nameOf(hook)}
+}
+
+func inConfiguration(name, service, host string) api.Receiver {
+	return api.Receiver{Name: "config:" + name, Service: service, Host: host, Source: api.ReceiverOfConfiguration}
+}
+
 // Test is [Try] for one of the [Sender.Receivers], also while that is paused. What goes wrong with the receiver is in
-// the result. The error is NotFound for an unknown name.
+// the result; a success ends its failures and its pause. The error is NotFound for an unknown name.
 func (s *Sender) Test(ctx context.Context, name, to string, events orrery.News) (api.ReceiverTest, error) {
 	entries, err := s.entries(ctx)
 	if err != nil {
@@ -115,7 +150,11 @@ func (s *Sender) Test(ctx context.Context, name, to string, events orrery.News) 
 	result.Messages = tried.Of
 	if tried.Err != nil {
 		result.Error = tried.Err.Error()
+		return result, nil
 	}
+	s.recordResult(e.Host, 0, nil, 0)
+	s.recordResult(e.address, 0, nil, 0)
+	s.failures.forget(func(id identity) bool { return id.name == name })
 	return result, nil
 }
 

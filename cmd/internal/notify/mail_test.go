@@ -255,13 +255,13 @@ func TestSlowMailServer(t *testing.T) {
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 3 {
-		if err := h.mail(gone, h.hooks.Load().Mail, view, ""); err == nil {
+		if err := h.mail(gone, h.hooks.Load().Mail, view, "", unobserved); err == nil {
 			t.Fatal("it is confirmed before the server has accepted the mail")
 		}
 	}
 	close(slow)
 	for err = errors.New("not yet"); err != nil; {
-		err = h.mail(gone, h.hooks.Load().Mail, view, "")
+		err = h.mail(gone, h.hooks.Load().Mail, view, "", unobserved)
 	}
 	if letters := server.Letters(); len(letters) != 1 {
 		t.Errorf("%d mails", len(letters))

@@ -37,3 +37,13 @@ func TestMessagesNameTheOriginOfARunThatIsGone(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagesNameTheDate(t *testing.T) {
+	r := &report{Notice: orrery.Notice{JobName: "ledger", Outcome: "failed", Date: "2026-11-03"}}
+	m := r.message(nil, "")
+	for _, text := range []string{slack(Service{}, r, m).Payload, m.body(), r.line()} {
+		if !strings.Contains(text, r.Date) {
+			t.Errorf("no date in %s", text)
+		}
+	}
+}

@@ -257,6 +257,9 @@ func (r *report) line() string {
 	if origin := cmp.Or(r.File, r.ValuesText(), r.Key); origin != "" {
 		text += " (" + oneLine(origin, 100) + ")"
 	}
+	if r.Date != "" {
+		text += ", for " + r.Date
+	}
 	lines := strings.Split(strings.TrimSpace(plain(r.Output)), "\n")
 	if r.event == orrery.NewsFailure && lines[len(lines)-1] != "" {
 		text += ": " + lines[len(lines)-1]
@@ -270,7 +273,7 @@ type message struct {
 	good   bool
 	asks   bool // for an approval; it overrides good
 	why    string
-	origin string   // the run's file or key, and its values; "": none
+	origin string   // the execution's date, its file or key, and its values; "": none
 	output string   // the last lines; "": none
 	others []string // one line each
 	link   string   // to the web interface; "": none
@@ -303,9 +306,12 @@ func (r *report) message(others []string, link string) message {
 // maxOrigin bounds each line of an origin, which leaves room for the output in a chat message.
 const maxOrigin = 400
 
-// origin tells this run from others of its job: by its file or key, and its values.
+// origin tells this execution from others of its job: by its date, its file or key, and its values.
 func (r *report) origin() string {
 	var lines []string
+	if r.Date != "" && r.event != orrery.NewsLate { // whyLate names it
+		lines = append(lines, "Date: "+r.Date)
+	}
 	if r.File != "" {
 		lines = append(lines, oneLine("File: "+r.File, maxOrigin))
 	} else if r.Key != "" {
@@ -491,7 +497,7 @@ func (s *Sender) try(ctx context.Context, to string, events orrery.News) []Tried
 			func(ctx context.Context, n *orrerypb.Notification) error {
 				r := s.exampleReport(ctx, n)
 				r.owner = to
-				return s.mail(ctx, m, r, hooks.Link)
+				return s.mail(ctx, m, r, hooks.Link, unobserved)
 			},
 		)
 	}
@@ -505,7 +511,7 @@ func (s *Sender) try(ctx context.Context, to string, events orrery.News) []Tried
 			of,
 			examples,
 			func(ctx context.Context, n *orrerypb.Notification) error {
-				return s.notifyService(ctx, service, s.exampleReport(ctx, n), hooks.Link)
+				return s.notifyService(ctx, service, s.exampleReport(ctx, n), hooks.Link, unobserved)
 			},
 		)
 	}

@@ -196,10 +196,7 @@ func (s *Sender) clusterName() string {
 }
 
 // Reload replaces the configured receivers. Requests in progress are not affected.
-func (s *Sender) Reload(h Hooks) {
-	s.hooks.Store(&h)
-	s.failures.forgetConfigured()
-}
+func (s *Sender) Reload(h Hooks) { s.hooks.Store(&h) }
 
 // Close cancels requests in progress; the next leader repeats them.
 func (s *Sender) Close() {
@@ -251,9 +248,6 @@ func (s *Sender) deliver(n *orrerypb.Notification) {
 	if s.ctx.Err() != nil {
 		return
 	}
-	if !isBatched(err) {
-		s.failures.record(n, done, time.Now())
-	}
 	s.cfg.Deliver(done)
 }
 
@@ -266,7 +260,8 @@ func (s *Sender) dispatch(ctx context.Context, n *orrerypb.Notification) error {
 	if n.GetWebhook() == nil {
 		return s.notifyConfigured(ctx, n)
 	}
-	return s.send(ctx, n, wire.ToWebhook(n.GetWebhook()))
+	tried := s.failures.observer(n, identity{})
+	return tried(s.send(ctx, n, wire.ToWebhook(n.GetWebhook())))
 }
 
 // send makes the request for a notification.

@@ -78,14 +78,15 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 		}
 	}
 	var all []target
-	hook := hooks.After
+	hook, entryOfHook := hooks.After, hooks.afterEntry
 	if before {
-		hook = hooks.Before
+		hook, entryOfHook = hooks.Before, hooks.beforeEntry
 	}
 	if hook.URL != "" && audience <= orrery.AudienceRegular &&
 		(r == nil || before || !hooks.OnlyFailure || r.isProblem() || r.always || r.asks()) {
+		tried := s.failures.observer(n, entryOfHook().identity())
 		all = append(all, target{
-			"webhook " + hook.URL, func(ctx context.Context) error { return s.send(ctx, n, hook) },
+			"webhook " + hook.URL, func(ctx context.Context) error { return tried(s.send(ctx, n, hook)) },
 		})
 	}
 	if r == nil {
@@ -98,9 +99,12 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 	mail := hooks.Mail
 	if mail.Host != "" && r.owner != "" && !before && audience <= orrery.AudienceRegular &&
 		(!mail.OnlyFailure || r.isNotable()) {
-		all = append(all, target{"mail", func(ctx context.Context) error { return s.mail(ctx, mail, r, hooks.Link) }})
+		tried := s.failures.observer(n, hooks.mailEntry().identity())
+		all = append(all, target{
+			"mail", func(ctx context.Context) error { return s.mail(ctx, mail, r, hooks.Link, tried) },
+		})
 	}
-	for _, service := range hooks.Services {
+	for i, service := range hooks.Services {
 		if r.asks() && (service.kind.alerts || service.kind.pings) {
 			continue
 		}
@@ -110,7 +114,14 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 		if service.kind.pings || (!before && audience == orrery.AudienceAll && r.isNotable()) {
 			all = append(all, target{
 				service.Name + " " + service.url + " " + service.key + " " + service.stored,
-				func(ctx context.Context) error { return s.notifyService(ctx, service, r, hooks.Link) },
+				func(ctx context.Context) error {
+					e := s.entryOf(ctx, i, service)
+					tried := s.failures.observer(n, e.identity())
+					if e.Error != "" {
+						return tried(errors.New(e.Error))
+					}
+					return s.notifyService(ctx, e.alone.Services[0], r, hooks.Link, tried)
+				},
 			})
 		}
 	}
@@ -118,28 +129,33 @@ func (s *Sender) targets(ctx context.Context, n *orrerypb.Notification) ([]targe
 }
 
 // mail notifies the owner of a job, combining simultaneous ends.
-func (s *Sender) mail(ctx context.Context, m Mail, r *report, link string) error {
+func (s *Sender) mail(ctx context.Context, m Mail, r *report, link string, tried observer) error {
 	recipients, err := m.owners(r.owner)
 	if err != nil {
-		return err
+		return tried(err)
 	}
 	return s.sendBatched(ctx, r, "mail "+r.owner, func(others []string) error {
-		err := s.mailTo(recipients, m, r, others, link)
-		if orrery.CodeOf(err) != orrery.Invalid || len(recipients) == 1 {
-			return err
-		}
-		// The server may have refused one of the addresses only.
-		var refused []error
-		for i := range recipients {
-			if err := s.mailTo(recipients[i:i+1], m, r, others, link); err != nil {
-				refused = append(refused, err)
-			}
-		}
-		if len(refused) == 0 {
-			return nil
-		}
-		return orrery.Invalidf("%s", joinErrors(refused)) // a retry would send the others a duplicate
+		return tried(s.mailToAll(recipients, m, r, others, link))
 	})
+}
+
+// mailToAll sends one mail, or one to each recipient if that is refused.
+func (s *Sender) mailToAll(recipients []*mail.Address, m Mail, r *report, others []string, link string) error {
+	err := s.mailTo(recipients, m, r, others, link)
+	if orrery.CodeOf(err) != orrery.Invalid || len(recipients) == 1 {
+		return err
+	}
+	// The server may have refused one of the addresses only.
+	var refused []error
+	for i := range recipients {
+		if err := s.mailTo(recipients[i:i+1], m, r, others, link); err != nil {
+			refused = append(refused, err)
+		}
+	}
+	if len(refused) == 0 {
+		return nil
+	}
+	return orrery.Invalidf("%s", joinErrors(refused)) // a retry would send the others a duplicate
 }
 
 // mailTo sends one mail. It takes as long as the mail server, however long the Notifier waits.
@@ -166,13 +182,9 @@ func (s *Sender) mailTo(recipients []*mail.Address, m Mail, r *report, others []
 	return err
 }
 
-// notifyService notifies a service.
-func (s *Sender) notifyService(ctx context.Context, service Service, r *report, link string) error {
-	service, err := s.withSecrets(ctx, service)
-	if err != nil {
-		return err
-	}
-	post := func(others []string) error { return s.post(ctx, service, r, r.message(others, link)) }
+// notifyService notifies a service whose secrets are filled in.
+func (s *Sender) notifyService(ctx context.Context, service Service, r *report, link string, tried observer) error {
+	post := func(others []string) error { return tried(s.post(ctx, service, r, r.message(others, link))) }
 	if service.Name == receiver.Webhook { // a program wants each event, not a summary
 		return post(nil)
 	}

@@ -1644,7 +1644,7 @@ export interface Receiver {
   source: "cluster" | "configuration" | "scope";
   /** that defines it */
   scope?: string;
-  /** why nothing can be sent to it */
+  /** its last error, while it does not work */
   error?: string;
 }
 

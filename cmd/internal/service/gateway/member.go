@@ -114,12 +114,12 @@ type Standing struct {
 
 // Undelivered is the latest notification of a job that a receiver did not take.
 type Undelivered struct {
-	Job   string
-	Own   bool      // the receiver is the job's own webhook, not one of its scope or of the members
-	Made  time.Time // when the notification was made
-	Since time.Time // of the first failure in a row
-	At    time.Time // of the latest
-	Err   string    // names the receiver's host, and nothing else of its address
+	Job      string
+	Receiver string    // its name in the list of receivers; "": the job's own webhook
+	Made     time.Time // when the notification was made
+	Since    time.Time // of the first failure in a row
+	At       time.Time // of the latest
+	Err      string    // names the receiver's host, and nothing else of its address
 }
 
 // Members returns the members that the caller sees, on the leader with their resources and users. A remote worker

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -32,9 +33,10 @@ const (
 // concern is a reason why a job needs attention, before it is worded.
 type concern struct {
 	*orrerypb.Concern
-	why          string // what only the leader knows: the wait, or the error
-	open         bool   // its execution has not ended
-	noMember     bool   // it is about a due time that found no member
+	why          string   // what only the leader knows: the wait, or the error
+	open         bool     // its execution has not ended
+	noMember     bool     // it is about a due time that found no member
+	receivers    []string // that do not take its notifications, if the caller may know them
 	ownWebhook   bool
 	acknowledged *orrerypb.Acknowledgement // nil: it is not
 	stranded     []*concern                // others with the same cure
@@ -252,26 +254,47 @@ func (s *survey) addTriggers(standing gateway.Standing, only string) {
 	}
 }
 
-// addUndelivered adds the latest failure of each job's notifications. An edit of the job may have cured
-// its own webhook.
+// addUndelivered adds each failing receiver once per scope, to the job that it has failed first. An edit of a job may
+// have cured its own webhook.
 func (s *survey) addUndelivered(all []gateway.Undelivered, only string) {
-	slices.SortFunc(all, func(a, b gateway.Undelivered) int { return b.At.Compare(a.At) })
-	added := map[string]bool{}
+	all = slices.DeleteFunc(all, func(u gateway.Undelivered) bool { return only != "" && u.Job != only })
+	slices.SortFunc(all, func(a, b gateway.Undelivered) int {
+		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Receiver, b.Receiver))
+	})
+	type receiverIn struct{ name, scope string }
+	named := map[receiverIn]bool{}
+	ofJob := map[string]*concern{}
 	for _, u := range all[:min(len(all), maxChecked)] {
-		view := s.watched(u.Job, only)
+		view, own := s.watched(u.Job, only), u.Receiver == ""
 		record := view.GetRecord()
-		if view == nil || added[u.Job] || wire.Nanos(u.Made) < record.GetCreatedNs() ||
-			(u.Own && wire.Nanos(u.Made) < record.GetUpdatedNs()) {
+		receiver := receiverIn{u.Receiver, view.GetState().GetScope()}
+		if view == nil || named[receiver] || wire.Nanos(u.Made) < record.GetCreatedNs() ||
+			(own && wire.Nanos(u.Made) < record.GetUpdatedNs()) {
 			continue
 		}
-		k := &concern{Concern: store.ConcernOf(view.GetState(), attention.Notification, u.At), ownWebhook: u.Own}
-		k.SinceNs = wire.Nanos(u.Since)
-		if s.c.SeesSecrets(k.Scope) || s.c.Sees(orrery.AllScopes) { // it may name a receiver of the cluster
-			k.why = u.Err
+		named[receiver] = !own
+		k := ofJob[u.Job]
+		if k == nil {
+			k = &concern{Concern: store.ConcernOf(view.GetState(), attention.Notification, u.At), ownWebhook: own}
+			k.SinceNs = wire.Nanos(u.Since)
+			ofJob[u.Job] = k
+			s.concerns = append(s.concerns, k)
 		}
-		s.concerns = append(s.concerns, k)
-		added[u.Job] = true
+		k.AtNs = max(k.AtNs, wire.Nanos(u.At))
+		if s.c.SeesSecrets(k.Scope) || s.c.Sees(orrery.AllScopes) { // it may name a receiver of the cluster
+			k.blame(u)
+		}
 	}
+}
+
+// blame adds a receiver and its error to the cause. Of the job's own webhooks, only a first failure is named.
+func (k *concern) blame(u gateway.Undelivered) {
+	if u.Receiver == "" {
+		k.why = cmp.Or(k.why, u.Err)
+		return
+	}
+	k.receivers = append(k.receivers, u.Receiver)
+	k.why = strings.TrimPrefix(k.why+"; "+u.Err+" (receiver "+u.Receiver+")", "; ")
 }
 
 // arrange applies the acknowledgements, sorts the concerns, and gives each stranded job to the concern that leads its

@@ -291,7 +291,8 @@ func cureOf(k *concern) api.Cure {
 	case k.Kind == attention.Notification && k.ownWebhook:
 		return edit("repair the receiver, or edit the webhook")
 	case k.Kind == attention.Notification:
-		return cure(api.CureInspect, k.Job, 0, "repair the receiver, and test it", "notify", "test")
+		test := append([]string{"notify", "test"}, k.receivers...)
+		return cure(api.CureInspect, k.Job, 0, "repair the receiver, and test it", test...)
 	case k.Kind == attention.Unplaced:
 		return edit("start a member that can run it, or edit the job")
 	case k.Kind == attention.Waiting:

@@ -42,7 +42,7 @@ export async function open(page) {
     tests.delete(name);
     await list.refresh();
     tests.set(name, (await request("POST", pathOf("receiver", name, "/test"))).data);
-    list.redraw();
+    await list.refresh();
   }
   /** @param {Receiver} [former] */
   async function edit(former) {
@@ -58,7 +58,7 @@ export async function open(page) {
     return h("li", { "data-key": name, "data-row": true },
       h("div", null, h("b", null, name), " ", h("span", { class: "word" }, services[service]?.[0] ?? service),
         h("p", { class: "soft" }, receiver.host, " ", origin(receiver)),
-        h("div", { role: "status" }, error ? h("p", { class: "amber" }, error) : outcome(tests.get(name)))),
+        h("div", { role: "status" }, error && h("p", { class: "amber" }, error), outcome(tests.get(name)))),
       h("div", { class: "does" }, button("Test", () => test(name)), source === "cluster" && [
         button("Edit", () => edit(receiver)),
         button("Delete", () => remove(name).then(list.refresh), "danger"),
