@@ -231,6 +231,10 @@ export interface BackfillJob {
   open?: boolean;
   /** of total, the repairs of earlier executions; only in the response to a start */
   repairs?: number;
+  /** those of failed_dates whose work has since been done or dismissed, or is under way; absent while open */
+  settled_dates?: Array<string>;
+  /** dates on which any of the jobs runs again without need; only in the response to a start with failed */
+  repeated_dates?: Array<string>;
 }
 
 export interface Backoff {
