@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -74,11 +73,13 @@ func settingGetCommand() *cobra.Command {
 }
 
 func settingSetCommand() *cobra.Command {
-	return withClient(&cobra.Command{
+	var yes bool
+	cmd := withClient(&cobra.Command{
 		Use:   "set NAME VALUE | NAME=VALUE…",
 		Short: "Change settings",
 		Long: "Change settings, all or none. The others keep their values, even if somebody changes them at the same\n" +
-			"time. `setting list` describes them. Needs the role admin.",
+			"time. `setting list` describes them. Needs the role admin.\n\n" +
+			"A change that deletes history or moves jobs says so, and asks first. Without a terminal, it needs --yes.",
 		Example: "  orrery setting set history_max_age 90d\n" +
 			"  orrery setting set lost_after=2m heartbeat_every=5s",
 		Args:              checkArgs(cobra.MinimumNArgs(1)),
@@ -88,8 +89,10 @@ func settingSetCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return changeSettings(cmd, c, changes)
+		return changeSettings(cmd, c, changes, yes)
 	})
+	yesFlag(cmd, &yes)
+	return cmd
 }
 
 // completeSetting completes a name, and then its value.
@@ -118,20 +121,21 @@ func parseSettings(args []string) (client.Settings, error) {
 			return nil, err
 		case text == "": // an unset variable must not shorten the history
 			return nil, usagef("expected %s=VALUE; for its default, run orrery setting reset %[1]s", s.name)
-		case changes[s.name] != nil:
+		case changes[s.field()] != nil:
 			return nil, usagef("%s is given twice", s.name)
 		}
 		value, err := s.kind.parse(text)
 		if err != nil {
 			return nil, usagef("%s: %w", s.name, err)
 		}
-		changes[s.name], _ = json.Marshal(value) // a text, a number, a boolean or a list of texts
+		changes[s.field()], _ = json.Marshal(value) // a text, a number, a boolean or a list of texts
 	}
 	return changes, nil
 }
 
 func settingResetCommand() *cobra.Command {
-	return withClient(&cobra.Command{
+	var yes bool
+	cmd := withClient(&cobra.Command{
 		Use:               "reset NAME…",
 		Short:             "Give settings their default values",
 		Args:              checkArgs(cobra.MinimumNArgs(1)),
@@ -143,20 +147,25 @@ func settingResetCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			changes[s.name] = nil
+			changes[s.field()] = nil
 		}
-		return changeSettings(cmd, c, changes)
+		return changeSettings(cmd, c, changes, yes)
 	})
+	yesFlag(cmd, &yes)
+	return cmd
 }
 
 // changeSettings makes changes, and prints each with the former value, so that it can be undone.
-func changeSettings(cmd *cobra.Command, c *client.Client, changes client.Settings) error {
+func changeSettings(cmd *cobra.Command, c *client.Client, changes client.Settings, yes bool) error {
+	if err := confirmSettings(cmd, c, changes, yes); err != nil {
+		return err
+	}
 	before, after, err := c.ChangeSettings(cmd.Context(), changes)
 	if err != nil {
 		return err
 	}
 	for _, s := range clusterSettings {
-		if _, changed := changes[s.name]; !changed {
+		if _, changed := changes[s.field()]; !changed {
 			continue
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s is %s (was %s)\n", s.name, orDash(s.valueIn(after)), orDash(s.valueIn(before)))
@@ -172,12 +181,14 @@ func settingNames() []string {
 	return namesOf(clusterSettings, func(s setting) string { return s.name })
 }
 
-// findSetting also accepts names as the configuration of an agent spells them.
+// findSetting also accepts names as the API or the configuration of an agent spells them.
 func findSetting(name string) (setting, error) {
-	names := settingNames()
-	if i := slices.Index(names, strings.NewReplacer("-", "_", "timezone", "zone").Replace(name)); i >= 0 {
-		return clusterSettings[i], nil
+	for _, s := range clusterSettings {
+		if s.name == strings.ReplaceAll(name, "-", "_") || s.field() == name {
+			return s, nil
+		}
 	}
+	names := settingNames()
 	if near := didYouMean(name, names); near != "" {
 		return setting{}, usagef("no setting %q%s", name, near)
 	}

@@ -29,7 +29,7 @@ type setting struct {
 const byReceivers = "with what the receivers in its configuration need"
 
 var clusterSettings = []setting{
-	{"zone", textSetting, "time zone of jobs that set none", "if its configuration has timezone"},
+	{"timezone", textSetting, "time zone of jobs that set none", "if its configuration has one"},
 	{"history_max_age", spanSetting, "how long executions are kept at most", ""},
 	{"history_max_bytes", sizeSetting, "size of the history of all jobs together", ""},
 	{"misfire_after", spanSetting, "delay after which a due time counts as missed", ""},
@@ -45,7 +45,15 @@ var clusterSettings = []setting{
 	{"notify_when", eventsSetting, "events to notify of; if unset, all but slow", "with its notify-when"},
 }
 
-func (s setting) valueIn(all client.Settings) string { return s.kind.format(all[s.name]) }
+// field returns the setting's name in the API.
+func (s setting) field() string {
+	if s.name == "timezone" {
+		return "zone"
+	}
+	return s.name
+}
+
+func (s setting) valueIn(all client.Settings) string { return s.kind.format(all[s.field()]) }
 
 func defaultSettings() client.Settings {
 	data, _ := json.Marshal(api.FromConfig(orrery.ClusterConfig{}.WithDefaults())) // no field can fail
@@ -88,11 +96,16 @@ var sizeSetting = settingKind{
 	parse: func(text string) (any, error) {
 		n, err := orrery.ParseAmount(text)
 		if err == nil && n < 1<<20 && strings.Trim(text, "0123456789") == "" { // 512 bytes would erase the history
-			err = fmt.Errorf("%q: expected a size with its unit, such as 512MB", text)
+			err = fmt.Errorf("%q: expected a size with its unit, such as 512MiB", text)
 		}
 		return n, err
 	},
-	format: func(data []byte) string { return orrery.FormatAmount(orrery.ResourceMemory, valueOrZero[int64](data)) },
+	format: func(data []byte) string { return formatExactSize(valueOrZero[int64](data)) },
+}
+
+// formatExactSize returns a size such as 256MiB, without rounding it.
+func formatExactSize(bytes int64) string {
+	return strings.Replace(orrery.FormatAmount(orrery.ResourceMemory, bytes), "B", "iB", 1)
 }
 
 var countSetting = settingKind{

@@ -11,7 +11,7 @@ import (
 
 // otherSettings has a value for each setting that is not its default.
 var otherSettings = map[string]string{
-	"zone": "Europe/Berlin", "history_max_age": "90d", "history_max_bytes": "1GB", "misfire_after": "1m",
+	"zone": "Europe/Berlin", "history_max_age": "90d", "history_max_bytes": "1GiB", "misfire_after": "1m",
 	"lost_after": "2m", "heartbeat_every": "2s", "max_clock_skew": "5s", "requests_max_age": "2h",
 	"requests_kept": "60000", "compat": "dkron", "dkron_placement": "true", "notify_before": "true",
 	"notify_after": "all", "notify_when": "failure,slow",
@@ -33,13 +33,13 @@ func TestEverySettingCanBeCompletedAndParsed(t *testing.T) {
 func TestWrongSettingsAreExplained(t *testing.T) {
 	for args, want := range map[string]string{
 		"lost_aftr 1m":          "did you mean lost_after?",
-		"colour red":            "expected one of zone, ",
+		"colour red":            "expected one of timezone, ",
 		"history_max_age=":      "setting reset history_max_age",
 		"history_max_age 0s":    "expected more than 0",
 		"history_max_bytes 512": "with its unit",
 		"requests_kept many":    "expected a whole number",
 		"dkron-placement maybe": "expected true or false",
-		"zone=UTC timezone=CET": "zone is given twice",
+		"zone=UTC timezone=CET": "timezone is given twice",
 	} {
 		if _, err := parseSettings(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", args, err, want)
@@ -49,11 +49,11 @@ func TestWrongSettingsAreExplained(t *testing.T) {
 
 func TestSettingsThatChangeAtOnceAreAllKept_long(t *testing.T) {
 	s := newSession(t)
-	defaults := s.do("setting list", `history_max_bytes +256MB +256MB`)
+	defaults := s.do("setting list", `history_max_bytes +256MiB +256MiB`)
 	var admins sync.WaitGroup
 	for name, value := range otherSettings {
 		admins.Go(func() {
-			if _, err := s.try("", "setting set "+name+" "+value, exitOK, name+" is "+value); err != nil {
+			if _, err := s.try("", "setting set --yes "+name+" "+value, exitOK, name+" is "+value); err != nil {
 				t.Error(err)
 			}
 		})
@@ -63,7 +63,8 @@ func TestSettingsThatChangeAtOnceAreAllKept_long(t *testing.T) {
 	for name, value := range otherSettings {
 		s.do("setting get "+name, "^"+value+"\n$")
 	}
-	s.do("setting reset "+strings.Join(settingNames(), " "), `zone is UTC \(was Europe/Berlin\)`, "overwrites zone")
+	s.do("setting reset --yes "+strings.Join(settingNames(), " "),
+		`timezone is UTC \(was Europe/Berlin\)`, "overwrites timezone")
 	if got := s.do("setting list"); got != defaults {
 		t.Errorf("after a reset:\n%s\nwant:\n%s", got, defaults)
 	}

@@ -366,6 +366,7 @@ var synonyms = map[string]string{
 	"email": "owner_email", "mailto": "owner_email", "on_failure": "notify", "webhook": "notify.after.url",
 	"calendar": "days.only", "holidays": "days.except", "pause": "disabled", "sla": "finish_by",
 	"parameters": "params", "inputs": "params", "resource": "uses", "resources": "uses", "lock": "uses", "pool": "uses",
+	"zone": "timezone", "tz": "timezone",
 }
 
 // optionName returns the canonical name of an executor's option, given that name or a synonym, or "" if the executor

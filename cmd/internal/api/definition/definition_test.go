@@ -238,6 +238,7 @@ func TestFieldSynonyms(t *testing.T) {
 		"retrys: 1":                    `unknown field "retrys": did you mean retries?`,
 		"retries: {node: same}":        `unknown field "node": did you mean member?`,
 		"executor: mine\nuri: x":       `unknown field "uri"`,
+		"zone: UTC":                    `unknown field "zone": did you mean timezone?`,
 		"cron: 0 2 * * *":              `unknown field "cron": did you mean schedule?`,
 		"retry_delay: 5s":              `unknown field "retry_delay": did you mean retries.backoff.initial?`,
 		"executer: shell":              `unknown field "executer": did you mean executor?`,
