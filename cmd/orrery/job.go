@@ -366,6 +366,7 @@ func jobDiffCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		hintAtKeys(cmd)
 		keys := shownKeys(cmd)
 		changes, err := diffYAML(versionLabel(from), keys.Job(from.Job), versionLabel(to), keys.Job(to.Job))
 		if err != nil {

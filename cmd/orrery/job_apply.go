@@ -254,6 +254,7 @@ func jobExportCommand() *cobra.Command {
 				return err
 			}
 		}
+		hintAtKeys(cmd)
 		return export(cmd.OutOrStdout(), format, shownKeys(cmd), jobs, named...)
 	})
 	addKeysFlag(cmd)
@@ -377,19 +378,24 @@ func showPlan(cmd *cobra.Command, c *client.Client, s outputFlags, d applyFlags,
 		}
 	}
 	if diffs {
-		err = cmp.Or(diffPlan(cmd, c, plan), err)
+		hintAtKeys(cmd)
+		err = cmp.Or(diffPlan(cmd, c, plan, wanted.Jobs), err)
 	}
 	return changes, d.all.withPositions(err)
 }
 
 // diffPlan prints how each update changes its definition.
-func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan) error {
+func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan, jobs []api.Job) error {
 	keys := shownKeys(cmd)
+	wanted := map[string]api.Job{}
+	for _, job := range jobs {
+		wanted[job.Name] = job
+	}
 	for _, change := range p.Changes {
 		if len(change.Changes) == 0 {
 			continue
 		}
-		before, after, err := beforeAndAfter(cmd.Context(), c, change, keys)
+		before, after, err := beforeAndAfter(cmd, c, change, wanted[change.Name])
 		if err != nil {
 			return err
 		}
@@ -408,9 +414,11 @@ func diffPlan(cmd *cobra.Command, c *client.Client, p api.Plan) error {
 }
 
 // beforeAndAfter returns a job's definition before and after a change, or the changed fields of another kind.
+// It marks hidden values that change, or with Dkron's keys, which programs read, names them on stderr.
 func beforeAndAfter(
-	ctx context.Context, c *client.Client, change api.Change, keys api.Keys,
+	cmd *cobra.Command, c *client.Client, change api.Change, wanted api.Job,
 ) (before, after any, err error) {
+	keys := shownKeys(cmd)
 	if keys == api.KeysOrrery && change.Kind != "" && change.KeyChanges != nil {
 		change.Changes = change.KeyChanges
 	}
@@ -422,10 +430,24 @@ func beforeAndAfter(
 	if change.Kind != "" {
 		return now, then, nil
 	}
-	job, err := c.Job(ctx, change.Name)
+	job, err := c.Job(cmd.Context(), change.Name)
 	old, oldErr := withFields(job, now)
 	new, newErr := withFields(job, then)
-	return keys.Job(old), keys.Job(new), cmp.Or(err, oldErr, newErr)
+	if err := cmp.Or(err, oldErr, newErr); err != nil {
+		return nil, nil, err
+	}
+	was, is := keys.Job(old), keys.Job(new)
+	paths, marked := hiddenChanges(change, job, wanted)
+	if keys == api.KeysOrrery {
+		for _, key := range marked {
+			setKey(was, key.Field, key.Before)
+			setKey(is, key.Field, key.After)
+		}
+	} else if paths != nil {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: job %s: hidden values change: %s\n",
+			printer.Plain(change.Name), printer.Plain(strings.Join(paths, ", ")))
+	}
+	return was, is, nil
 }
 
 // withFields returns a copy of job with some fields changed. values has their JSON names.

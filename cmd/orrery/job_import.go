@@ -68,6 +68,7 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 			return errors.New("found nothing to import")
 		}
 		if !apply {
+			hintAtKeys(cmd)
 			return export(cmd.OutOrStdout(), format, shownKeys(cmd), found.jobs, found.named...)
 		}
 		if err := found.keepAdditions(cmd, c); err != nil {

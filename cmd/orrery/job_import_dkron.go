@@ -28,7 +28,7 @@ func importDkronCommand() *cobra.Command {
 		Short: "Convert a Dkron export to jobs",
 		Long: "Convert Dkron's jobs to definitions with the same behaviour. FILE is the response of Dkron's /v1/jobs,\n" +
 			"or - for stdin. Definitions go to stdout; notes on differences go to stderr.",
-		Example: "  curl http://dkron:8080/v1/jobs | orrery job import dkron - > jobs.yml",
+		Example: "  curl http://dkron:8080/v1/jobs | orrery job import dkron - --keys orrery > jobs.yml",
 		Args:    checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, paths []string) (*imported, error) {
 		text, err := readAll(cmd.InOrStdin(), paths[0], maxDefinitions)

@@ -25,7 +25,7 @@ func importHealthchecksCommand() *cobra.Command {
 		Short: "Convert the checks of Healthchecks to jobs that run elsewhere",
 		Long: "Convert checks to jobs with the executor elsewhere, which accept the same pings. FILE is the response of\n" +
 			"Healthchecks' /api/v3/checks/, or - for stdin. Definitions go to stdout; notes on differences go to stderr.",
-		Example: "  orrery job import healthchecks checks.json > jobs.yml",
+		Example: "  orrery job import healthchecks checks.json --keys orrery > jobs.yml",
 		Args:    checkArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, paths []string) (*imported, error) {
 		data, err := readAll(cmd.InOrStdin(), paths[0], maxDefinitions)

@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -30,6 +31,14 @@ func addKeysFlag(cmd *cobra.Command) {
 	cmd.Flags().Var(new(keysFlag), "keys",
 		"keys to print: orrery as in the manual, or dkron as in the API (default: orrery on a terminal, else dkron)")
 	completeFlag(cmd, "keys", string(api.KeysOrrery), string(api.KeysDkron))
+}
+
+// hintAtKeys mentions --keys to a person who redirects definitions. A script's stderr is no terminal.
+func hintAtKeys(cmd *cobra.Command) {
+	flag := cmd.Flag("keys")
+	if flag != nil && !flag.Changed && shownKeys(cmd) == api.KeysDkron && printer.Terminal(cmd.ErrOrStderr()) != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: files and pipes get Dkron's keys; for those of the manual, add --keys orrery")
+	}
 }
 
 // shownKeys returns the keys in which a command prints definitions. Programs that read its output expect Dkron's.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,6 +24,19 @@ func TestATerminalGetsTheKeysOfTheManual(t *testing.T) {
 	} {
 		if !strings.Contains(c.got, c.want) {
 			t.Errorf("%s lacks %q:\n%s", name, c.want, c.got)
+		}
+	}
+}
+
+func TestAPersonWhoRedirectsAnExportLearnsOfTheKeys(t *testing.T) {
+	export := "job export tidy --addr " + newFakeAgent(t).server.URL
+	for flag, want := range map[string]bool{"": true, " --keys dkron": false} {
+		user, terminal := newTerminal(t)
+		execute(t.Context(), strings.Fields(export+flag), strings.NewReader(""), io.Discard, terminal)
+		terminal.Close()
+		shown, _ := io.ReadAll(user) // a closed terminal ends with an error
+		if strings.Contains(string(shown), "add --keys orrery") != want {
+			t.Errorf("with %q, stderr has %q", flag, shown)
 		}
 	}
 }

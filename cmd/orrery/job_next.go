@@ -237,7 +237,10 @@ func jobValidateCommand() *cobra.Command {
 				reword := func(warning string) string { return all.jobs[i].Reword(warning).Message }
 				printWarnings(cmd.ErrOrStderr(), "job", v.Name, namesOf(checked[i].Warnings, reword))
 			}
-			return show(cmd, s, func(context.Context) ([]validJob, error) { return checked, nil }, validatedTable)
+			return show(cmd, s, func(context.Context) ([]validJob, error) { return checked, nil },
+				func(all []validJob) printer.Table {
+					return validatedTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
+				})
 		},
 	}
 	s.addFlags(cmd, false)
@@ -273,6 +276,8 @@ type validJob struct {
 	ScheduleText string      `json:"schedule_text"`
 	Next         []time.Time `json:"next"`
 	Warnings     []string    `json:"warnings,omitempty"`
+
+	zone *time.Location // of the schedule; set if there is a due time
 }
 
 // firstDueCount is enough to show the rhythm of a schedule.
@@ -313,6 +318,7 @@ func firstDue(defined definitions, jobs []orrery.Job, cfg orrery.ClusterConfig, 
 		if err != nil {
 			return nil, err
 		}
+		v.zone = parsed.Zone()
 		for _, o := range parsed.Preview(now, firstDueCount) {
 			v.Next = append(v.Next, o.Due)
 		}
@@ -334,11 +340,18 @@ func nearestExecutor(name string) string {
 	return orrery.Nearest(name, known)
 }
 
-func validatedTable(all []validJob) printer.Table {
+// validatedTable shows due times in UTC or, if local is set, in the zone of each job.
+func validatedTable(all []validJob, local bool) printer.Table {
 	t := printer.Table{Columns: []string{"JOB", "SCHEDULE", "NEXT", "THEN", "THEN"}}
 	for _, v := range all {
-		next := make([]time.Time, firstDueCount)
-		copy(next, v.Next)
+		zone := time.UTC
+		if local {
+			zone = v.zone
+		}
+		next := slices.Repeat([]string{"-"}, firstDueCount)
+		for i, due := range v.Next {
+			next[i] = printer.TimeIn(due, zone)
+		}
 		t.Add(v.Name, v.ScheduleText, next[0], next[1], next[2])
 	}
 	return t

@@ -1,0 +1,18 @@
+package main
+
+import (
+	"regexp"
+	"testing"
+)
+
+func TestAPlanMarksHiddenChanges_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: a, schedule: "@manually", command: date, env: {TARGET: staging, REGION: north, N: 1}}`)
+	const edited = `{name: a, schedule: "@manually", command: ls, env: {TARGET: production, REGION: north, N: 2}}`
+	shown := s.pipe(edited, "job plan -f - --diff --keys orrery", exitFailed,
+		`\n\+ +TARGET: .\[redacted\] \(changed\)`, `\n +REGION: .\[redacted\].\n`)
+	shown += s.pipe(edited, "job plan -f - --diff", exitFailed, `note: job a: hidden values change: env.TARGET\n`)
+	if regexp.MustCompile("staging|production|north").MatchString(shown) {
+		t.Errorf("a value is shown:\n%s", shown)
+	}
+}
