@@ -92,7 +92,7 @@ func jobRunCommand() *cobra.Command {
 			}
 			return showStarted(cmd, c, names[0], id, wait)
 		case at+key != "":
-			at, err := timesOfJob(cmd, c, names[0]).read("at", at)
+			at, err := bookingTime(timesOfJob(cmd, c, names[0]), at, time.Now())
 			if err != nil {
 				return err
 			}

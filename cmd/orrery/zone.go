@@ -156,17 +156,22 @@ func cutZone(text string) (wall api.Time, name string) {
 
 // inNamedZone resolves a time in a zone. Abbreviations are ambiguous, so only the one that a terminal shows counts.
 func (r timeReader) inNamedZone(flag string, wall api.Time, name string) (time.Time, error) {
+	hint := ""
 	if !strings.Contains(name, "/") {
 		for _, at := range api.InstantsOf(wall.Time, cmp.Or(peekClusterZone(r.cmd.Context(), r.c), time.UTC)) {
-			if shown, _ := at.Zone(); shown == name {
+			shown, _ := at.Zone()
+			if shown == name {
 				return at, nil
+			}
+			if shown != "UTC" {
+				hint = fmt.Sprintf("; at that time %s has %s", at.Location(), shown)
 			}
 		}
 	}
 	zone, err := orrery.LoadZone(name)
 	if err != nil || (name != "UTC" && !strings.Contains(name, "/")) {
 		return time.Time{}, usagef("--%s ends with %.40q: expected a time such as '2027-03-01 08:00 Europe/Berlin', "+
-			"'2027-03-01 08:00 UTC' or 2027-03-01T08:00+01:00", flag, name)
+			"'2027-03-01 08:00 UTC' or 2027-03-01T08:00+01:00%s", flag, name, hint)
 	}
 	warnOfDST(r.cmd, flag, wall.Time, wall.In(zone).In(zone))
 	return wall.In(zone), nil
