@@ -3,6 +3,7 @@
 package web_test
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
@@ -31,5 +32,17 @@ func TestLabelsStayOnTheirAxis_long(t *testing.T) {
 		return wrong;
 	})`) {
 		t.Errorf("second %s", wrong)
+	}
+}
+
+func TestTheAxisOfAWeekHasDates_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	b := open(t, start(t), "executions")
+	b.Wait(drawn)
+	labels := browsertest.JS[string](b, `import("/ui/axis.js").then(({ scale }) =>
+		scale(new Date("2030-01-01T12:00Z"), new Date("2030-01-08T12:00Z")).map(({ text }) => text).join())`)
+	if !regexp.MustCompile(`^(\d Jan,)*4 Jan,5 Jan(,\d Jan)*$`).MatchString(labels) {
+		t.Errorf("the labels are %s", labels)
 	}
 }

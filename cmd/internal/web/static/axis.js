@@ -1,7 +1,7 @@
 // The time axis of all charts.
 
 import {h} from "./dom.js";
-import {clock, fields, zone} from "./time.js";
+import {clock, day, fields, hour, zone} from "./time.js";
 
 /**
  * ticks are round times between two instants, at most eight.
@@ -22,7 +22,13 @@ export function ticks(from, to) {
 }
 
 /**
- * scale returns the labels of the time axis.
+ * date is 21 Dec, also for a midnight that DST has moved to 23:00.
+ * @param {Date} at
+ */
+const date = (at) => day(new Date(at.getTime() + hour)).split(" ").slice(1, 3).join(" ");
+
+/**
+ * scale returns the labels of the time axis. Beyond four days, all ticks are midnights, and get dates.
  * @param {Date} from
  * @param {Date} to
  */
@@ -31,7 +37,7 @@ export const scale = (from, to) =>
     .map((at) => ({
       at,
       left: (100 * (at.getTime() - from.getTime())) / (to.getTime() - from.getTime()),
-      text: clock(at, zone.of(), false)
+      text: to.getTime() - from.getTime() > 96 * hour ? date(at) : clock(at, zone.of(), false)
     }))
     .filter(({left}) => left > 2 && left < 98); // others would be pushed into their neighbours
 
