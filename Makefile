@@ -87,7 +87,7 @@ pictures: ## take screenshots of the web interface: all into out/pictures, those
 	done
 
 .PHONY: bench
-bench: ## run the benchmarks of docs/benchmarks.md
+bench: ## run all Go benchmarks; .ci/benchmarks takes the figures of docs/benchmarks.md
 	go test -run '^$$' -bench . -benchmem ./...
 
 .PHONY: fuzz
