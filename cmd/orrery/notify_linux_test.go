@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestAFailingReceiverIsOneProblemWithACure_long(t *testing.T) {
+func TestAFailingReceiverIsNamedWithACure_long(t *testing.T) {
 	s := newSession(t)
 	var repaired atomic.Bool
 	host := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -32,8 +32,8 @@ func TestAFailingReceiverIsOneProblemWithACure_long(t *testing.T) {
 		})
 	}
 	text := s.pipe("", "status", exitFailed, `410 Gone \(receiver bad\)`, "orrery notify test bad")
-	if strings.Contains(text, "two has a notification") {
-		t.Errorf("the receiver is listed twice:\n%s", text)
+	if !strings.Contains(text, "2 things") {
+		t.Errorf("want both jobs to need attention:\n%s", text)
 	}
 	s.do("notify list", "bad .*410 Gone")
 	s.pipe("", "notify test", exitUsage, "the cluster has bad, ops")

@@ -254,25 +254,21 @@ func (s *survey) addTriggers(standing gateway.Standing, only string) {
 	}
 }
 
-// addUndelivered adds each failing receiver once per scope, to the job that it has failed first. An edit of a job may
+// addUndelivered adds one concern for each job, which names all of its failing receivers. An edit of a job may
 // have cured its own webhook.
 func (s *survey) addUndelivered(all []gateway.Undelivered, only string) {
 	all = slices.DeleteFunc(all, func(u gateway.Undelivered) bool { return only != "" && u.Job != only })
 	slices.SortFunc(all, func(a, b gateway.Undelivered) int {
-		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Receiver, b.Receiver))
+		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Receiver, b.Receiver))
 	})
-	type receiverIn struct{ name, scope string }
-	named := map[receiverIn]bool{}
 	ofJob := map[string]*concern{}
 	for _, u := range all[:min(len(all), maxChecked)] {
 		view, own := s.watched(u.Job, only), u.Receiver == ""
 		record := view.GetRecord()
-		receiver := receiverIn{u.Receiver, view.GetState().GetScope()}
-		if view == nil || named[receiver] || wire.Nanos(u.Made) < record.GetCreatedNs() ||
+		if view == nil || wire.Nanos(u.Made) < record.GetCreatedNs() ||
 			(own && wire.Nanos(u.Made) < record.GetUpdatedNs()) {
 			continue
 		}
-		named[receiver] = !own
 		k := ofJob[u.Job]
 		if k == nil {
 			k = &concern{Concern: store.ConcernOf(view.GetState(), attention.Notification, u.At), ownWebhook: own}
@@ -280,7 +276,7 @@ func (s *survey) addUndelivered(all []gateway.Undelivered, only string) {
 			ofJob[u.Job] = k
 			s.concerns = append(s.concerns, k)
 		}
-		k.AtNs = max(k.AtNs, wire.Nanos(u.At))
+		k.SinceNs = min(k.SinceNs, wire.Nanos(u.Since))
 		if s.c.SeesSecrets(k.Scope) || s.c.Sees(orrery.AllScopes) { // it may name a receiver of the cluster
 			k.blame(u)
 		}
