@@ -136,7 +136,7 @@ func TestATeamLogsIn_long(t *testing.T) {
 	b.Wait(disabled + ` === "This needs the role run in scope billing.,This needs the role run in scope billing."`)
 	b.Press("test-user@zitadel.ch")
 	b.Says("read in billing support write in shop shop-devs")
-	for _, width := range []int64{360, 730, 890, 950, 1070, 1270} {
+	for _, width := range []int64{360, 730, 890, 950, 1070, 1270, 1340} {
 		b.Look(width, 800, false)
 		b.Picture(*pictures, fmt.Sprint("teams-", width))
 		b.Check(
