@@ -149,6 +149,14 @@ func warnOfProblems(cmd *cobra.Command, all []api.Attention, job string) bool {
 	return len(own) > 0
 }
 
+// warnOfUnexplained warns of the problems of a job that the explanation of its latest execution would hide.
+func warnOfUnexplained(cmd *cobra.Command, c *client.Client, job string, why api.Why) {
+	all, _ := c.Attention(cmd.Context(), job) // an older release cannot tell
+	explained, _, _ := strings.Cut(why.Execution, ".")
+	others := slices.DeleteFunc(all, func(a api.Attention) bool { return explained != "" && a.Execution == explained })
+	warnOfProblems(cmd, others, job)
+}
+
 // warnOfStoppedChains warns that a new execution does not continue a chain that has stopped at its job, or before it.
 func warnOfStoppedChains(cmd *cobra.Command, c *client.Client, job string) {
 	all, _ := c.Attention(cmd.Context(), job) // an older release cannot tell

@@ -272,16 +272,15 @@ func executionWhyCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if namesOnlyJob(names) && due == "" && s.format == "table" { // the latest execution may hide what is wrong now
-			problems, _ := c.Attention(cmd.Context(), names[0]) // an older release cannot tell
-			warnOfProblems(cmd, problems, names[0])
-		}
 		return show(cmd, s, func(ctx context.Context) (api.Why, error) {
-			_, _, notID := api.ParseExecutionID(names[0])
-			if len(names) == 1 && (due != "" || notID != nil) {
-				return c.WhyDue(ctx, names[0], due)
+			if len(names) == 2 || (due == "" && !namesOnlyJob(names)) {
+				return explainExecution(ctx, c, names)
 			}
-			return explainExecution(ctx, c, names)
+			why, err := c.WhyDue(ctx, names[0], due)
+			if due == "" && s.format == "table" {
+				warnOfUnexplained(cmd, c, names[0], why)
+			}
+			return why, err
 		}, whyTable)
 	})
 	s.addFlags(cmd, false)

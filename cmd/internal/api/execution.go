@@ -378,7 +378,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonNoPing:        "no ping arrived in time",
 	reasonStopAfter:            "too many others had failed",
 	orrery.ReasonElsewhere:     "its job runs elsewhere, so the cluster cannot start it",
-	orrery.ReasonIncomplete:    "some items of its execution are not done",
+	orrery.ReasonIncomplete:    "some items are not done",
 	orrery.ReasonRejected:      "a person rejected it",
 	orrery.ReasonUnapproved:    "nobody approved it in time",
 
