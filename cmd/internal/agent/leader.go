@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
-	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -247,11 +246,9 @@ func applySettings(
 	if wanted == current {
 		return nil
 	}
-	change := &orrerypb.SetClusterConfig{Config: wire.FromConfig(wanted)}
-	if feature.Has(response.GetVersion(), feature.SettingsMatch) { // an admin may change another one meanwhile
-		change.Replaces = response.GetConfig()
-	}
-	_, err = ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Config{Config: change}})
+	_, err = ask(ctx, &orrerypb.Request{
+		Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(wanted)}},
+	})
 	return err
 }
 
