@@ -25,6 +25,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/cmd/internal/web"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -55,6 +56,7 @@ func full(t *testing.T) *clusterMember {
 	some := []string{"127.0.0.1:1"}
 	return newClusterMember(Options{
 		Version: "test",
+		Manual:  func(string, string) *web.File { return nil },
 		Log:     slog.New(slog.DiscardHandler),
 		Network: network.System(),
 		Config: config.Config{
