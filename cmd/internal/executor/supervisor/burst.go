@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -17,12 +19,13 @@ const (
 // burst is the time in which the expected calls start.
 type burst struct{ from, until time.Time }
 
-// quietFor returns how long the end of an attempt waits before it is recorded.
-func (b burst) quietFor(run *orrerypb.RunAttempt) time.Duration {
-	if now := time.Now(); now.After(b.from) && orrery.IsCall(run.GetExecutor()) {
-		return max(0, b.until.Sub(now))
+// afterQuiet calls record in a new goroutine, once the end of an attempt may be recorded.
+func (b burst) afterQuiet(run *orrerypb.RunAttempt, record func()) {
+	if now := time.Now(); now.After(b.from) && now.Before(b.until) && orrery.IsCall(run.GetExecutor()) {
+		time.AfterFunc(b.until.Sub(now), record)
+		return
 	}
-	return 0
+	task.Go(record)
 }
 
 // expect connects for the calls of a burst.
@@ -35,9 +38,10 @@ func (s *Supervisor) expect(o *orrerypb.ExpectCalls) {
 			ExecutorConfig: calls.GetOptions(),
 			Confinement:    calls.GetConfinement(),
 		}
-		like := &process{run: run, settings: confined(s.settings, run)}
+		settings := confined(s.settings, run)
 		go func() {
-			if plan, err := s.plan(like); err == nil && plan.Connect != nil { // the attempts will report an error
+			plan, err := s.plan(&supervisorpb.Start{Run: run}, settings)
+			if err == nil && plan.Connect != nil { // the attempts will report an error
 				plan.Connect(int(calls.GetCount()), due)
 			}
 		}()

@@ -202,3 +202,46 @@ func TestBatchIsSyncedAtOnce(t *testing.T) {
 		})
 	}
 }
+
+// fencesIn returns the fences of the results that the next supervisor would find.
+func fencesIn(t *testing.T, path string) (fences []orrery.Fence) {
+	j, err := openJournal(path, nil)
+	if err != nil {
+		t.Error(err)
+		return nil
+	}
+	for _, h := range j.found {
+		fences = append(fences, FenceOf(h))
+	}
+	return fences
+}
+
+func TestRecordsAddedDuringARewriteAreInBothFiles(t *testing.T) {
+	j := reopen(t, filepath.Join(t.TempDir(), "journal"))
+	defer j.close()
+	start := func(fence uint64) error { return j.recordStarts([]*orrerypb.RunAttempt{held(fence, nil).Run})[0] }
+	err := errors.Join(start(1), start(2))
+	current := j.beginRewrite()
+	err = errors.Join(err, j.forget(1), start(3))
+	before := fencesIn(t, j.path)
+	err = errors.Join(err, j.rewrite(current))
+	after := fencesIn(t, j.path)
+	if want := []orrery.Fence{2, 3}; err != nil || !slices.Equal(before, want) || !slices.Equal(after, want) {
+		t.Errorf("the old file has %v and the new one %v, want %v; %v", before, after, want, err)
+	}
+}
+
+func TestABadRecordDoesNotFailItsBatch(t *testing.T) {
+	j := reopen(t, filepath.Join(t.TempDir(), "journal"))
+	defer j.close()
+	ends := []*supervisorpb.Held{held(1, nil), held(2, nil), held(3, nil)}
+	ends[1].Ended.Reason = "not UTF-8: \xff"
+	synced := make(chan []error, 1)
+	j.recordEnds(ends, func(errs []error) { synced <- errs })
+	if errs := <-synced; errs[0] != nil || errs[1] == nil || errs[2] != nil {
+		t.Errorf("errors %v, want only the second", errs)
+	}
+	if found := fencesIn(t, j.path); !slices.Equal(found, []orrery.Fence{1, 3}) {
+		t.Errorf("found %v", found)
+	}
+}

@@ -29,7 +29,7 @@ import (
 // runProcessors runs the processors that must finish before an attempt's end is reported. The reason
 // of a failed start stays in the record.
 func (s *Supervisor) runProcessors(p *process, truncated bool) {
-	if p.result.Started.IsZero() {
+	if p.result.Started.IsZero() || len(p.run.GetProcessors()) == 0 {
 		return
 	}
 	all, _ := processor.Parse(p.run.GetProcessors(), p.settings) // valid, as the attempt has started
@@ -79,7 +79,7 @@ func (s *Supervisor) recordUnprocessed(p *process, all []processor.Config, trunc
 		fmt.Sprintf("processor %s: interrupted: the supervisor exited", strings.Join(slow, ", ")), without,
 	))
 	p.setOutput(without, truncated)
-	s.recordEnd(p)
+	s.logUnrecorded(p, s.journal.recordEnd(p.withResult()))
 	p.setOutput(p.out.Tail, truncated)
 }
 

@@ -10,13 +10,13 @@ import (
 
 // setResults masks the secrets in what p has written to its results file, since results are stored and shown like
 // output. The jobs after it get the real values, sealed.
-func (s *Supervisor) setResults(p *process, results map[string]string) {
+func (s *Supervisor) setResults(p *process) {
 	handOver, key := p.run.GetHandOver(), p.settings.GetResultsKey()
 	var secret []string
 	if len(key) > 0 {
 		secret = handOver.GetSecret()
 	}
-	shown, hidden := orrery.HideResults(results, secret, p.out.Masks.ApplyWith)
+	shown, hidden := orrery.HideResults(p.results, secret, p.out.Masks.ApplyWith)
 	p.result.Results = shown
 	if handOver == nil {
 		return

@@ -171,7 +171,11 @@ func (o *Output) recordAll(p []byte) bool {
 	if !o.canSkipSpool || len(p) > orrery.MaxOutputTail || len(o.Tail.Bytes()) > 0 {
 		return false
 	}
-	_, _ = io.WriteString(io.MultiWriter(o.Tail, o.Stdout), o.Masks.Apply(string(p)))
+	if len(o.Masks) > 0 {
+		p = []byte(o.Masks.Apply(string(p)))
+	}
+	_, _ = o.Tail.Write(p)
+	_, _ = o.Stdout.Write(p)
 	return true
 }
 

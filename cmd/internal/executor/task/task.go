@@ -24,7 +24,7 @@ import (
 )
 
 // Planner is an executor: it parses an attempt's options. The error says what is wrong and what
-// would be accepted.
+// would be accepted. It must not modify run.
 type Planner func(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (Plan, error)
 
 // Plan is an attempt with parsed options.
@@ -32,7 +32,7 @@ type Plan struct {
 	Timeout time.Duration // from its options; 0: none
 
 	// Start starts the attempt. If that succeeds, ended is called once, from another goroutine, when the
-	// attempt is over and all its output was written.
+	// attempt is over and all its output was written. For a call, Start must not block.
 	Start func(out *Output, ended func(Exit)) (Task, error)
 
 	// Connect is set if the executor can connect in advance. It opens connections for n such attempts that are due at

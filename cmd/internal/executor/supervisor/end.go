@@ -1,0 +1,222 @@
+package supervisor
+
+import (
+	"cmp"
+	"fmt"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+)
+
+// exitForced is reported for a terminated process that exited with 0, as it did not finish its
+// work.
+const exitForced = 128 + 15
+
+// exited handles the exit of a started process. If the process was terminated, the reason for the
+// termination counts, regardless of its exit code, unless it turns out to have ended before.
+func (s *Supervisor) exited(p *process, e task.Exit) {
+	<-p.started
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case p.reason != "" && (e.At.IsZero() || e.At.After(p.stopped)):
+		e.Code = cmp.Or(e.Code, exitForced)
+		s.end(p, p.reason, e)
+	case e.Reason != "":
+		s.end(p, e.Reason, e)
+	case e.Code == 0 && e.BadResults != nil:
+		s.end(p, orrery.ReasonResults, task.Exit{Message: p.out.Masks.Apply(e.BadResults.Error()), Cost: e.Cost})
+	case e.Code == 0:
+		s.end(p, orrery.ReasonNone, e)
+	default:
+		s.end(p, orrery.ReasonExit, e)
+	}
+}
+
+// end handles any end of a process. The agent is informed once it is recorded.
+func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
+	for _, t := range p.timers {
+		t.Stop()
+	}
+	p.stopLeaseTimer()
+	p.step = recording
+	p.results = e.Results
+	p.result.Reason = reason
+	p.result.ExitCode = e.Code
+	p.result.Cost = e.Cost
+	p.result.Succeeded = reason == orrery.ReasonNone
+	switch {
+	case p.startedAt != 0: // the wall clock may have jumped since
+		p.result.Finished = p.result.Started.Add(s.boot() - p.startedAt)
+	case e.At.After(p.result.Started):
+		p.result.Finished = e.At
+	default:
+		p.result.Finished = s.now().Round(0)
+	}
+	if reason == orrery.ReasonStartFailed {
+		p.result.Started = time.Time{}
+	}
+	p.failure = p.failureLine(reason, e)
+	s.recordSoon(p)
+}
+
+// recordSoon has the end of p recorded. Calls that end together share a goroutine and a write, unless they have
+// processors, which may be slow.
+func (s *Supervisor) recordSoon(p *process) {
+	if !s.isCall(p) || len(p.run.GetProcessors()) > 0 {
+		s.burst.afterQuiet(p.run, func() { s.record(p) })
+		return
+	}
+	s.toRecord = append(s.toRecord, p)
+	if len(s.toRecord) == 1 {
+		s.burst.afterQuiet(p.run, s.recordCalls)
+	}
+}
+
+func (s *Supervisor) recordCalls() {
+	runtime.Gosched() // calls whose responses have already arrived join the batch
+	s.mu.Lock()
+	calls := s.toRecord
+	s.toRecord = nil
+	s.mu.Unlock()
+	s.record(calls...)
+}
+
+// record writes how attempts ended. They are reported after the sync, even if the disk fails: the leader records them
+// too.
+func (s *Supervisor) record(batch ...*process) {
+	ends := make([]*supervisorpb.Held, len(batch))
+	for i, p := range batch {
+		s.completeResult(p)
+		ends[i] = p.withResult()
+	}
+	s.journal.recordEnds(ends, func(errs []error) {
+		for i, p := range batch {
+			s.logUnrecorded(p, errs[i])
+			if p.cleanUp == nil {
+				s.recorded(p)
+				continue
+			}
+			go func() {
+				s.cleanUp(p, p.cleanUp)
+				s.recorded(p)
+			}()
+		}
+	})
+}
+
+// completeResult closes the output of p, and runs its processors.
+func (s *Supervisor) completeResult(p *process) {
+	s.setResults(p)
+	p.out.Flush()
+	p.out.Spool.Failed(p.failure)
+	truncated, err := p.out.Spool.Close()
+	if err != nil {
+		s.log.Warn("stored output is incomplete", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	}
+	p.setOutput(p.out.Tail, truncated)
+	s.runProcessors(p, truncated)
+}
+
+// logUnrecorded logs err, if it is not nil, as the reason why the journal lacks the result of p.
+func (s *Supervisor) logUnrecorded(p *process, err error) {
+	if err != nil {
+		s.log.Error("cannot record the result of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	}
+}
+
+// recorded reports the end of p, and frees all but its result.
+func (s *Supervisor) recorded(p *process) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p.step = ended
+	p.order = nil
+	p.out = nil
+	p.task = nil
+	p.timers = nil
+	p.results = nil
+	p.cleanUp = nil
+	s.report(p.fence)
+	s.checkIdle()
+}
+
+// forget drops what is known about an ended process.
+func (s *Supervisor) forget(fence orrery.Fence) {
+	p := s.processes[fence]
+	if p == nil || p.step != ended {
+		return
+	}
+	delete(s.processes, fence)
+	s.logUnforgotten(s.journal.forget(fence))
+	s.checkIdle()
+}
+
+// writeForgotten removes the forgotten results from the journal, unless another write has done that.
+func (s *Supervisor) writeForgotten() { s.logUnforgotten(s.journal.flush()) }
+
+func (s *Supervisor) logUnforgotten(err error) {
+	if err != nil { // they are reported again to the next agent, which forgets them
+		s.log.Error("cannot remove a result from the journal", "error", err)
+	}
+}
+
+// failureLine returns the first line in the record of a failed attempt.
+func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
+	line, end := "", "killed"
+	switch {
+	case e.Survived:
+		end = "asked to stop"
+	case orrery.IsCall(p.run.GetExecutor()):
+		end = "aborted"
+	}
+	switch reason {
+	case orrery.ReasonNone:
+		return ""
+	case orrery.ReasonExit, orrery.ReasonStartFailed, orrery.ReasonResults, orrery.ReasonParameters:
+		line = cmp.Or(e.Message, fmt.Sprintf("exit status %d", e.Code))
+	case e.Reason:
+		line = e.Message
+	case orrery.ReasonTimeout:
+		line = end + " after its timeout of " + text.FormatDuration(p.timeout)
+		if e.Step != "" {
+			line += ": could not " + e.Step
+		}
+	default:
+		line = end + ": " + describeReason(reason)
+		if p.result.Started.IsZero() {
+			line = "not started: " + describeReason(reason)
+		}
+	}
+	if e.Survived {
+		line += "; it is still running as another user, whose processes this member cannot kill"
+	}
+	return task.OneLine(p.out.Masks.Apply(line))
+}
+
+// describeReason explains why an attempt was ended.
+func describeReason(reason orrery.Reason) string {
+	switch reason {
+	case orrery.ReasonUser:
+		return "it was cancelled"
+	case orrery.ReasonReplaced:
+		return "a newer execution replaced it"
+	case orrery.ReasonDeadline:
+		return "its execution reached its deadline"
+	case orrery.ReasonStartDeadline:
+		return "its start_deadline passed"
+	case orrery.ReasonDeleted:
+		return "its job was deleted"
+	case orrery.ReasonCutOff:
+		return "this member lost contact with the leader, which may start it elsewhere"
+	case orrery.ReasonShutdown:
+		return "this member was stopped"
+	case orrery.ReasonRestarted:
+		return "the supervisor of its member ended"
+	}
+	return strings.ReplaceAll(string(reason), "_", " ")
+}

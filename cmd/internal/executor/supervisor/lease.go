@@ -1,0 +1,70 @@
+package supervisor
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// leaseCheckInterval is the maximum interval between checks of the lease: timers stop while the machine
+// sleeps, but the lease does not.
+const leaseCheckInterval = 500 * time.Millisecond
+
+// leaseExpired reports whether the lease no longer allows p to run, as TERM would be due.
+func (s *Supervisor) leaseExpired(p *process) bool {
+	return p.leased && s.boot() >= s.leaseEnd-p.grace
+}
+
+// setLease sets the time by which all leased processes must have ended. The latest call counts,
+// whether earlier or later; a TERM already sent cannot be undone.
+func (s *Supervisor) setLease(until time.Duration) {
+	earlier := until < s.leaseEnd
+	s.leaseEnd = until
+	for _, fence := range s.fences() {
+		s.recordChange(s.processes[fence])
+		if earlier { // the existing checks will notice an extension
+			s.enforceLease(s.processes[fence])
+		}
+	}
+}
+
+// setLeased changes whether the lease ends a process.
+func (s *Supervisor) setLeased(fence orrery.Fence, leased bool) {
+	if p := s.processes[fence]; p != nil && p.leased != leased {
+		p.leased = leased
+		s.recordChange(p)
+		s.enforceLease(p)
+	}
+}
+
+// enforceLease applies the lease to p: TERM at its grace before the end, and KILL at the end, even if
+// another order allowed more time. It schedules the next check.
+func (s *Supervisor) enforceLease(p *process) {
+	p.stopLeaseTimer()
+	if !p.leased || p.step != running {
+		return
+	}
+	left := s.leaseEnd - s.boot()
+	switch {
+	case left <= 0:
+		s.stop(p, orrery.ReasonCutOff)
+		p.task.Kill()
+		return
+	case left <= p.grace:
+		s.stop(p, orrery.ReasonCutOff)
+	default:
+		left -= p.grace
+	}
+	p.leaseTimer = time.AfterFunc(min(left, leaseCheckInterval), func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.enforceLease(p)
+	})
+}
+
+func (p *process) stopLeaseTimer() {
+	if p.leaseTimer != nil {
+		p.leaseTimer.Stop()
+		p.leaseTimer = nil
+	}
+}
