@@ -35,6 +35,8 @@ func BenchmarkShortResponses(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+	s.packer.keepFileOpen(true) // as Run does
+	defer s.packer.keepFileOpen(false)
 	result := orrery.Result{Output: bytes.Repeat([]byte("0123456789"), 20), Finished: time.Now()}
 	for a := id; b.Loop(); a.Execution++ {
 		s.Started(a, time.Now())

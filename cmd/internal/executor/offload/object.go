@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
@@ -84,12 +85,26 @@ func (o *object) full(text int) bool { return len(o.text) >= text || len(o.table
 // encode returns the object's content. The table has its own checksum, as gzip's covers only the text.
 func (o *object) encode() ([]byte, error) {
 	var data bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&data, gzip.BestSpeed) // the level is valid; jobs need the processor
+	w := newCompressor(&data)
+	defer compressors.Put(w)
 	w.Extra = binary.LittleEndian.AppendUint16([]byte(subfield), uint16(crc32.Size+len(o.table)))
 	w.Extra = append(binary.LittleEndian.AppendUint32(w.Extra, crc32.ChecksumIEEE(o.table)), o.table...)
 	_, err := w.Write(o.text)
 	err = errors.Join(err, w.Close())
 	return data.Bytes(), err
+}
+
+// compressors has idle ones. Each takes a megabyte, far more than most objects.
+var compressors sync.Pool
+
+// newCompressor returns a gzip writer, which may be put into compressors after use.
+func newCompressor(to io.Writer) *gzip.Writer {
+	if w, ok := compressors.Get().(*gzip.Writer); ok {
+		w.Reset(to)
+		return w
+	}
+	w, _ := gzip.NewWriterLevel(to, gzip.BestSpeed) // the level is valid; jobs need the processor
+	return w
 }
 
 var errTable = errors.New("its table of records does not match its content")

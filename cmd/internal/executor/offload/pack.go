@@ -108,7 +108,8 @@ func decodeLine(line []byte) (orrery.AttemptID, []spool.Record, error) {
 func encodePack(lines []byte) (name packName, data []byte, count int) {
 	var ids []orrery.AttemptID
 	var packed bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // the level is valid, and a buffer never fails
+	w := newCompressor(&packed) // a buffer never fails
+	defer compressors.Put(w)
 	for line := range bytes.Lines(lines) {
 		if id, _, err := decodeLine(line); err == nil {
 			ids = append(ids, id)

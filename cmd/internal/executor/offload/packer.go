@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -41,6 +40,9 @@ type packer struct {
 	open   map[shelf]*draft  // those that take more lines
 	bytes  int
 	turn   time.Time // the next
+
+	keepsFile bool
+	file      *os.File // of the draft that got the latest line; nil: closed
 }
 
 // draft is the file of a pack. Once it is sealed it does not change, so that every try writes the same object.
@@ -89,7 +91,7 @@ func (p *packer) add(id orrery.AttemptID, o object) (wake bool, _ error) {
 		d = &draft{path: filepath.Join(p.dir, fmt.Sprintf(draftFormat, now, rand.Text())), since: now, shelf: on}
 	}
 	delete(p.open, on) // nothing may follow a torn line
-	if err := d.append(line); err != nil {
+	if err := p.append(d, line); err != nil {
 		return false, err
 	}
 	if p.drafts[d.path] == nil {
@@ -103,18 +105,44 @@ func (p *packer) add(id orrery.AttemptID, o object) (wake bool, _ error) {
 	return d.count == 1 || d.size >= fullPack, nil
 }
 
-func (d *draft) append(line []byte) error {
+// keepFileOpen says whether a file stays open for the next line. Opening costs more than writing.
+func (p *packer) keepFileOpen(keep bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.keepsFile = keep
+	p.closeFile()
+}
+
+// openFile makes file that of a draft. It needs the lock, like closeFile and append.
+func (p *packer) openFile(d *draft) (err error) {
+	if p.file != nil && p.file.Name() == d.path {
+		return nil
+	}
+	p.closeFile()
 	if d.count == 0 {
-		if err := os.MkdirAll(filepath.Dir(d.path), 0o700); err != nil {
+		if err := os.MkdirAll(p.dir, 0o700); err != nil {
 			return err
 		}
 	}
-	f, err := os.OpenFile(d.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	if err != nil {
+	p.file, err = os.OpenFile(d.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	return err
+}
+
+func (p *packer) closeFile() {
+	if p.file != nil {
+		_ = p.file.Close() // sending counts the lines that are missing
+		p.file = nil
+	}
+}
+
+func (p *packer) append(d *draft, line []byte) error {
+	if err := p.openFile(d); err != nil {
 		return err
 	}
-	_, err = f.Write(line)
-	err = errors.Join(err, f.Close())
+	_, err := p.file.Write(line)
+	if err != nil || !p.keepsFile {
+		p.closeFile()
+	}
 	if err == nil {
 		d.count++
 		d.size += len(line)
@@ -153,6 +181,7 @@ func (p *packer) sealAll() {
 func (p *packer) seal(d *draft) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.closeFile()
 	if p.open[d.shelf] == d {
 		delete(p.open, d.shelf)
 	}
@@ -174,6 +203,7 @@ func (p *packer) remove(d *draft) {
 func (p *packer) discard() (attempts int) {
 	p.mu.Lock()
 	clear(p.open)
+	p.closeFile()
 	all := maps.Clone(p.drafts)
 	p.mu.Unlock()
 	for _, d := range all {

@@ -47,6 +47,7 @@ type Sender struct {
 
 	mu        sync.Mutex
 	attempts  map[orrery.AttemptID]*attempt
+	nextRound time.Time // of the lane of ranges, at the latest; zero: only after a signal
 	dropped   int
 	droppedAt time.Time
 }
@@ -96,13 +97,15 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 func (s *Sender) Started(id orrery.AttemptID, since time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.attempts) == 0 || since.IsZero() {
-		signal(s.ranges.wake) // otherwise Run looks again before this one is due
+	due := since.Add(s.cfg.Every)
+	if s.nextRound.IsZero() || due.Before(s.nextRound) {
+		s.nextRound = due
+		signal(s.ranges.wake)
 	}
 	if s.attempts[id] == nil {
 		s.attempts[id] = &attempt{note: note{id: id}}
 	}
-	s.attempts[id].due = since.Add(s.cfg.Every)
+	s.attempts[id].due = due
 }
 
 // Knows reports whether ranges of an attempt are to be sent, also by the notes of an earlier sender.
@@ -200,6 +203,8 @@ func (s *Sender) Discard() int {
 
 // Run sends output until ctx ends.
 func (s *Sender) Run(ctx context.Context) {
+	s.packer.keepFileOpen(true)
+	defer s.packer.keepFileOpen(false)
 	var packs sync.WaitGroup
 	packs.Go(func() { s.packs.run(ctx, s.cfg.Log, s.sendPacks) })
 	s.ranges.run(ctx, s.cfg.Log, s.sendRanges)
@@ -230,6 +235,7 @@ func (s *Sender) due(now time.Time) (due []*attempt, next time.Time) {
 			next = a.due
 		}
 	}
+	s.nextRound = next
 	slices.SortFunc(due, func(a, b *attempt) int {
 		return cmp.Or(a.failures-b.failures, cmp.Compare(a.since, b.since))
 	})
