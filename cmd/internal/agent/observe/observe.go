@@ -213,9 +213,9 @@ func (o *Observer) logEvent(e *orrerypb.Event) {
 		if outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost {
 			level = slog.LevelWarn
 		}
-		o.log.Log(
+		o.log.LogAttrs(
 			context.Background(), level, logMessages[e.GetKind()], job, execution,
-			"outcome", outcome.String(), "reason", e.GetReason(),
+			slog.String("outcome", outcome.String()), slog.String("reason", e.GetReason()),
 		)
 	default:
 		o.log.LogAttrs(context.Background(), slog.LevelDebug, e.GetKind(), job, execution)
