@@ -185,11 +185,12 @@ func BenchmarkMemory(b *testing.B) {
 	}
 }
 
-func heapInUse() uint64 {
-	var m runtime.MemStats
+func heapInUse() uint64 { return liveHeap().HeapAlloc }
+
+func liveHeap() (m runtime.MemStats) {
 	runtime.GC()
 	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
+	return m
 }
 
 // BenchmarkRequestsKept reports what an answer that is kept costs.

@@ -87,7 +87,7 @@ func (s *State) needsTwin(e *orrerypb.Entry) bool {
 	})
 }
 
-// beginTwin copies the state. The copy shares the bytes of its records.
+// beginTwin copies the state.
 func (s *State) beginTwin() {
 	content, err := records.NewMap()
 	must(err)

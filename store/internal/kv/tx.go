@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
@@ -8,8 +10,9 @@ import (
 
 // Tx is one transaction. It is invalid after the function that received it returns.
 type Tx struct {
-	of   *Map
-	bunt items
+	of       *Map
+	writable bool
+	scans    int // that are in progress
 }
 
 // Get returns the value of key; ok is false if there is none.
@@ -17,10 +20,10 @@ func (t *Tx) Get(key string) (value string, ok bool) {
 	if t.of.shows != nil {
 		return t.of.shows.get(key)
 	}
-	if t.of.bare != nil {
-		return t.of.bare.Get(key)
+	if s := t.of.spaces[SpaceOf(key)]; s != nil {
+		return s.Get(key)
 	}
-	return t.bunt.get(key)
+	return "", false
 }
 
 // Put sets the value of key, which must not be "". It must not be called during a scan.
@@ -28,42 +31,58 @@ func (t *Tx) Put(key, value string) {
 	if key == "" {
 		panic("store: record without a key")
 	}
-	former, had := t.set(key, value)
-	if had {
-		t.of.sum -= snapshotfile.RecordHash(key, former)
-		t.of.updateUsages(key, former, -1)
-	} else {
-		t.of.sizes.add(key, 1)
-	}
-	t.of.sum += snapshotfile.RecordHash(key, value)
+	t.checkWritable()
+	t.of.noteReplaced(t.of.put(key, value))
 	t.of.updateUsages(key, value, 1)
-	t.of.updateViews(key, former, had)
-}
-
-func (t *Tx) set(key, value string) (former string, had bool) {
-	if t.of.bare != nil {
-		return t.of.bare.Set(key, value)
-	}
-	return t.bunt.set(key, value)
 }
 
 // Del removes key if it exists. It must not be called during a scan.
 func (t *Tx) Del(key string) {
-	former, had := t.unset(key)
-	if !had {
-		return
+	t.checkWritable()
+	if former := t.of.del(key); former.had {
+		t.of.noteReplaced(former)
 	}
-	t.of.sum -= snapshotfile.RecordHash(key, former)
-	t.of.sizes.add(key, -1)
-	t.of.updateUsages(key, former, -1)
-	t.of.updateViews(key, former, true)
 }
 
-func (t *Tx) unset(key string) (former string, had bool) {
-	if t.of.bare != nil {
-		return t.of.bare.Delete(key)
+func (t *Tx) checkWritable() {
+	if !t.writable || t.scans > 0 {
+		panic("store: write during a scan, or outside an update")
 	}
-	return t.bunt.delete(key)
+}
+
+// put changes a record, the hash and the count.
+func (k *Map) put(key, value string) formerValue {
+	s := k.spaceFor(key)
+	former, had := s.Set(key, value)
+	if had {
+		k.sum -= snapshotfile.RecordHash(key, former)
+	} else {
+		s.count++
+	}
+	k.sum += snapshotfile.RecordHash(key, value)
+	return formerValue{key, former, had}
+}
+
+// del is like put.
+func (k *Map) del(key string) formerValue {
+	s := k.spaceFor(key)
+	former, had := s.Delete(key)
+	if had {
+		k.sum -= snapshotfile.RecordHash(key, former)
+		s.count--
+	}
+	return formerValue{key, former, had}
+}
+
+// noteReplaced passes what a write has replaced to the rollback, the views and the usages.
+func (k *Map) noteReplaced(former formerValue) {
+	if k.CanRollBack() {
+		k.undo = append(k.undo, former)
+	}
+	k.updateViews(former)
+	if former.had {
+		k.updateUsages(former.key, former.value, -1)
+	}
 }
 
 // Scan calls fn for the records whose key has the prefix and is at least from, ascending, until fn returns false. fn
@@ -73,12 +92,19 @@ func (t *Tx) Scan(prefix, from string, fn func(key, value string) bool) {
 		t.of.shows.scan(prefix, from, false, fn)
 		return
 	}
-	visit := func(key, value string) bool { return strings.HasPrefix(key, prefix) && fn(key, value) }
-	if t.of.bare != nil {
-		t.of.bare.Ascend(max(prefix, from), visit)
-		return
+	t.scans++
+	defer func() { t.scans-- }()
+	from = max(prefix, from)
+	more := true
+	for _, s := range t.of.spacesWith(prefix) {
+		if !more || s.count == 0 || s.name < SpaceOf(from) {
+			continue
+		}
+		s.Ascend(from, func(key, value string) bool {
+			more = strings.HasPrefix(key, prefix) && fn(key, value)
+			return more
+		})
 	}
-	t.bunt.ascend(max(prefix, from), visit)
 }
 
 // ScanDown is [Tx.Scan] in reverse: keys with the prefix up to and including upTo, descending. An empty upTo is the end
@@ -88,23 +114,25 @@ func (t *Tx) ScanDown(prefix, upTo string, fn func(key, value string) bool) {
 		t.of.shows.scan(prefix, upTo, true, fn)
 		return
 	}
+	t.scans++
+	defer func() { t.scans-- }()
 	end := prefixEnd(prefix)
 	if upTo != "" && (end == "" || upTo < end) {
 		end = upTo
 	}
-	visit := func(key, value string) bool {
-		if key == end && !strings.HasPrefix(key, prefix) {
-			return true // the first key after the prefix
+	more := true
+	for _, s := range slices.Backward(t.of.spacesWith(prefix)) {
+		if !more || s.count == 0 {
+			continue
 		}
-		return strings.HasPrefix(key, prefix) && fn(key, value)
-	}
-	switch bare := t.of.bare; {
-	case bare != nil && end == "":
-		bare.Reverse(visit)
-	case bare != nil:
-		bare.Descend(end, visit)
-	default:
-		t.bunt.descend(end, visit)
+		s.Descend(cmp.Or(end, above(s.name)), func(key, value string) bool {
+			if strings.HasPrefix(key, prefix) {
+				more = fn(key, value)
+			} else {
+				more = key == end // the first key after the prefix
+			}
+			return more
+		})
 	}
 }
 

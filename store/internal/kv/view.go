@@ -18,7 +18,7 @@ type View struct {
 	floor  string // the keys up to it will not be read again
 }
 
-// formerValue is the value that a key has in a view.
+// formerValue is the value that a key had before a write.
 type formerValue struct {
 	key, value string
 	had        bool // false: the key did not exist
@@ -55,7 +55,7 @@ func (v *View) Read(fn func(key, value string) bool) (done bool) {
 // m. Most readers finish before k changes, so the view only outlasts a change after [View.Detach].
 func (k *Map) Share(m *Meter) (*View, *Map) {
 	v := &View{live: k, meter: m}
-	v.shown = &Map{shows: v, sizes: k.sizes}
+	v.shown = &Map{shows: v, spaces: k.spaces}
 	return v, v.shown
 }
 
@@ -70,7 +70,7 @@ func (v *View) Step(fn func()) {
 // Detach keeps later writes from changing a view from [Map.Share]. Call it at most once.
 func (v *View) Detach() {
 	v.live.views = append(v.live.views, v)
-	v.shown.sizes = v.live.sizes.clone()
+	v.shown.spaces = v.live.countsNow()
 }
 
 // Close releases the view. Closing nil, or closing twice, is harmless.
@@ -93,13 +93,13 @@ func (k *Map) Views() int { return len(k.views) }
 
 // updateViews passes the former value of a key to every view. If the transaction is then undone, the kept value equals
 // the current one, which is harmless.
-func (k *Map) updateViews(key, former string, had bool) {
+func (k *Map) updateViews(former formerValue) {
 	for _, v := range k.views {
-		if key <= v.floor {
+		if former.key <= v.floor {
 			continue
 		}
-		if _, known := v.former.Get(key); !known {
-			v.former.Set(key, formerValue{key: key, value: former, had: had})
+		if _, known := v.former.Get(former.key); !known {
+			v.former.Set(former.key, former)
 		}
 	}
 }

@@ -76,14 +76,14 @@ func TestEverySpaceIsFoundByItsKeys(t *testing.T) {
 		if strings.HasSuffix(key, "/") {
 			key += "a/b"
 		}
-		if SpaceOf(key) != s || isBundled(key) != s.Bundled {
-			t.Errorf("%s is in the space %v, and bundled is %v", key, SpaceOf(key), isBundled(key))
+		if SpaceOf(key) != s || layoutOf(s.Prefix).Bundled != s.Bundled {
+			t.Errorf("%s is in the space %v, and bundled is %v", key, SpaceOf(key), layoutOf(s.Prefix).Bundled)
 		}
 		if s.Derived && s.Record != nil {
 			t.Errorf("the index %s has records", s.Prefix)
 		}
 	}
-	if SpaceOf("later/a") != nil || isBundled("due") {
+	if SpaceOf("later/a") != nil || layoutOf("due").Bundled {
 		t.Error("an unknown key has a space")
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -29,7 +28,7 @@ type Space struct {
 	// proportional to their answers.
 	Derived bool
 
-	// Bundled saves memory where records are small and come by the million. A key or value from such a space keeps its
+	// Bundled saves memory where records are small and come by the million. A value from such a space keeps its
 	// whole bundle in memory.
 	Bundled bool
 
@@ -203,7 +202,7 @@ var (
 var (
 	// Executions has the open ones and the history.
 	Executions = ByID{declare(Space{
-		Prefix: "exec/", Record: (*orrerypb.ExecutionRecord)(nil),
+		Prefix: "exec/", Record: (*orrerypb.ExecutionRecord)(nil), Bundled: true,
 		Restore: unnamed(FromBoth, "the plan names each open one as it is settled"),
 	})}
 
@@ -268,19 +267,19 @@ var (
 	Timers = ByTimer{declare(Space{Prefix: "timer/", Derived: true})}
 
 	// Closed has the closed executions of all jobs, by their end. Each is also in one of the next four spaces.
-	Closed = ByTime{declare(Space{Prefix: "closed/", Derived: true})}
+	Closed = ByTime{declare(Space{Prefix: "closed/", Derived: true, Bundled: true})}
 
 	// Runs has the latest runs of each job. Before version 3, it has the skips too.
-	Runs = ByOwner{declare(Space{Prefix: "past/", Derived: true})}
+	Runs = ByOwner{declare(Space{Prefix: "past/", Derived: true, Bundled: true})}
 
 	// Skips has the latest skips of each job.
-	Skips = ByOwner{declare(Space{Prefix: "skip/", Derived: true})}
+	Skips = ByOwner{declare(Space{Prefix: "skip/", Derived: true, Bundled: true})}
 
 	// RunsAside has earlier runs, which only age and size remove.
-	RunsAside = ByOwner{declare(Space{Prefix: "aside/", Derived: true})}
+	RunsAside = ByOwner{declare(Space{Prefix: "aside/", Derived: true, Bundled: true})}
 
 	// SkipsAside is like RunsAside, for skips.
-	SkipsAside = ByOwner{declare(Space{Prefix: "missed/", Derived: true})}
+	SkipsAside = ByOwner{declare(Space{Prefix: "missed/", Derived: true, Bundled: true})}
 )
 
 // Bookings. Their owners are the uids of their jobs, and their names are their keys.
@@ -313,20 +312,14 @@ var (
 	DoneCounts = ByTime{declare(Space{Prefix: "most/", Derived: true})}
 )
 
-// The declarations above fill these, and nothing changes them afterwards.
-var (
-	spaces  = map[string]*Space{} // by prefix
-	bundled [256][]string         // prefixes, by their first byte
-)
+// spaces has them by prefix. The declarations above fill it, and nothing changes it afterwards.
+var spaces = map[string]*Space{}
 
 func declare(s Space) *Space {
 	if spaces[s.Prefix] != nil {
 		panic("store: the space " + s.Prefix + " is declared twice")
 	}
 	spaces[s.Prefix] = &s
-	if s.Bundled {
-		bundled[s.Prefix[0]] = append(bundled[s.Prefix[0]], s.Prefix)
-	}
 	return &s
 }
 
@@ -336,20 +329,16 @@ func All() []*Space {
 }
 
 // SpaceOf returns the space of a key, or nil if this release does not know it.
-func SpaceOf(key string) *Space { return spaces[cmp.Or(kv.SpaceOf(key), key)] }
+func SpaceOf(key string) *Space { return spaces[kv.SpaceOf(key)] }
 
 // NewMap returns an empty map for these spaces. Close it, or its goroutine leaks.
-func NewMap() (*kv.Map, error) { return kv.Open(isBundled) }
+func NewMap() (*kv.Map, error) { return kv.Open(layoutOf) }
 
-// isBundled is called for every access, so it avoids the look-up of [SpaceOf].
-func isBundled(key string) bool {
-	if key == "" {
-		return false
+// layoutOf keeps records in BuntDB, and each index in its own tree.
+func layoutOf(prefix string) kv.Layout {
+	s := spaces[prefix]
+	if s == nil {
+		return kv.Layout{}
 	}
-	for _, prefix := range bundled[key[0]] {
-		if strings.HasPrefix(key, prefix) {
-			return true
-		}
-	}
-	return false
+	return kv.Layout{OwnTree: s.Derived, Bundled: s.Bundled}
 }
