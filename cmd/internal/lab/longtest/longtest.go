@@ -20,9 +20,12 @@ import (
 )
 
 // Only skips the test unless LONG is set, as in `make test-long`. The test's name must end in _long or _alone.
+// A benchmark may have any name, as no stage of CI selects benchmarks.
 func Only(t testing.TB) {
 	t.Helper()
-	requireSuffix(t, "_long", "_alone")
+	if !strings.HasPrefix(t.Name(), "Benchmark") {
+		requireSuffix(t, "_long", "_alone")
+	}
 	if os.Getenv("LONG") == "" {
 		t.Skip("slow test: LONG=1 runs it")
 	}

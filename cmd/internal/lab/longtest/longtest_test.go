@@ -48,6 +48,8 @@ func TestNamesSelectTests(t *testing.T) {
 		{"TestA/part_long", "1", Only, "failed"},
 		{"TestA_alone", "", Only, "skipped"},
 		{"TestA_alone", "1", Only, "ran"},
+		{"BenchmarkA", "", Only, "skipped"},
+		{"BenchmarkA/part", "1", Only, "ran"},
 		{"TestA_upgrade", "", former, "skipped"},
 		{"TestA_upgrade", "orrery", former, "ran"},
 		{"TestA_long", "", former, "failed"},
