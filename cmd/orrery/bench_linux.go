@@ -23,9 +23,16 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
+// benchFlags has the flags of bench that are not in bench.Options.
+type benchFlags struct {
+	outputFlags
+	beside string
+	rounds int
+}
+
 func benchCommand() *cobra.Command {
 	var o bench.Options
-	var s outputFlags
+	var s benchFlags
 	var settings []string
 	cmd := &cobra.Command{
 		Use:   "bench [measurement …]",
@@ -33,8 +40,12 @@ func benchCommand() *cobra.Command {
 		Long: "Start clusters on loopback, put load on them through the API, and report the results. With --addr,\n" +
 			"measure a running cluster instead: bench creates jobs named bench-… there and deletes them afterwards.\n" +
 			"Ctrl-C stops it and shows the results so far.\n\n" +
+			"A long load of executions is also shown in windows of 10 s: the start delay, the CPU time of agents and\n" +
+			"supervisors for each call, the leader's memory, and new connections. The table has up to 15 windows, and\n" +
+			"JSON has all. The worst window has the worst value of each figure.\n\n" +
 			benchHelp(),
 		Example: "  orrery bench lateness\n  orrery bench executions --rate 500 --duration 30s\n" +
+			"  orrery bench burst --call https-post --beside ./orrery-before --rounds 3\n" +
 			"  orrery bench scale --jobs 1000000 --program ./orrery-before\n  orrery bench writes --addr http://10.0.0.5:8080",
 		ValidArgs: append(benchNames(), "all"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -58,6 +69,15 @@ func benchCommand() *cobra.Command {
 		"program",
 		"",
 		"path of the orrery program that the members run, to compare releases (default: this one)",
+	)
+	f.StringVar(&s.beside, "beside", "", "path of another orrery program to measure in turns; shows both, and their ratios")
+	f.IntVar(&s.rounds, "rounds", 1, "how often to run each measurement; shows the medians")
+	f.StringVar(
+		(*string)(&o.Call),
+		"call",
+		string(bench.HTTPGet),
+		"what the jobs send: http-get, https-post (JSON over HTTP/1.1, with a verified certificate) "+
+			"or h2-post (the same over HTTP/2)",
 	)
 	f.BoolVar(&o.Keep, "keep", false, "keep the clusters' data")
 	f.StringVar(
@@ -149,7 +169,7 @@ func settingsOf(lines []string) (map[string]any, error) {
 }
 
 // runBench runs the measurements and prints each result as soon as it is known.
-func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench.Measurement) (err error) {
+func runBench(cmd *cobra.Command, o bench.Options, s benchFlags, chosen []bench.Measurement) (err error) {
 	if s.format != "table" && s.format != "json" {
 		return usagef("--output %q: expected table or json", s.format)
 	}
@@ -167,7 +187,19 @@ func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench
 	if slices.ContainsFunc(o.Jobs, func(n int) bool { return n > store.MaxJobs }) {
 		return usagef("--jobs: expected at most %d, the limit of a cluster", store.MaxJobs)
 	}
-	o.Program, err = programOr(o.Program, o.Addr != "")
+	if s.rounds < 1 {
+		return usagef("--rounds %d: expected at least 1", s.rounds)
+	}
+	if err := checkBenchCall(o, chosen); err != nil {
+		return err
+	}
+	if s.beside != "" {
+		s.beside, err = programOr("--beside", s.beside, o.Addr != "")
+		if err != nil {
+			return err
+		}
+	}
+	o.Program, err = programOr("--program", o.Program, o.Addr != "")
 	if err != nil {
 		return err
 	}
@@ -175,7 +207,7 @@ func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench
 	o.Say = func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
 	b := bench.New(o)
 	for _, m := range chosen {
-		result, failed := b.Run(cmd.Context(), m)
+		result, failed := b.Rounds(cmd.Context(), m, s.rounds, s.beside)
 		if err = errors.Join(failed, writeResult(cmd, s.format, result)); err != nil || cmd.Context().Err() != nil {
 			return err
 		}
@@ -183,17 +215,37 @@ func runBench(cmd *cobra.Command, o bench.Options, s outputFlags, chosen []bench
 	return nil
 }
 
+// checkBenchCall refuses a kind of call that one of the measurements cannot make.
+func checkBenchCall(o bench.Options, chosen []bench.Measurement) error {
+	switch {
+	case o.Call == bench.HTTPGet:
+		return nil
+	case !o.Call.Secure():
+		return usagef("--call %q: expected %s, %s or %s", o.Call, bench.HTTPGet, bench.HTTPSPost, bench.H2Post)
+	case o.Addr != "":
+		return usagef("--call %s cannot be combined with --addr: only members that bench starts trust its certificate",
+			o.Call)
+	}
+	for _, m := range chosen {
+		if !m.Calls {
+			return usagef("--call %s: %s makes no calls: expected measurements such as executions or burst",
+				o.Call, m.Name)
+		}
+	}
+	return nil
+}
+
 // programOr returns the absolute path of the given program, or of this one. remote means a running cluster.
-func programOr(given string, remote bool) (string, error) {
+func programOr(flag, given string, remote bool) (string, error) {
 	if given == "" {
 		return os.Executable()
 	}
 	if remote {
-		return "", usagef("--program is for the members that bench starts: it cannot be combined with --addr")
+		return "", usagef("%s is for the members that bench starts: it cannot be combined with --addr", flag)
 	}
 	path, err := exec.LookPath(given)
 	if err != nil {
-		return "", usagef("--program: expected the path of an orrery program: %v", err)
+		return "", usagef("%s: expected the path of an orrery program: %v", flag, err)
 	}
 	return filepath.Abs(path)
 }

@@ -44,6 +44,12 @@ func TestBenchFlagErrors(t *testing.T) {
 		"scale --jobs 1000001":                                                     "expected at most 1000000",
 		"scale --program " + file:                                                  "expected the path of an orrery program",
 		"writes --program x --addr " + agent.server.URL:                            "cannot be combined with --addr",
+		"burst --call post":                                                        "expected http-get, https-post or h2-post",
+		"burst shell --call h2-post":                                               "shell makes no calls",
+		"executions --call https-post --addr " + agent.server.URL:                  "trust its certificate",
+		"writes --rounds 0":                                                        "--rounds 0: expected at least 1",
+		"writes --beside " + file:                                                  "--beside: expected the path",
+		"writes --beside x --addr " + agent.server.URL:                             "--beside is for the members",
 		"executions --rate 0":                                                      "expected numbers from 1",
 	} {
 		_, stderr, code := run(t, "", append([]string{"bench"}, strings.Fields(flags)...)...)

@@ -8,21 +8,16 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// environment returns the variables of started members. With static credentials they look for no others.
-func (b *Bench) environment() []string {
-	if !b.opts.Archive {
-		return nil
-	}
-	return []string{
-		"AWS_ACCESS_KEY_ID=bench",
-		"AWS_SECRET_ACCESS_KEY=bench-secret",
-		"AWS_SESSION_TOKEN=",
-		"AWS_EC2_METADATA_DISABLED=true",
-	}
+// bucketCredentials are variables for members. With static credentials they look for no others.
+var bucketCredentials = []string{
+	"AWS_ACCESS_KEY_ID=bench",
+	"AWS_SECRET_ACCESS_KEY=bench-secret",
+	"AWS_SESSION_TOKEN=",
+	"AWS_EC2_METADATA_DISABLED=true",
 }
 
 // loadArchived measures a load on a new cluster with an archive, which may stop answering once it is set. The row also
-// compares the executions per second with the latest row without an archive.
+// compares the executions per second and the p99 with the latest row without an archive.
 func (b *Bench) loadArchived(ctx context.Context, r *Result, t periodicLoad, hangs bool) error {
 	s := &bucket{forgetful: true}
 	if err := s.start(); err != nil {
@@ -45,6 +40,7 @@ func (b *Bench) loadArchived(ctx context.Context, r *Result, t periodicLoad, han
 		return c.underLoad(ctx, r, &t, func() error {
 			row, err := c.measureLoad(ctx, t)
 			if err != nil {
+				r.Rows = append(r.Rows, row)
 				return err
 			}
 			var a api.Archive
@@ -56,6 +52,7 @@ func (b *Bench) loadArchived(ctx context.Context, r *Result, t periodicLoad, han
 				count("files", int(s.files.Load())),
 				count("rows waiting", int(a.Waiting)),
 			)
+			row.addRatio("p99 ÷ without", "p99", without)
 			r.Rows = append(r.Rows, row)
 			return err
 		})

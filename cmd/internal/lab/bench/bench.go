@@ -5,19 +5,16 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
@@ -37,6 +34,7 @@ type Options struct {
 
 	// host:port that jobs call, reachable by the members; Chaos defaults to the address from which Addr is reached.
 	Sink string
+	Call Call // optional; a secure one not with Addr, nor for Chaos
 
 	Links bool // make the links between started members breakable, which costs some speed
 
@@ -58,77 +56,116 @@ type Options struct {
 type Measurement struct {
 	Name, About string
 	Remote      bool // works with a running cluster
+	Calls       bool // its jobs make calls, of the kind [Options.Call]
 	run         func(*Bench, context.Context, *Result) error
 }
 
 // Measurements lists all kinds of measurements.
 var Measurements = []Measurement{
-	{"writes", "job writes per second over the API, as the number of jobs grows", true, (*Bench).writes},
 	{
-		"executions",
-		"executions of the http executor at several rates: lateness and leader memory",
-		true,
-		(*Bench).executions,
-	},
-	{"lateness", "the same, at 100 per second only", true, (*Bench).lateness},
-	{
-		"burst",
-		"400, 800 and 1200 calls due at the same time, or as many as --rate, every five seconds, beside a bare loop",
-		false,
-		(*Bench).burst,
+		Name:   "writes",
+		About:  "job writes per second over the API, as the number of jobs grows",
+		Remote: true,
+		run:    (*Bench).writes,
 	},
 	{
-		"calendar",
-		"executions of cron jobs that are due every second, without and with a calendar",
-		false,
-		(*Bench).calendar,
+		Name:   "executions",
+		About:  "executions of the http executor at several rates: lateness and leader memory",
+		Remote: true,
+		Calls:  true,
+		run:    (*Bench).executions,
 	},
 	{
-		"bookings",
-		"scheduled executions, then booked ones beside many bookings that wait: lateness and leader memory",
-		false,
-		(*Bench).bookings,
-	},
-	{"lock", "executions without and with 1000 others that wait for one resource", false, (*Bench).lock},
-	{"recording", "CPU time of the agents with and without recording, alternating", false, (*Bench).recording},
-	{
-		"failover",
-		"leaders killed under load: time without executions, and executions lost or duplicated",
-		false,
-		(*Bench).failover,
-	},
-	{"graceful", "the same, with leaders that shut down", false, (*Bench).graceful},
-	{
-		"scale",
-		"many daily jobs: memory, disk, reads and how they delay a start, takeover, cold start, restore",
-		false,
-		(*Bench).scale,
+		Name:   "lateness",
+		About:  "the same, at 100 per second only",
+		Remote: true,
+		Calls:  true,
+		run:    (*Bench).lateness,
 	},
 	{
-		"shell",
-		"executions of the command true by the shell executor, at increasing rates, beside a bare loop",
-		false,
-		(*Bench).shell,
+		Name: "burst",
+		About: "400, 800 and 1200 calls due at the same time, or as many as --rate, every five seconds, beside a " +
+			"bare loop",
+		Calls: true,
+		run:   (*Bench).burst,
 	},
 	{
-		"midnight",
-		"100 such commands due at the same time, or as many as --rate, every five seconds",
-		false,
-		(*Bench).midnight,
-	},
-	{"items", "one execution of 1024 items of true, or as many as --rate, beside separate executions; and how late other jobs start meanwhile", false, (*Bench).items},
-	{"remote", "start delay on a remote worker beside that on a member, near and far; and what 500 idle ones, or as many as --rate, cost each server", false, (*Bench).remote},
-	{
-		"reconnect",
-		"start delay while a remote worker's relay is frozen; elections when 500, or --rate, reconnect at once",
-		false,
-		(*Bench).reconnect,
+		Name:  "calendar",
+		About: "executions of cron jobs that are due every second, without and with a calendar",
+		Calls: true,
+		run:   (*Bench).calendar,
 	},
 	{
-		"search",
-		"logs --grep over 300 archived executions whose worker is gone, and over 100 and 1000 items: requests, bytes and time",
-		false,
-		(*Bench).search,
+		Name:  "bookings",
+		About: "scheduled executions, then booked ones beside many bookings that wait: lateness and leader memory",
+		Calls: true,
+		run:   (*Bench).bookings,
+	},
+	{
+		Name:  "lock",
+		About: "executions without and with 1000 others that wait for one resource",
+		Calls: true,
+		run:   (*Bench).lock,
+	},
+	{
+		Name:  "recording",
+		About: "CPU time of the agents with and without recording, alternating",
+		Calls: true,
+		run:   (*Bench).recording,
+	},
+	{
+		Name:  "failover",
+		About: "leaders killed under load: time without executions, and executions lost or duplicated",
+		Calls: true,
+		run:   (*Bench).failover,
+	},
+	{
+		Name:  "graceful",
+		About: "the same, with leaders that shut down",
+		Calls: true,
+		run:   (*Bench).graceful,
+	},
+	{
+		Name:  "scale",
+		About: "many daily jobs: memory, disk, reads and how they delay a start, takeover, cold start, restore",
+		Calls: true,
+		run:   (*Bench).scale,
+	},
+	{
+		Name:  "shell",
+		About: "executions of the command true by the shell executor, at increasing rates, beside a bare loop",
+		run:   (*Bench).shell,
+	},
+	{
+		Name:  "midnight",
+		About: "100 such commands due at the same time, or as many as --rate, every five seconds",
+		run:   (*Bench).midnight,
+	},
+	{
+		Name: "items",
+		About: "one execution of 1024 items of true, or as many as --rate, beside separate executions; and how " +
+			"late other jobs start meanwhile",
+		Calls: true,
+		run:   (*Bench).items,
+	},
+	{
+		Name: "remote",
+		About: "start delay on a remote worker beside that on a member, near and far; and what 500 idle ones, or " +
+			"as many as --rate, cost each server",
+		Calls: true,
+		run:   (*Bench).remote,
+	},
+	{
+		Name:  "reconnect",
+		About: "start delay while a remote worker's relay is frozen; elections when 500, or --rate, reconnect at once",
+		Calls: true,
+		run:   (*Bench).reconnect,
+	},
+	{
+		Name: "search",
+		About: "logs --grep over 300 archived executions whose worker is gone, and over 100 and 1000 items: " +
+			"requests, bytes and time",
+		run: (*Bench).search,
 	},
 }
 
@@ -137,8 +174,9 @@ type Bench struct {
 	opts Options
 	http *http.Client
 
-	adminToken string // that started clusters require; "": none
-	worker     bool   // started clusters have one after their servers, with [workerTags]
+	receiver   *receiver // during a measurement with calls
+	adminToken string    // that started clusters require; "": none
+	worker     bool      // started clusters have one after their servers, with [workerTags]
 }
 
 // New returns a Bench. It does not start anything.
@@ -161,7 +199,7 @@ func (b *Bench) Run(ctx context.Context, m Measurement) (Result, error) {
 		Cores:       runtime.NumCPU(),
 		LoadBefore:  loadAverage(),
 	}
-	err := m.run(b, ctx, &r)
+	err := b.measure(ctx, m, &r)
 	r.Took = Seconds(time.Since(r.Began))
 	r.LoadAfter = loadAverage()
 	if ctx.Err() != nil {
@@ -172,6 +210,24 @@ func (b *Bench) Run(ctx context.Context, m Measurement) (Result, error) {
 		err = fmt.Errorf("measure %s: %w", m.Name, err)
 	}
 	return r, err
+}
+
+// measure runs a measurement, with a receiver if it needs one.
+func (b *Bench) measure(ctx context.Context, m Measurement, r *Result) (err error) {
+	if !m.Calls {
+		return m.run(b, ctx, r)
+	}
+	r.Call = cmp.Or(b.opts.Call, HTTPGet)
+	if r.Call.Secure() {
+		r.note("calls: %s, with %d bytes of JSON and a verified RSA-%d certificate", r.Call, len(postBody), keyBits)
+	}
+	own := *b
+	own.receiver, err = b.listen(ctx)
+	if err != nil {
+		return err
+	}
+	defer own.receiver.close()
+	return m.run(&own, ctx, r)
 }
 
 func (b *Bench) describeCluster() string {
@@ -225,160 +281,6 @@ func pollEvery(ctx context.Context, every, timeout time.Duration, try func(ctx c
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return live.Poll(ctx, every, func() error { return try(ctx) })
-}
-
-// Result is the result of a measurement.
-type Result struct {
-	Measurement string    `json:"measurement"`
-	About       string    `json:"about"`
-	Cluster     string    `json:"cluster"`
-	Began       time.Time `json:"began"`
-	Took        Seconds   `json:"took_s"`
-	Cores       int       `json:"cores"`
-	LoadBefore  float64   `json:"load_before"` // the machine's one-minute load average
-	LoadAfter   float64   `json:"load_after"`
-	Rows        []Row     `json:"rows"`
-	Notes       []string  `json:"notes,omitempty"`
-
-	Former *Result `json:"former,omitempty"` // an earlier result; its rows are shown below those with the same name
-
-	tall bool // its table has a column for each row, because the figures are many
-}
-
-// Row has the figures for one condition, such as a rate.
-type Row struct {
-	At      string   `json:"at"`
-	Figures []Figure `json:"figures"`
-}
-
-// Figure is one number.
-type Figure struct {
-	Name  string  `json:"name"`
-	Value float64 `json:"value"`
-	Unit  string  `json:"unit"`
-}
-
-// Seconds is a duration that JSON represents in seconds.
-type Seconds time.Duration
-
-// MarshalJSON returns a number of seconds.
-func (s Seconds) MarshalJSON() ([]byte, error) {
-	return json.Marshal(time.Duration(s).Seconds())
-}
-
-// UnmarshalJSON parses a number of seconds.
-func (s *Seconds) UnmarshalJSON(text []byte) error {
-	var seconds float64
-	err := json.Unmarshal(text, &seconds)
-	*s = Seconds(seconds * float64(time.Second))
-	return err
-}
-
-func count(name string, n int) Figure             { return Figure{name, float64(n), ""} }
-func perSecond(name string, value float64) Figure { return Figure{name, value, "1/s"} }
-func millis(name string, d time.Duration) Figure {
-	return Figure{name, float64(d) / float64(time.Millisecond), "ms"}
-}
-func mebibytes(name string, bytes float64) Figure { return Figure{name, bytes / (1 << 20), "MiB"} }
-
-func (r *Result) add(at string, figures ...Figure) {
-	r.Rows = append(r.Rows, Row{At: at, Figures: figures})
-}
-
-func (r *Result) note(format string, args ...any) {
-	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
-}
-
-// WriteText writes the result as a table.
-func (r Result) WriteText(w io.Writer) error {
-	fmt.Fprintf(w, "%s: %s\n", r.Measurement, r.About)
-	fmt.Fprintf(w, "%s; %d cores, load %.1f before, %.1f after; %s, took %.0f s\n",
-		r.Cluster, r.Cores, r.LoadBefore, r.LoadAfter,
-		r.Began.UTC().Format("2006-01-02 15:04:05Z"), time.Duration(r.Took).Seconds())
-	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	cells := cellsOf(r.compared())
-	if r.tall {
-		cells = transposed(cells)
-	}
-	for _, line := range cells {
-		fmt.Fprintf(tw, "%s\t\n", strings.Join(line, "\t"))
-	}
-	for _, note := range r.Notes {
-		fmt.Fprintln(tw, note)
-	}
-	if f := r.Former; f != nil {
-		fmt.Fprintf(tw, "before: %s, %s\n", f.Began.UTC().Format("2006-01-02 15:04:05Z"), f.Cluster)
-	}
-	fmt.Fprintln(tw)
-	return tw.Flush()
-}
-
-// cellsOf returns a line of headings, and a line for each row.
-func cellsOf(rows []Row) [][]string {
-	var names []string
-	cells := [][]string{{""}}
-	for _, row := range rows {
-		for _, f := range row.Figures {
-			if !slices.Contains(names, f.Name) {
-				names = append(names, f.Name)
-				cells[0] = append(cells[0], strings.TrimSpace(f.Name+" "+f.Unit))
-			}
-		}
-	}
-	for _, row := range rows {
-		line := append([]string{row.At}, slices.Repeat([]string{"-"}, len(names))...)
-		for _, f := range row.Figures {
-			line[1+slices.Index(names, f.Name)] = short(f.Value)
-		}
-		cells = append(cells, line)
-	}
-	return cells
-}
-
-func transposed(cells [][]string) [][]string {
-	columns := make([][]string, len(cells[0]))
-	for _, line := range cells {
-		for i, cell := range line {
-			columns[i] = append(columns[i], cell)
-		}
-	}
-	return columns
-}
-
-// compared returns the rows, each followed by the matching row of the earlier result.
-func (r Result) compared() (rows []Row) {
-	if r.Former == nil {
-		return r.Rows
-	}
-	var names []string
-	for _, row := range r.Rows {
-		names = append(names, row.At)
-		rows = append(rows, row)
-		for _, former := range r.Former.Rows {
-			if former.At == row.At {
-				rows = append(rows, Row{"before", former.Figures})
-			}
-		}
-	}
-	for _, former := range r.Former.Rows {
-		if !slices.Contains(names, former.At) {
-			rows = append(rows, Row{former.At + ", before", former.Figures})
-		}
-	}
-	return rows
-}
-
-// short formats a number with about three significant digits, and all digits before the point.
-func short(v float64) string {
-	switch {
-	case v == float64(int64(v)):
-		return strconv.FormatInt(int64(v), 10)
-	case v < 1:
-		return strconv.FormatFloat(v, 'f', 3, 64)
-	case v < 100:
-		return strconv.FormatFloat(v, 'f', 1, 64)
-	}
-	return strconv.FormatFloat(v, 'f', 0, 64)
 }
 
 // quantile returns the q-quantile of sorted, or 0 if it is empty.

@@ -53,6 +53,33 @@ func TestRemoteWorkersAreMeasured_long(t *testing.T) {
 	}
 }
 
+func TestMembersMakeSecureCalls_long(t *testing.T) {
+	longtest.Only(t)
+	programs, err := live.Build{}.Make(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func(usual time.Duration) { warmup = usual }(warmup)
+	warmup = time.Second
+	for _, call := range []Call{HTTPSPost, H2Post} {
+		b := New(Options{
+			Program:  programs.Agent,
+			Servers:  1,
+			Dir:      t.TempDir(),
+			Sink:     "127.0.0.1:0",
+			Call:     call,
+			Clients:  4,
+			Duration: time.Second,
+			Rates:    []int{5},
+			Say:      t.Logf,
+		})
+		r, err := b.Run(t.Context(), measurement(t, "executions"))
+		if err != nil || r.Rows[0].value("due") == 0 || r.Rows[0].value("missed") != 0 {
+			t.Errorf("%s: %v: %v", call, err, r)
+		}
+	}
+}
+
 func TestARealClusterIsMeasured_alone(t *testing.T) {
 	longtest.Only(t)
 	programs, err := live.Build{}.Make(t.Context()) // as slow as the compiler
@@ -153,7 +180,7 @@ func measurement(t *testing.T, name string) Measurement {
 }
 
 func TestSinkTalliesCalls(t *testing.T) {
-	s := &sink{calls: map[dueTime]arrival{}}
+	s := newSink()
 	anchor := time.Now().Add(-time.Minute).Truncate(time.Second)
 	load := periodicLoad{jobs: 4, period: time.Second, spread: true, anchor: anchor, sink: s}
 	from := anchor.Add(10 * time.Second)
@@ -161,7 +188,7 @@ func TestSinkTalliesCalls(t *testing.T) {
 		r := httptest.NewRequest("GET", "/", nil)
 		r.Header.Set("X-Orrery-Job", jobName(job))
 		r.Header.Set("X-Orrery-Due", due.UTC().Format(time.RFC3339Nano))
-		r.Header.Set("X-Orrery-Attempt", fmt.Sprintf("%d.0.1", len(s.calls)+1))
+		r.Header.Set("X-Orrery-Attempt", fmt.Sprintf("%d.0.1", len(s.arrivals())+1))
 		s.ServeHTTP(httptest.NewRecorder(), r)
 	}
 	for job := range 4 {

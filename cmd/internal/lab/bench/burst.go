@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -17,14 +16,9 @@ import (
 // as the limit.
 func (b *Bench) burst(ctx context.Context, r *Result) error {
 	return b.eachRate([]int{400, 800, 1_200}, func(jobs int) error {
-		s, err := b.listen(ctx)
-		if err != nil {
-			return err
-		}
-		defer s.close()
 		var lateness []time.Duration
 		for range bareBursts {
-			late, err := bareBurst(ctx, s, jobs)
+			late, err := bareBurst(ctx, b.receiver, jobs)
 			if err != nil {
 				return err
 			}
@@ -36,18 +30,24 @@ func (b *Bench) burst(ctx context.Context, r *Result) error {
 			millis("p50", quantile(lateness, .5)),
 			millis("p99", quantile(lateness, .99)),
 		)
-		return b.load(ctx, r, periodicLoad{jobs: jobs, period: 5 * time.Second})
+		bare := r.Rows[len(r.Rows)-1]
+		if err := b.load(ctx, r, periodicLoad{jobs: jobs, period: 5 * time.Second}); err != nil {
+			return err
+		}
+		r.Rows[len(r.Rows)-1].addRatio("p50 ÷ bare", "p50", bare)
+		return nil
 	})
 }
 
 // bareBurst opens a connection for each of a number of calls, as members do, and then makes them all at once. It
 // returns how late each arrived.
-func bareBurst(ctx context.Context, s *sink, calls int) ([]time.Duration, error) {
-	to, _ := url.Parse(s.url) // our own
-	var transport http.Transport
+func bareBurst(ctx context.Context, to *receiver, calls int) ([]time.Duration, error) {
+	s, release := to.open()
+	defer release()
+	transport := to.transport()
 	conns := make([]*http.ClientConn, calls)
 	for i := range conns {
-		conn, err := transport.NewClientConn(ctx, to.Scheme, to.Host)
+		conn, err := transport.NewClientConn(ctx, to.scheme, to.listener.Addr().String())
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +59,7 @@ func bareBurst(ctx context.Context, s *sink, calls int) ([]time.Duration, error)
 	var all sync.WaitGroup
 	for i, conn := range conns {
 		all.Go(func() {
-			request, _ := http.NewRequestWithContext(ctx, "GET", s.url, nil)
+			request := s.call.request(ctx, s.url)
 			request.Header.Set("X-Orrery-Job", jobName(i))
 			request.Header.Set("X-Orrery-Due", t.anchor.Format(time.RFC3339Nano))
 			var response *http.Response

@@ -103,11 +103,13 @@ func (x *chaos) run(ctx context.Context, r *Result) (err error) {
 	if err := x.Agree(x.plan()); err != nil {
 		return err
 	}
-	sink, err := x.c.bench.openSink(ctx, x.url)
+	receiver, err := x.c.bench.listenNear(ctx, x.url)
 	if err != nil {
 		return err
 	}
-	defer sink.close()
+	defer receiver.close()
+	sink, release := receiver.open()
+	defer release()
 	x.load = newPortableLoad(x.Rate, sink)
 	defer func() { x.cleanupFailed(x.load.remove(x.c, x.url)) }()
 	if err := x.load.begin(ctx, x.c, x.url, x.initial.tag, x.For); err != nil {
@@ -268,8 +270,8 @@ func (x *chaos) report(ctx context.Context, r *Result, from, to time.Time) {
 	}
 }
 
-// openSink opens the sink on the configured address, or else on the local address from which the API is reached.
-func (b *Bench) openSink(ctx context.Context, api string) (*sink, error) {
+// listenNear listens on the configured address, or else on the local address from which the API is reached.
+func (b *Bench) listenNear(ctx context.Context, api string) (*receiver, error) {
 	if b.opts.Sink == "" {
 		u, err := url.Parse(api)
 		if err != nil {

@@ -265,7 +265,7 @@ func TestFaultCommands(t *testing.T) {
 
 // TestGuessDueTime checks that a call without a due time, as from Dkron, counts for the latest one.
 func TestGuessDueTime(t *testing.T) {
-	s := &sink{calls: map[dueTime]arrival{}}
+	s := newSink()
 	w := newPortableLoad(2, s)
 	from := time.Now().Truncate(period * time.Second)
 	call := func(job int, at time.Duration) {
@@ -273,12 +273,7 @@ func TestGuessDueTime(t *testing.T) {
 		if !ok {
 			t.Fatalf("job %d is not known", job)
 		}
-		a, again := s.calls[key]
-		a.at = from.Add(at)
-		if again {
-			a.again++
-		}
-		s.calls[key] = a
+		s.record(key, from.Add(at), "")
 	}
 	call(3, 3*time.Second+20*time.Millisecond)
 	call(3, 4*time.Second)
@@ -288,7 +283,7 @@ func TestGuessDueTime(t *testing.T) {
 	if v.due != 2*period || v.missed != 2*period-2 || v.doubled != 1 || v.lateness[1] != 6*time.Second {
 		t.Errorf("judged %+v", v)
 	}
-	if gap := w.gap([]span{{from, from.Add(10 * time.Second)}}); gap != 5*time.Second {
+	if gap := w.gap([]span{{from, from.Add(10 * time.Second)}}); gap != 5980*time.Millisecond {
 		t.Errorf("the gap is %v", gap)
 	}
 	if _, ok := w.guess(httptest.NewRequest("GET", "/favicon.ico", nil), from); ok {

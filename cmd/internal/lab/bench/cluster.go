@@ -70,6 +70,18 @@ func (b *Bench) start(ctx context.Context) (*cluster, error) {
 	return c, nil
 }
 
+// environment returns the variables of started members.
+func (b *Bench) environment() (env []string) {
+	if b.opts.Archive {
+		env = append(env, bucketCredentials...)
+	}
+	if b.receiver != nil && b.receiver.caFile != "" {
+		// As one of the system's roots, so that jobs need no TLS options, as for a public server.
+		env = append(env, "SSL_CERT_FILE="+b.receiver.caFile)
+	}
+	return env
+}
+
 // up starts all members that are down, and waits until the leader answers.
 func (c *cluster) up(ctx context.Context) (took time.Duration, err error) {
 	return c.upWithin(ctx, stepTimeout)

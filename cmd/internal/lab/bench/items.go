@@ -5,7 +5,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -137,10 +136,6 @@ func (c *cluster) compareBatches(ctx context.Context, r *Result, batches []batch
 	r.note("%v take %.2f times as long as %v, and %.1f times as long as %v, with %.1f times the CPU",
 		batches[1], ratio(took, 1, 0), batches[0], ratio(took, 1, 2), batches[2], ratio(cpu, 1, 2))
 	return nil
-}
-
-func median[T time.Duration | float64](all []T) T {
-	return slices.Sorted(slices.Values(all))[len(all)/2]
 }
 
 // measureBeside measures the lateness of a load by itself, and then beside each batch.

@@ -52,11 +52,8 @@ func (b *Bench) load(ctx context.Context, r *Result, t periodicLoad) error {
 
 // underLoad starts a load, waits for the warmup, and calls do. A doubled call is noted in r.
 func (c *cluster) underLoad(ctx context.Context, r *Result, t *periodicLoad, do func() error) error {
-	s, err := c.bench.listen(ctx)
-	if err != nil {
-		return err
-	}
-	defer s.close()
+	s, release := c.bench.receiver.open()
+	defer release()
 	defer s.noteDoubled(r)
 	if t.prepare != nil {
 		if err := t.prepare(c, ctx); err != nil {
@@ -68,8 +65,12 @@ func (c *cluster) underLoad(ctx context.Context, r *Result, t *periodicLoad, do 
 		bookings = t.jobs * int((warmup+c.bench.opts.Duration+bookedBeyond)/t.period)
 	}
 	t.sink = s
-	t.anchor = firstDue(t.jobs + bookings)
 	c.bench.opts.Say("writing %d jobs that are due every %v", t.jobs, t.period)
+	writing, err := c.timeToWrite(ctx, *t)
+	if err != nil {
+		return err
+	}
+	t.anchor = firstDue(writing + slowWrites(bookings))
 	if _, _, err := c.put(ctx, 0, t.jobs, t.job); err != nil {
 		return err
 	}
@@ -85,58 +86,27 @@ func (c *cluster) underLoad(ctx context.Context, r *Result, t *periodicLoad, do 
 	return do()
 }
 
-// firstDue returns a common start time for jobs that are about to be written. It allows for a rate as low as 500
-// writes per second.
-func firstDue(jobs int) time.Time {
-	return time.Now().Add(time.Second + time.Duration(jobs)*time.Second/500).Truncate(time.Second)
+// firstDue returns a common start time for jobs that are about to be written.
+func firstDue(writing time.Duration) time.Time {
+	return time.Now().Add(time.Second + writing).Truncate(time.Second)
 }
 
-func (t periodicLoad) String() string {
-	switch {
-	case t.label != "":
-		return t.label
-	case t.spread:
-		return fmt.Sprintf("%.0f due a second", float64(t.jobs)/t.period.Seconds())
-	}
-	return fmt.Sprintf("%d due every %v", t.jobs, t.period)
-}
+// slowWrites returns how long n writes take on a slow cluster, at 500 per second.
+func slowWrites(n int) time.Duration { return time.Duration(n) * time.Second / 500 }
 
-func (c *cluster) measureLoad(ctx context.Context, t periodicLoad) (Row, error) {
-	row := Row{At: t.String()}
-	leader := c.leaderURL(ctx)
-	before, from := c.cpuUsage(), time.Now()
-	var rss []float64
-	for end := from.Add(c.bench.opts.Duration); time.Now().Before(end); {
-		m, err := c.metrics(ctx, leader)
-		if err != nil {
-			return row, err
-		}
-		rss = append(rss, m["process_resident_memory_bytes"])
-		soFar := t.evaluate(from, time.Now().Add(-time.Second))
-		c.bench.opts.Say("%v: %.0f s, p50 %v, p99 %v, %d missing after a second", row.At, time.Since(from).Seconds(),
-			quantile(soFar.lateness, .5).Round(time.Millisecond),
-			quantile(soFar.lateness, .99).Round(time.Millisecond), soFar.missed)
-		if sleep(ctx, min(5*time.Second, time.Until(end))) != nil {
-			break
-		}
+// trialWrites is enough to show a cluster's speed, in a fraction of a second.
+const trialWrites = 500
+
+// timeToWrite returns the time to allow for writing a load's jobs. If they are many, it times the first ones, written
+// so that they are not due, and adds a quarter. The warmup covers an estimate that is too low.
+func (c *cluster) timeToWrite(ctx context.Context, t periodicLoad) (time.Duration, error) {
+	if t.jobs <= 2*trialWrites {
+		return slowWrites(t.jobs), nil
 	}
-	to, after := time.Now(), c.cpuUsage()
-	v := t.settle(ctx, from, to, gracePeriod)
-	seconds := to.Sub(from).Seconds()
-	row.Figures = []Figure{
-		perSecond("executed", float64(t.sink.arrivals(from, to))/seconds),
-		millis("p50", quantile(v.lateness, .5)),
-		millis("p99", quantile(v.lateness, .99)),
-		millis("worst", quantile(v.lateness, 1)),
-		count("due", v.due),
-		count("missed", v.missed),
-		count("doubled", t.sink.doubled()),
-		mebibytes("leader at first", rss[0]),
-		mebibytes("in the middle", rss[len(rss)/2]),
-		mebibytes("at last", rss[len(rss)-1]),
-	}
-	row.Figures = append(row.Figures, after.since(before)...)
-	return row, nil
+	t.anchor = time.Now().AddDate(1, 0, 0)
+	_, took, err := c.put(ctx, 0, trialWrites, t.job)
+	estimate := took * time.Duration(t.jobs) / trialWrites
+	return estimate + estimate/4, err
 }
 
 // failoverRate is the number of executions due per second during failovers.
@@ -313,9 +283,7 @@ type worker struct {
 // perExecution returns the CPU time per execution in microseconds. It is the median of all rounds, because other load
 // on this machine may affect some.
 func (w *worker) perExecution() float64 {
-	slices.Sort(w.rounds)
-	n := len(w.rounds)
-	return float64((w.rounds[(n-1)/2] + w.rounds[n/2]).Nanoseconds()) / 2000
+	return float64(median(w.rounds)) / float64(time.Microsecond)
 }
 
 // withWorker starts a cluster with a load, pauses its schedule, and calls do. Most missed executions are dropped,

@@ -57,12 +57,9 @@ func (s *scaleRun) add(figures ...Figure) {
 }
 
 func (s *scaleRun) measure(ctx context.Context) error {
-	sink, err := s.bench.listen(ctx)
-	if err != nil {
-		return err
-	}
-	defer sink.close()
-	s.tick = periodicLoad{jobs: 1, period: time.Second, anchor: firstDue(1), sink: sink}
+	sink, release := s.bench.receiver.open()
+	defer release()
+	s.tick = periodicLoad{jobs: 1, period: time.Second, anchor: firstDue(slowWrites(1)), sink: sink}
 	s.add(millis("first leader", s.startup))
 	for _, step := range []func(context.Context) error{
 		s.write, s.timeReads, s.takeOver, s.coldStart, s.backUpAndRestore,

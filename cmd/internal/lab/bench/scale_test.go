@@ -51,10 +51,9 @@ func TestScaleIsMeasured_long(t *testing.T) {
 func TestASkippedDueTimeIsDelayedUntilTheNextCall(t *testing.T) {
 	anchor := time.Now().Add(-time.Minute).Truncate(time.Second)
 	at := func(ms time.Duration) time.Time { return anchor.Add(ms * time.Millisecond) }
-	tick := periodicLoad{jobs: 1, period: time.Second, anchor: anchor, sink: &sink{calls: map[dueTime]arrival{
-		{jobName(0), at(0).UnixNano()}:    {at: at(5)},
-		{jobName(0), at(3000).UnixNano()}: {at: at(3020)},
-	}}}
+	tick := periodicLoad{jobs: 1, period: time.Second, anchor: anchor, sink: newSink()}
+	tick.sink.record(dueTime{jobName(0), at(0).UnixNano()}, at(5), "")
+	tick.sink.record(dueTime{jobName(0), at(3000).UnixNano()}, at(3020), "")
 	for to, want := range map[time.Duration]time.Duration{1000: 5, 2000: 2020, 4000: 2020} {
 		if got, err := tick.worstDelay(anchor, at(to)); err != nil || got != want*time.Millisecond {
 			t.Errorf("until %d ms: %v, %v, want %d ms", to, got, err, want)

@@ -72,7 +72,7 @@ func ownCPU() time.Duration { return rusage(unix.RUSAGE_SELF) + rusage(unix.RUSA
 // startShell writes jobs that run true, and waits for the warmup.
 func (c *cluster) startShell(ctx context.Context, t periodicLoad) error {
 	c.bench.opts.Say("writing %d jobs that run true every %v", t.jobs, t.period)
-	t.anchor = firstDue(t.jobs)
+	t.anchor = firstDue(slowWrites(t.jobs))
 	_, _, err := c.put(ctx, 0, t.jobs, func(i int) job {
 		return job{
 			"schedule":        "@every " + t.period.String(),
