@@ -6,9 +6,8 @@ package proto
 import (
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -122,7 +121,7 @@ func TranslateLegacy(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 			Processors:     run.Processors,
 		}).Translated(),
 	)
-	run = proto.CloneOf(run)
+	run = codec.Clone(run)
 	run.ExecutorConfig = job.ExecutorConfig
 	run.Processors = job.Processors
 	return run

@@ -55,12 +55,16 @@ var mayImport = map[string][]string{
 	".": {"internal/check", "internal/instrument", "internal/execution", "internal/schedule", "internal/option",
 		"internal/placement", "internal/job", "internal/pause", "internal/access"},
 
+	"internal/codec/field": {},
+	"internal/codec":       {"internal/codec/field", "proto/orrerypb"},
+
 	"proto/orrerypb":      {},
-	"proto":               {".", "internal/placement", "proto/orrerypb"},
+	"proto":               {".", "internal/codec", "internal/placement", "proto/orrerypb"},
 	"store/internal/kv":   {"internal/snapshotfile"},
 	"store/internal/peek": {},
 	"store/internal/records": {
-		"internal/restore", "internal/snapshotfile", "proto/orrerypb", "store/internal/kv", "store/internal/peek",
+		"internal/codec", "internal/restore", "internal/snapshotfile", "proto/orrerypb",
+		"store/internal/kv", "store/internal/peek",
 	},
 	"store/internal/snapshot": {
 		"internal/feature", "internal/snapshotfile", "proto", "proto/orrerypb",
@@ -85,7 +89,7 @@ var mayImport = map[string][]string{
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
 	"actors": {
-		"internal/execution", "internal/gate",
+		"internal/codec", "internal/execution", "internal/gate",
 		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
 		"internal/queue", "internal/schedule", "proto", "proto/orrerypb", "store",
 	},
@@ -140,7 +144,9 @@ var mayImport = map[string][]string{
 
 // forSubject returns what each subject of the store may import, and some more of the packages in store/internal.
 func forSubject(more ...string) []string {
-	all := []string{".", "internal/feature", "internal/formerscope", "internal/gap", "proto", "proto/orrerypb"}
+	all := []string{
+		".", "internal/codec", "internal/feature", "internal/formerscope", "internal/gap", "proto", "proto/orrerypb",
+	}
 	for _, name := range append(more, "kv", "peek", "records", "apply") {
 		all = append(all, "store/internal/"+name)
 	}
@@ -169,11 +175,13 @@ var exceptions = map[string][]string{
 	"scenarios/scenarios.go": {"embed"}, // and so are the scenarios
 	"docs/docs.go":           {"embed"}, // and the manual
 	// Where protoactor becomes deterministic.
-	"sim/host.go":                 {"github.com/asynkron/", "log/slog", "sync"},
-	"proto/orrerypb/orrery.pb.go": {"sync", "unsafe"}, // generated
-	"store/logtest":               {"testing"},        // a suite that others run
-	"actors/envtest":              {"testing"},        // another
-	"actors/supervisortest":       {"testing"},        // another
+	"sim/host.go":                   {"github.com/asynkron/", "log/slog", "sync"},
+	"proto/orrerypb/orrery.pb.go":   {"sync", "unsafe"}, // generated
+	"internal/codec/codec.go":       {"unsafe"},         // strings as bytes, without a copy
+	"internal/codec/field/field.go": {"unsafe"},         // the unknown fields of a message
+	"store/logtest":                 {"testing"},        // a suite that others run
+	"actors/envtest":                {"testing"},        // another
+	"actors/supervisortest":         {"testing"},        // another
 }
 
 // forbiddenNames are functions of allowed packages that read a clock, wait, print, or draw

@@ -3,19 +3,20 @@ package records
 import (
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
 
 // Encode is deterministic: equal messages give equal bytes on every server, as the state's hash requires.
 func Encode(m proto.Message) string {
-	data, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
+	value, err := codec.MarshalString(m)
 	must(err)
-	return string(data)
+	return value
 }
 
-// Decode reads a record written by [Encode]. Unknown fields are preserved.
+// Decode reads a record written by [Encode]. Unknown fields are preserved, and the record does not alias value.
 func Decode(value string, into proto.Message) {
-	must(proto.Unmarshal([]byte(value), into))
+	must(codec.UnmarshalString(value, into))
 }
 
 // Load returns the record at key, or nil.
