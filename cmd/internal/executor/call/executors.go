@@ -11,7 +11,7 @@ import (
 func Executors() map[string]task.Planner {
 	return map[string]task.Planner{
 		orrery.ExecutorGRPC:     planGRPC,
-		orrery.ExecutorHTTP:     newHTTPExecutor().plan,
+		orrery.ExecutorHTTP:     new(httpExecutor).plan,
 		orrery.ExecutorKafka:    planKafka,
 		orrery.ExecutorNATS:     planNATS,
 		orrery.ExecutorRabbitMQ: planRabbitMQ,

@@ -7,5 +7,5 @@ import (
 
 // Executors returns the executors that the sandbox supports.
 func Executors() map[string]task.Planner {
-	return map[string]task.Planner{orrery.ExecutorHTTP: newHTTPExecutor().plan}
+	return map[string]task.Planner{orrery.ExecutorHTTP: new(httpExecutor).plan}
 }

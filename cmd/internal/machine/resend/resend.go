@@ -50,29 +50,16 @@ func New(pool *http.Transport) *Transport {
 type Options struct {
 	// Repeatable allows a second arrival, if the first try may have failed only because its connection was not new.
 	Repeatable bool
-
-	// Conn is tried before any other connection; nil: none. It must have been reserved.
-	Conn *http.ClientConn
 }
 
 // Send is like [http.RoundTripper]. repeated reports whether the server may have got the request twice, also with an
 // error. The request's context must be cancelled after use, and a body needs GetBody to be sent again.
 func (t *Transport) Send(r *http.Request, o Options) (response *http.Response, repeated bool, err error) {
-	var first *try
-	if o.Conn == nil {
-		first = send(t.Pool, r)
-	} else {
-		first = send(o.Conn, r)
-		if first.err != nil && !first.written.Load() {
-			if again := rewound(r); again != nil {
-				return t.Send(again, Options{Repeatable: o.Repeatable})
-			}
-		}
-	}
+	first := send(t.Pool, r)
 	if first.err == nil || !o.Repeatable {
 		return first.response, false, first.err
 	}
-	stale := first.stopped.Load() || closedAsIdle(first.err) || (o.Conn != nil && !first.answered.Load())
+	stale := first.stopped.Load() || closedAsIdle(first.err)
 	if !stale {
 		return nil, false, first.err
 	}
@@ -89,10 +76,9 @@ func (t *Transport) Send(r *http.Request, o Options) (response *http.Response, r
 
 // try is one use of net/http, in which a request is written once at most.
 type try struct {
-	written  atomic.Bool // its headers are complete, if only in a buffer: a server may act on it
-	answered atomic.Bool // a response has begun
-	stopped  atomic.Bool // net/http was about to write it again
-	cancel   context.CancelFunc
+	written atomic.Bool // its headers are complete, if only in a buffer: a server may act on it
+	stopped atomic.Bool // net/http was about to write it again
+	cancel  context.CancelFunc
 
 	response *http.Response
 	err      error
@@ -107,9 +93,8 @@ func send(through http.RoundTripper, r *http.Request) *try {
 	t.cancel = cancel
 	t.response, t.err = through.RoundTrip(r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		// HTTP/2 calls this before each of its own tries, and looks at the context before it writes.
-		GotConn:              func(httptrace.GotConnInfo) { t.stopIfWritten() },
-		WroteHeaders:         func() { t.written.Store(true) },
-		GotFirstResponseByte: func() { t.answered.Store(true) },
+		GotConn:      func(httptrace.GotConnInfo) { t.stopIfWritten() },
+		WroteHeaders: func() { t.written.Store(true) },
 	})))
 	if t.err != nil && t.stopped.Load() {
 		t.err = ErrNoResponse

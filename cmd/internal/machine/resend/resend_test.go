@@ -136,25 +136,6 @@ func TestAResetStreamIsRepeatedOnceAtMost(t *testing.T) {
 	}
 }
 
-func TestARequestThatWasNeverWrittenTakesAnotherConnection(t *testing.T) {
-	s := resendtest.NewResetting(t, http2.ErrCodeInternal)
-	transport := resend.New(&http.Transport{
-		ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
-	})
-	conn, err := transport.Pool.NewClientConn(t.Context(), "https", s.Listener.Addr().String())
-	if err == nil {
-		err = conn.Reserve()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn.Close()
-	got := send(t.Context(), transport, "POST", s.URL, "b", resend.Options{Conn: conn})
-	if s.Dropped.Load() != 1 || got.repeated {
-		t.Errorf("it arrived %d times: %+v", s.Dropped.Load(), got)
-	}
-}
-
 func TestAnIdleTimeoutUnderAnEmptyResponseDoesNotFailTheCall(t *testing.T) {
 	for _, body := range []string{"", "a query"} {
 		var written atomic.Int32

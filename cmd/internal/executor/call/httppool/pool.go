@@ -1,0 +1,80 @@
+// Package httppool sends the requests of jobs, and decides which connection each one takes.
+//
+// [http.Transport] only dials here. Its own pool repeats any request with an Idempotency-Key, cannot connect in
+// advance, and keeps a busy connection forever. An [http.ClientConn] never repeats a request.
+//
+// A request has two tries at most. The first may share a connection, and the second has a new one to itself. An unsafe
+// request, which may change something, gets the second only if the first cannot have had an effect. So it fails if
+// the server closes a connection while the request is on its way: trust.go keeps that rare.
+package httppool
+
+import (
+	"crypto/tls"
+	"net"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+)
+
+// maxServers bounds the servers that a Pool remembers. Each takes a few KiB, mostly for its TLS session.
+const maxServers = 1024
+
+// Pool has the connections and TLS sessions of one TLS configuration. It is safe for concurrent use. It needs no
+// closing: idle connections end by themselves.
+type Pool struct {
+	settings *http.Transport // only cloned
+	now      func() time.Time
+
+	mu      sync.Mutex
+	servers map[target]*server
+}
+
+// target identifies the requests that may share a connection.
+type target struct {
+	scheme, host, port string
+	safe               bool
+}
+
+func (t target) address() string { return net.JoinHostPort(t.host, t.port) }
+
+// New returns a Pool with the proxy and timeouts of [http.DefaultTransport]. It keeps config, which must not be nil.
+func New(config *tls.Config) *Pool {
+	settings := http.DefaultTransport.(*http.Transport).Clone()
+	settings.TLSClientConfig = config
+	return &Pool{settings: settings, now: time.Now, servers: map[target]*server{}}
+}
+
+// IsSafe reports whether a method only reads.
+func IsSafe(method string) bool {
+	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
+}
+
+// Port returns the port of an http or https URL, or that of its scheme.
+func Port(u *url.URL) string {
+	switch {
+	case u.Port() != "":
+		return u.Port()
+	case u.Scheme == "https":
+		return "443"
+	}
+	return "80"
+}
+
+func (p *Pool) serverOf(r *http.Request) *server {
+	to := target{scheme: r.URL.Scheme, host: r.URL.Hostname(), port: Port(r.URL), safe: IsSafe(r.Method)}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s := p.servers[to]; s != nil {
+		return s
+	}
+	for other := range p.servers {
+		if len(p.servers) < maxServers {
+			break
+		}
+		delete(p.servers, other)
+	}
+	s := &server{dialer: newDialer(p.settings, to), safe: to.safe, now: p.now}
+	p.servers[to] = s
+	return s
+}

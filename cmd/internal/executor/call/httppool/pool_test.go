@@ -1,0 +1,242 @@
+package httppool
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/net/http2"
+)
+
+func TestWhenAPostReusesAConnection(t *testing.T) {
+	for name, c := range map[string]struct {
+		hint, connection string
+		idle             time.Duration
+		opened           int32
+	}{
+		"soon":            {idle: unsafeIdle - 1},
+		"too late":        {idle: unsafeIdle, opened: 1},
+		"a long timeout":  {hint: "timeout=75,max=99", idle: unsafeIdle - 1},
+		"a short timeout": {hint: "max=99,Timeout=1", idle: time.Second / 4, opened: 1},
+		"no more allowed": {hint: "timeout=5,max=1", opened: 1},
+		"a broken hint":   {hint: "timeout=-1,,max"},
+		"the job's wish":  {connection: "Close", opened: 1},
+	} {
+		for protocol, option := range protocols {
+			s := newReceiver(t, option)
+			s.warm()
+			s.send(s.post("/?"+c.hint, ""))
+			s.pass(c.idle)
+			r := s.post("/", "b")
+			r.Header.Set("Connection", c.connection)
+			if got := s.send(r); got.opened != c.opened || got.body != "b" {
+				t.Errorf("%s, %s: %+v", name, protocol, got)
+			}
+		}
+	}
+}
+
+func TestOccasionalPostsResumeSessionsOnTheirOwnConnections(t *testing.T) {
+	s := newReceiver(t)
+	for i := range 2 * busyRate {
+		if got := s.call(); got.opened != 1 || got.resumed != (i > 0) {
+			t.Fatalf("call %d: %+v", i, got)
+		}
+		s.pass(probation)
+	}
+	s.pass(maxSessionAge)
+	if s.call().resumed {
+		t.Error("the certificates are never checked again")
+	}
+}
+
+func TestAServerThatAbortsResumptionGetsAFullHandshake(t *testing.T) {
+	s := newReceiver(t, func(s *receiver) {
+		s.TLS = &tls.Config{UnwrapSession: func([]byte, tls.ConnectionState) (*tls.SessionState, error) {
+			return nil, errors.New("broken")
+		}}
+	})
+	s.call()
+	s.call()
+}
+
+func TestABusyConnectionIsReplaced(t *testing.T) {
+	s := newReceiver(t, withHTTP2)
+	for range maxAge/probation + 1 {
+		s.call()
+		s.pass(probation)
+	}
+	if s.opened.Load() != 2 {
+		t.Errorf("%d connections, want 2", s.opened.Load())
+	}
+}
+
+func TestALostPostIsNotRepeatedAndEndsSharing(t *testing.T) {
+	for _, body := range []string{"", "b"} {
+		s := newReceiver(t)
+		s.warm()
+		if got := s.send(s.post("/die", body)); got != (result{arrived: 1, err: ErrLost}) {
+			t.Errorf("with %q: %+v", body, got)
+		}
+		for _, want := range []int32{1, 0} {
+			s.warm()
+			if got := s.call(); got.opened != want {
+				t.Errorf("%+v, want %d opened", got, want)
+			}
+			s.pass(distrustFor)
+		}
+	}
+}
+
+func TestAServerThatSilentlyClosesAfterEachResponseLosesNothing(t *testing.T) {
+	answered := make(chan net.Conn, 2*busyRate)
+	s := newReceiver(t, func(s *receiver) {
+		s.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.ReadAll(r.Body)
+			s.arrived.Add(1)
+			c, _, _ := http.NewResponseController(w).Hijack()
+			defer c.Close()
+			answered <- c
+			_, _ = io.WriteString(c, "HTTP/1.1 204 No Content\r\n\r\n")
+			_, _ = c.Read(make([]byte, 1)) // the worst moment to close
+		})
+	})
+	s.warm()
+	for len(answered) > 0 {
+		(<-answered).Close()
+	}
+	kept := s.pool.serverOf(s.post("/", "")).reusable[0]
+	eventually(t, "the end has arrived", func() bool { return kept.Err() != nil })
+	for range 3 {
+		s.call()
+	}
+}
+
+func TestOnlyAPostThatHTTP2HasRefusedIsSentAgain(t *testing.T) {
+	reset := func(code http2.ErrCode) func(net.Conn, *http2.Framer, uint32) {
+		return func(_ net.Conn, f *http2.Framer, stream uint32) { _ = f.WriteRSTStream(stream, code) }
+	}
+	goAway := func(last uint32) func(net.Conn, *http2.Framer, uint32) {
+		return func(c net.Conn, f *http2.Framer, _ uint32) {
+			_ = f.WriteGoAway(last, http2.ErrCodeNo, nil)
+			_ = c.(*tls.Conn).CloseWrite()
+		}
+	}
+	for name, c := range map[string]struct {
+		misbehave func(net.Conn, *http2.Framer, uint32)
+		arrived   int32
+	}{
+		"REFUSED_STREAM":   {reset(http2.ErrCodeRefusedStream), 2},
+		"PROTOCOL_ERROR":   {reset(http2.ErrCodeProtocol), 1},
+		"INTERNAL_ERROR":   {reset(http2.ErrCodeInternal), 1},
+		"GOAWAY before it": {goAway(1), 2},
+		"GOAWAY after it":  {goAway(3), 1},
+		"closed":           {func(c net.Conn, _ *http2.Framer, _ uint32) { c.Close() }, 1},
+	} {
+		for _, body := range []string{"", "b"} {
+			s := newReceiver(t, withFrames(c.misbehave))
+			s.call()
+			got, again := s.send(s.post("/", body)), c.arrived == 2
+			if got.arrived != c.arrived || (got.err == nil) != again || (got.repeat == Refused) != again {
+				t.Errorf("%s with %q: %+v", name, body, got)
+			}
+		}
+	}
+}
+
+func TestARequestOnAClosedConnectionIsUnsent(t *testing.T) {
+	for protocol, option := range protocols {
+		s := newReceiver(t, option)
+		s.warm()
+		r := s.post("/", "b")
+		to := s.pool.serverOf(r)
+		u, _ := to.take(false)
+		u.Close()
+		if got := to.send(r, u); got.fate != unsent {
+			t.Errorf("%s: %+v", protocol, got)
+		}
+	}
+}
+
+func TestConcurrentPostsArriveOnceAndLeaveNoConnection(t *testing.T) {
+	const callers, calls = 8, 100
+	for protocol, option := range protocols {
+		s := newReceiver(t, option, func(s *receiver) { s.Config.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: 3} })
+		s.pool.now = time.Now
+		var all sync.WaitGroup
+		for range callers {
+			all.Go(func() {
+				for i := range calls {
+					if got := s.send(s.post("/", strconv.Itoa(i))); got.body != strconv.Itoa(i) {
+						t.Errorf("%s: %+v", protocol, got)
+					}
+				}
+			})
+		}
+		all.Wait()
+		if s.arrived.Load() != callers*calls {
+			t.Errorf("%s: %d arrived", protocol, s.arrived.Load())
+		}
+		eventually(t, "all are closed", func() bool { return s.closed.Load() == s.opened.Load() })
+	}
+}
+
+func TestABurstOverHTTP2SharesOneConnection(t *testing.T) {
+	s := newReceiver(t, withHTTP2)
+	s.pool.Prepare(s.post("/", ""), 40, time.Now().Add(time.Hour))
+	for range 40 {
+		response, _, err := s.pool.Send(s.post("/", "b"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+	}
+	if s.opened.Load() != 1 {
+		t.Errorf("%d connections", s.opened.Load())
+	}
+}
+
+func TestAnExpiredConnectionStaysOpenUntilAnEmptyResponseIsHandedOver(t *testing.T) {
+	s := newReceiver(t)
+	s.warm()
+	r := s.post("/", "")
+	to := s.pool.serverOf(r)
+	c := to.reusable[0]
+	got := s.send(r.WithContext(httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{
+		PutIdleConn: func(error) { // just before the response is handed over
+			s.pass(unsafeIdle)
+			to.expire(c)
+		},
+	})))
+	if got.err != nil || s.call().opened != 0 {
+		t.Errorf("it was closed under its call: %+v", got)
+	}
+}
+
+func TestTheProxyAndTheDialerGetTheEncodedHostWithItsPort(t *testing.T) {
+	for host, want := range map[string]string{"bücher.invalid:81": "xn--bcher-kva.invalid:81", "[::1]": "[::1]:80"} {
+		p := New(&tls.Config{})
+		var asked, dialed string
+		p.settings.Proxy = func(r *http.Request) (*url.URL, error) {
+			asked = r.URL.Host
+			return nil, nil
+		}
+		p.settings.DialContext = func(_ context.Context, _, address string) (net.Conn, error) {
+			dialed = address
+			return nil, net.ErrClosed
+		}
+		_, _, _ = p.Send(&http.Request{URL: &url.URL{Scheme: "http", Host: host}})
+		if asked != want || dialed != want {
+			t.Errorf("%s and %s, want %s", asked, dialed, want)
+		}
+	}
+}
