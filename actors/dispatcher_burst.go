@@ -25,6 +25,14 @@ const (
 
 	// maxForecast is how many jobs of a burst are examined. Later ones start when there are connections to reuse.
 	maxForecast = 16 * burstPage
+
+	// burstPart is how many jobs of a burst share an entry at first. Members start them while the next are committed.
+	// With fewer, the entries would cost more than that gains.
+	burstPart = 128
+
+	// burstPartsFor is how long after its due time a burst is proposed in such parts. Each waits for the one before, so
+	// a slow log or a large burst needs full entries.
+	burstPartsFor = 100 * time.Millisecond
 )
 
 // burstNear is a timer of the Dispatcher: forecast the burst at an instant.
@@ -122,4 +130,15 @@ func (d *Dispatcher) sendForecast() {
 		}
 		d.send(m, expect)
 	}
+}
+
+// isFreshBurst reports whether items begin with a whole part that has just come due at one instant. A steady load does
+// not: it is cheaper in few entries.
+func (d *Dispatcher) isFreshBurst(items []DueItem) bool {
+	if len(items) < burstPart {
+		return false
+	}
+	first := items[0].Item.GetDecision().GetDueNs()
+	last := items[burstPart-1].Item.GetDecision().GetDueNs()
+	return first == last && d.clock.now().Sub(wire.Time(first)) < burstPartsFor
 }

@@ -193,3 +193,55 @@ func TestAMemberExpectsOnlyCallsThatItWouldAccept(t *testing.T) {
 		t.Errorf("it emitted %v", events)
 	}
 }
+
+// burstOf400 returns a decided burst whose last job, urgent0, has a priority. Proposals wait for the test.
+func burstOf400(t *testing.T) (*dispatcherHarness, FireDue) {
+	k, at := harnessBeforeBurst(t, "m1")
+	urgent := callOf("http://a.example")
+	urgent.Priority = 1
+	k.putDue(399, "call", callOf("http://a.example"), at)
+	k.putDue(1, "urgent", urgent, at)
+	k.passUntil(at)
+	k.forget()
+	k.held = true
+	return k, k.dueAt(at)
+}
+
+func TestABurstStartsInPartsByPriority(t *testing.T) {
+	k, due := burstOf400(t)
+	k.give(due)
+	k.settle()
+	k.commit(k.waiting[0], FateApplied)
+	k.settle()
+	k.wantFired(burstPart, burstPart, 0)
+	if first := k.runs("m1")[0].GetJob(); first != "urgent0" {
+		t.Errorf("%s starts first", first)
+	}
+	k.held = false
+	k.commit(k.waiting[1], FateApplied)
+	k.settle()
+	k.wantFired(400, 2*processCost/denseCallCost, 1)
+	if k.toSched[0].(Proposed).Overloaded {
+		t.Error("the parts count as an overload")
+	}
+}
+
+func TestOnlyAFreshBurstIsSplit(t *testing.T) {
+	for name, change := range map[string]func(*dispatcherHarness, *FireDue){
+		"late":  func(k *dispatcherHarness, _ *FireDue) { k.sleep(burstPartsFor) },
+		"small": func(_ *dispatcherHarness, due *FireDue) { due.Items = due.Items[:2*burstPart-1] },
+		"steady": func(_ *dispatcherHarness, due *FireDue) {
+			for i, item := range due.Items {
+				item.Item.Decision.DueNs -= int64(len(due.Items) - i)
+			}
+		},
+	} {
+		k, due := burstOf400(t)
+		change(k, &due)
+		k.give(due)
+		k.settle()
+		if got := len(k.waiting[0].Command.GetFire().GetItems()); got != len(due.Items) {
+			t.Errorf("%s: the first entry has %d of %d items", name, got, len(due.Items))
+		}
+	}
+}

@@ -32,13 +32,14 @@ const (
 	maxPlaces = 8192
 )
 
-// firing is a FireDue of which some calls wait for room.
+// firing is a FireDue of which some items wait: for room, or for the part of a burst before them.
 type firing struct {
 	due      FireDue // with only those items
 	proposed bool    // a part of it is pending
+	untried  bool    // some are the rest of a burst
 	tryAgain bool    // room may have been made since they were last tried
 	overdue  bool    // they have waited for maxFireWait
-	waited   bool    // some items were put off
+	waited   bool    // some items have waited for room
 }
 
 // fireOverdue is a timer of the Dispatcher: the rest of a FireDue waits no longer.
@@ -56,14 +57,15 @@ func (d *Dispatcher) fireDue(m FireDue) {
 	}
 }
 
-// fireRest proposes the calls that wait for room, if there may be some now. Older executions get it first.
+// fireRest proposes the next part of a burst, or the calls that wait for room if there may be some now. Older
+// executions get it first.
 func (d *Dispatcher) fireRest() {
 	f := d.firing
 	if f == nil {
 		return
 	}
 	f.tryAgain = f.tryAgain || d.capacityFreed
-	if !f.proposed && (f.overdue || (f.tryAgain && !d.queue.Backlog.Sweeping())) {
+	if !f.proposed && (f.untried || f.overdue || (f.tryAgain && !d.queue.Backlog.Sweeping())) {
 		d.fire(f)
 	}
 }
@@ -88,10 +90,16 @@ func (d *Dispatcher) fire(f *firing) {
 	}
 	f.due.Items = nil
 	f.tryAgain = false
-	for _, due := range m.Items {
+	f.untried = false
+	for i, due := range m.Items {
+		if len(command.Items) == burstPart && d.isFreshBurst(m.Items[i:]) {
+			d.env.Emit(probeBurstSplit)
+			f.due.Items = append(f.due.Items, m.Items[i:]...)
+			f.untried = true
+			break
+		}
 		item := due.Item
 		if unloaded != nil && d.waitsForRoom(due, candidates, unloaded) {
-			d.firing = f
 			f.due.Items = append(f.due.Items, due)
 			f.waited = true
 			continue
@@ -112,6 +120,9 @@ func (d *Dispatcher) fire(f *firing) {
 			}
 		}
 		command.Items = append(command.Items, item)
+	}
+	if len(f.due.Items) > 0 {
+		d.firing = f
 	}
 	f.proposed = len(command.Items) > 0 || d.firing == nil
 	if f.proposed {

@@ -32,6 +32,7 @@ const (
 	ProbeKeptMember       Probe = "dispatcher-kept-member"
 	ProbeKeptSeveral      Probe = "dispatcher-kept-several"
 	probeKeptHeadroom     Probe = "dispatcher-kept-headroom"
+	probeBurstSplit       Probe = "dispatcher-burst-split"
 	ProbeMemberPaused     Probe = "dispatcher-member-paused"
 	ProbeMemberAwaited    Probe = "dispatcher-member-awaited"
 	ProbeMemberSilent     Probe = "dispatcher-member-silent"
@@ -214,6 +215,7 @@ var Probes = orrery.Probes{
 		Component: "Dispatcher",
 		Marks:     "several things are kept for a run that has waited a minute",
 	},
+	{Name: string(probeBurstSplit), Component: "Dispatcher", Marks: "a burst is proposed in small parts"},
 	{
 		Name:      string(probeKeptHeadroom),
 		Component: "Dispatcher",

@@ -1,0 +1,41 @@
+package actors
+
+import "time"
+
+// Each log entry costs every server a sync and several wake-ups, however little it holds. So due times that are close
+// together share one, and the more there are, the longer the Scheduler collects them.
+
+const (
+	// fireEvery is the shortest time between two FireDues, unless more is due than fits into one.
+	// With an entry for each due time, the log would take twice the processor time. Due times that
+	// are further apart are never delayed.
+	fireEvery = 5 * time.Millisecond
+
+	// busyDues is the rate per second above which that time grows in proportion. Below it, entries are affordable.
+	busyDues = 1000
+
+	// maxFireEvery bounds that time. It is below finishEvery, so that results need no entries of their own.
+	maxFireEvery = 15 * time.Millisecond
+)
+
+// dueRate measures how many items the FireDues have, in periods of at least a second.
+type dueRate struct {
+	since     time.Duration // by Boot; the start of this period
+	items     int           // in this period
+	perSecond int           // in the one before
+}
+
+// countFireDue records that a FireDue with some items is sent now.
+func (s *Scheduler) countFireDue(items int) {
+	s.firedAt = s.env.Boot()
+	if period := s.firedAt - s.dues.since; period >= time.Second {
+		s.dues = dueRate{since: s.firedAt, perSecond: int(time.Duration(s.dues.items) * time.Second / period)}
+	}
+	s.dues.items += items
+}
+
+// nextFireAt returns until when due times are collected for the next FireDue, by Boot.
+func (s *Scheduler) nextFireAt() time.Duration {
+	every := fireEvery * time.Duration(s.dues.perSecond) / busyDues
+	return s.firedAt + min(max(every, fireEvery), maxFireEvery)
+}
