@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
-	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -84,7 +83,8 @@ func (w Writer) seal(*orrerypb.Seal) *orrerypb.Answer {
 	var fileDay, size int64
 	file := &orrerypb.ArchiveFile{}
 	w.Tx.Scan(records.Archive.Prefix, "", func(key, value string) bool {
-		day := records.DayOf(int64(peek.Number(value, rowAt)))
+		times := timesOf(value)
+		day := records.DayOf(times.at)
 		n := records.LastNumber(key)
 		if file.First == 0 {
 			file.First = n
@@ -95,7 +95,7 @@ func (w Writer) seal(*orrerypb.Seal) *orrerypb.Answer {
 		file.Last = n
 		size += int64(len(value))
 		if w.Has(feature.ArchiveGaps) { // no file has anything later, even if the time has stepped back
-			a.SealedNs = max(a.SealedNs, latestOf(value))
+			a.SealedNs = max(a.SealedNs, times.latest)
 		}
 		return size < w.Limits.file()
 	})

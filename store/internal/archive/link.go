@@ -69,7 +69,7 @@ func (w Writer) settled() (ns int64, known bool) {
 	}
 	ns = OpenSince(w.Tx, w.At)
 	w.Tx.Scan(records.Archive.Prefix, w.firstUnsealed(), func(_, row string) bool {
-		ns = min(ns, createdOf(row))
+		ns = min(ns, timesOf(row).created)
 		left--
 		return left >= 0
 	})
@@ -87,18 +87,34 @@ func OpenSince(t *kv.Tx, now int64) int64 {
 	return since
 }
 
-// createdOf returns when the subject of an encoded row was created.
-func createdOf(row string) int64 {
-	if x := peek.Bytes(row, rowExecution); x != "" {
-		return int64(peek.Number(x, executionCreated))
-	}
-	if g := peek.Bytes(row, rowGap); g != "" {
-		return int64(peek.Number(g, gapCreated))
-	}
-	return int64(peek.Number(row, rowAt))
+// rowTimes are the times of a row, in Unix nanoseconds.
+type rowTimes struct {
+	at      int64
+	created int64 // of its subject
+	latest  int64 // that it is about
 }
 
-// latestOf returns the latest time that an encoded row is about.
-func latestOf(row string) int64 {
-	return max(createdOf(row), int64(peek.Number(row, rowAt)), int64(peek.Number(peek.Bytes(row, rowGap), gapTo)))
+// timesOf reads an encoded row in one pass: a Seal examines tens of thousands.
+func timesOf(row string) (t rowTimes) {
+	var execution, gap string
+	for f := (peek.Field{}); row != ""; {
+		switch f, row = peek.Next(row); f.At {
+		case rowAt:
+			t.at = int64(f.Number)
+		case rowExecution:
+			execution = f.Bytes
+		case rowGap:
+			gap = f.Bytes
+		}
+	}
+	switch {
+	case execution != "":
+		t.created = int64(peek.Number(execution, executionCreated))
+	case gap != "":
+		t.created = int64(peek.Number(gap, gapCreated))
+	default:
+		t.created = t.at
+	}
+	t.latest = max(t.at, t.created, int64(peek.Number(gap, gapTo)))
+	return t
 }

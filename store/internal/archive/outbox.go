@@ -118,15 +118,17 @@ func (o Outbox) drop(n uint64) {
 
 // dropUpTo drops the rows up to and including a number.
 func (o Outbox) dropUpTo(last uint64) {
-	var numbers []uint64
-	o.Tx.Scan(records.Archive.Prefix, "", func(key, _ string) bool {
-		n := records.LastNumber(key)
-		if n <= last {
-			numbers = append(numbers, n)
+	a, end := o.Meta.Archive, records.Archive.Key(last)
+	var keys []string
+	o.Tx.Scan(records.Archive.Prefix, "", func(key, value string) bool {
+		if key <= end {
+			keys = append(keys, key)
+			a.Rows--
+			a.Bytes -= int64(len(value))
 		}
-		return n < last
+		return key < end
 	})
-	for _, n := range numbers {
-		o.drop(n)
+	for _, key := range keys {
+		o.Tx.Del(key)
 	}
 }
