@@ -40,7 +40,7 @@ func TestALookupUnpacksOneBlock(t *testing.T) {
 		x := &orrerypb.ExecutionRecord{Id: id, JobName: fmt.Sprint("job", id%50)}
 		rows = append(rows, &orrerypb.ArchiveRow{Number: id, Body: &orrerypb.ArchiveRow_Execution{Execution: x}})
 	}
-	entry, err := putFile(t.Context(), b, "file", rows)
+	entry, err := putFile(t.Context(), b, "file", rows, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 func WriteDay(ctx context.Context, b Bucket, folder string, files map[string][]*orrerypb.ArchiveRow) error {
 	index := map[string]fileEntry{}
 	for name, rows := range files {
-		data, entry, err := encodeFile(rows)
+		data, entry, err := encodeFile(ctx, rows, 0)
 		if err == nil {
 			err = b.Put(ctx, folder+name, bytes.NewReader(data))
 		}

@@ -3,10 +3,12 @@ package archive
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -46,12 +48,25 @@ const (
 // jobOf returns the job by which a row is sorted and indexed; "": it is not an execution.
 func jobOf(row *orrerypb.ArchiveRow) string { return row.GetExecution().GetJobName() }
 
+// sortedByJob returns rows by their job, and then by number. It sorts the names, which are fewer and closer in memory.
+func sortedByJob(rows []*orrerypb.ArchiveRow) []*orrerypb.ArchiveRow {
+	byJob := map[string][]*orrerypb.ArchiveRow{}
+	for _, row := range rows {
+		job := jobOf(row)
+		byJob[job] = append(byJob[job], row)
+	}
+	sorted := make([]*orrerypb.ArchiveRow, 0, len(rows))
+	for _, job := range slices.Sorted(maps.Keys(byJob)) {
+		own := byJob[job]
+		slices.SortFunc(own, func(a, b *orrerypb.ArchiveRow) int { return cmp.Compare(a.GetNumber(), b.GetNumber()) })
+		sorted = append(sorted, own...)
+	}
+	return sorted
+}
+
 // encodeFile returns the content of a file and its entry in the index. Equal rows give equal bytes.
-func encodeFile(rows []*orrerypb.ArchiveRow) ([]byte, fileEntry, error) {
-	rows = slices.Clone(rows)
-	slices.SortFunc(rows, func(a, b *orrerypb.ArchiveRow) int {
-		return cmp.Or(cmp.Compare(jobOf(a), jobOf(b)), cmp.Compare(a.GetNumber(), b.GetNumber()))
-	})
+func encodeFile(ctx context.Context, rows []*orrerypb.ArchiveRow, p pace) ([]byte, fileEntry, error) {
+	rows = sortedByJob(rows)
 	var file, text bytes.Buffer
 	var entry fileEntry
 	packer := gzip.NewWriter(&file)
@@ -70,6 +85,9 @@ func encodeFile(rows []*orrerypb.ArchiveRow) ([]byte, fileEntry, error) {
 			panic("archive: writing to memory failed")
 		}
 		entry.addBlock(rows[first:i+1], int64(file.Len()))
+		if i+1 < len(rows) {
+			p.pause(ctx, i+1-first, len(rows))
+		}
 		first = i + 1
 	}
 	return file.Bytes(), entry, nil

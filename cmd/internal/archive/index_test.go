@@ -210,3 +210,33 @@ func TestAMonthIsListedWholeInAnyWay(t *testing.T) {
 		h.want(archive.NewReader(b), everything, h.idsWithout())
 	}
 }
+
+func TestAWriteOnABusyDayReadsLittleOfItsIndex(t *testing.T) {
+	s, h := archivetest.Start(t), newHistory(t)
+	growTo := func(files int) {
+		for len(h.files) < files {
+			h.add(s.Bucket, march.Add(time.Duration(len(h.files))*time.Second))
+		}
+	}
+	unindexed := func() int {
+		s.TakeTraffic()
+		h.want(archive.NewReader(s.Bucket), byID(1), []uint64{1})
+		return len(s.TakeTraffic().Of("GET", ".jsonl.gz")) - 1
+	}
+	growTo(32)
+	s.TakeTraffic()
+	growTo(47)
+	if got := s.TakeTraffic().Of("GET", "index-000032"); len(got) > 0 {
+		t.Errorf("the part with the first files was read %d times", len(got))
+	}
+	if n := unindexed(); n != 0 {
+		t.Errorf("the index lacks %d files", n)
+	}
+	put(t, s.Bucket, "runs/2027/03/01/index-000040", "damaged")
+	growTo(63)
+	h.want(archive.NewReader(s.Bucket), everything, h.idsWithout())
+	growTo(64)
+	if n := unindexed(); n != 0 {
+		t.Errorf("after its check, the index lacks %d files", n)
+	}
+}

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
@@ -17,6 +18,8 @@ type Port struct {
 	deliver func(actors.ArchiveWritten)
 	writes  sync.WaitGroup
 
+	idleSince time.Time // when the last write ended; only writes use it, and they take turns
+
 	mu      sync.Mutex
 	guard   *Guard             // of the latest setting; nil: none was opened
 	abandon context.CancelFunc // ends the latest write; nil: there was none
@@ -29,7 +32,7 @@ type Admit func(context.Context, *Guard, actors.WriteArchive) error
 
 // NewPort returns a port that calls deliver with the result of each write.
 func NewPort(n network.Network, owner Owner, admit Admit, deliver func(actors.ArchiveWritten)) *Port {
-	return &Port{network: n, owner: owner, admit: admit, deliver: deliver}
+	return &Port{network: n, owner: owner, admit: admit, deliver: deliver, idleSince: time.Now()}
 }
 
 // LocationOf returns where the archive of a setting is. That of nil is zero.
@@ -73,13 +76,15 @@ func (p *Port) Write(w actors.WriteArchive) {
 		if former != nil {
 			<-former
 		}
+		pace := paceAfter(time.Since(p.idleSince))
 		guard, err := p.Guard(w.Location)
 		if err == nil {
 			err = p.admit(ctx, guard, w)
 		}
 		if err == nil {
-			err = guard.Write(ctx, func(b Bucket) error { return WriteRows(ctx, b, w.Name, w.Rows) })
+			err = guard.Write(ctx, func(b Bucket) error { return writeRows(ctx, b, w.Name, w.Rows, pace) })
 		}
+		p.idleSince = time.Now()
 		answer := actors.ArchiveWritten{Ref: w.Ref}
 		if err != nil {
 			answer.Err = err.Error()

@@ -21,7 +21,10 @@ const (
 	// cluster writes thousands, and has much to list.
 	surveyedFiles = 32
 
-	// maxUnread files end that look: it has reached the days that are in cold storage.
+	// checkDayEvery is how many further files of a day share one check of its whole index, which grows to megabytes.
+	checkDayEvery = 32
+
+	// maxUnread files end the look at other days: it has reached the days that are in cold storage.
 	maxUnread = 100
 )
 
@@ -29,11 +32,16 @@ const (
 // repeated, and must be after an error. The storage need not allow overwriting. Calls for one archive should not
 // overlap, or the indexes need a repair, which later writes make.
 func WriteRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow) error {
+	return writeRows(ctx, b, name, rows, 0)
+}
+
+// writeRows is [WriteRows] at a pace.
+func writeRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow, p pace) error {
 	folder, base := path.Split(name)
 	if startOf(folder).IsZero() || len(rows) == 0 {
 		return orrery.Invalidf("write %s: expected rows, and a name in a folder such as runs/2027/03/03/", name)
 	}
-	entry, err := putFile(ctx, b, name, rows)
+	entry, err := putFile(ctx, b, name, rows, p)
 	if err != nil {
 		return err
 	}
@@ -43,6 +51,11 @@ func WriteRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.Arch
 	listed, err := b.List(ctx, folder)
 	if err != nil {
 		return err
+	}
+	// Files have links once the cluster is upgraded.
+	isLinked := slices.ContainsFunc(rows, func(row *orrerypb.ArchiveRow) bool { return row.Link != nil })
+	if next := lastPart(listed) + 1; isLinked && next > surveyedFiles && next%checkDayEvery != 0 {
+		return extendDay(ctx, b, folder, listed, map[string]fileEntry{base: entry})
 	}
 	repairs, cancel := context.WithTimeout(ctx, repairFor)
 	defer cancel()
@@ -58,8 +71,7 @@ func WriteRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.Arch
 	if err := d.index.add(ctx, b, d.added); err != nil {
 		return err
 	}
-	// Files have links once the cluster is upgraded.
-	if !slices.ContainsFunc(rows, func(row *orrerypb.ArchiveRow) bool { return row.Link != nil }) {
+	if !isLinked {
 		if err := replaceFormerIndex(ctx, b, d); err != nil {
 			return err
 		}
@@ -70,9 +82,22 @@ func WriteRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.Arch
 	return nil
 }
 
+// extendDay adds entries to the index of a day. It reads only the parts that the new one merges, and repairs nothing.
+func extendDay(ctx context.Context, b Bucket, folder string, listed listing, added map[string]fileEntry) error {
+	x := index[fileEntry]{folder: folder, last: lastPart(listed)}
+	for number := x.last; number > x.partBefore(x.last+1); number = x.partBefore(number) {
+		entries, _, err := readIndexObject[fileEntry](ctx, b, folder+partName(number))
+		if IsAway(err) {
+			return err
+		}
+		x.parts = slices.Insert(x.parts, 0, part[fileEntry]{number, entries})
+	}
+	return x.add(ctx, b, added)
+}
+
 // putFile stores rows, and returns the entry of the file that has them.
-func putFile(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow) (fileEntry, error) {
-	data, entry, err := encodeFile(rows)
+func putFile(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow, p pace) (fileEntry, error) {
+	data, entry, err := encodeFile(ctx, rows, p)
 	if err != nil {
 		return entry, failure("write", name, err)
 	}
