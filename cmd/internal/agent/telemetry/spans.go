@@ -11,9 +11,9 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/codec"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -221,7 +221,7 @@ func (t *Telemetry) Traced(run *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 	if parent == "" {
 		return run
 	}
-	traced := proto.CloneOf(run)
+	traced := codec.Clone(run)
 	traced.Traceparent = parent
 	return traced
 }

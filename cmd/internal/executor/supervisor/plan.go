@@ -3,12 +3,11 @@ package supervisor
 import (
 	"maps"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/processor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -64,7 +63,7 @@ func filled(run *orrerypb.RunAttempt, secrets map[string]string) (*orrerypb.RunA
 	if len(params) == 0 && maps.Equal(config, run.GetExecutorConfig()) {
 		return run, nil
 	}
-	run = proto.CloneOf(run)
+	run = codec.Clone(run)
 	run.ExecutorConfig = config
 	run.Params = &orrerypb.Values{Plain: params}
 	return run, nil
@@ -75,7 +74,7 @@ func filled(run *orrerypb.RunAttempt, secrets map[string]string) (*orrerypb.RunA
 func confined(settings *supervisorpb.Settings, run *orrerypb.RunAttempt) *supervisorpb.Settings {
 	user, err := wire.ToConfinement(run.GetConfinement()).RunAs(settings.GetRunAs())
 	if err == nil && user != settings.GetRunAs() {
-		settings = proto.CloneOf(settings)
+		settings = codec.Clone(settings)
 		settings.RunAs = user
 	}
 	return settings
