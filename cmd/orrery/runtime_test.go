@@ -19,6 +19,7 @@ func TestTheCollectorGetsRoomOnlyWhileItIsBusy(t *testing.T) {
 		"sustained load":               {pace{200, sustained}, 1600 * ms, 16 * mb, pace{250, sustained + 1600*ms}},
 		"sustained load, at its bound": {pace{400, sustained}, ms, 16 * mb, pace{400, sustained + ms}},
 		"idle again":                   {pace{400, time.Hour}, 2 * time.Minute, 16 * mb, pace{100, 0}},
+		"a full history":               {pace{100, sustained}, ms, 100 * mb, pace{64, sustained + ms}},
 		"a large state":                {pace{100, sustained}, ms, 600 * mb, pace{50, sustained + ms}},
 		"a huge state":                 {pace{100, 0}, time.Minute, 4000 * mb, pace{minPercent, 0}},
 	} {
