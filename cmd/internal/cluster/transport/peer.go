@@ -98,6 +98,7 @@ type peer struct {
 	member    string
 	wake      chan struct{} // signals new frames
 	connected chan struct{} // signals that the member has connected to us
+	idle      *time.Timer   // for wait, which follows nearly every frame
 
 	mu            sync.Mutex
 	control, bulk queue
@@ -106,7 +107,10 @@ type peer struct {
 }
 
 func newPeer(t *Transport, member string) *peer {
-	return &peer{t: t, member: member, wake: make(chan struct{}, 1), connected: make(chan struct{}, 1)}
+	return &peer{
+		t: t, member: member,
+		wake: make(chan struct{}, 1), connected: make(chan struct{}, 1), idle: time.NewTimer(idleAfter),
+	}
 }
 
 // push queues a frame for the member's current incarnation.
@@ -298,10 +302,11 @@ func (p *peer) wait(s *stream) error {
 	if s != nil {
 		ended = s.ended
 	}
+	p.idle.Reset(idleAfter)
 	select {
 	case <-p.wake:
 		return nil
-	case <-time.After(idleAfter):
+	case <-p.idle.C:
 		return errIdle
 	case <-ended:
 		return s.err
