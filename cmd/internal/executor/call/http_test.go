@@ -92,7 +92,7 @@ func BenchmarkHTTPS(b *testing.B) {
 		{name: "GET", options: map[string]string{"method": "GET", "body": "", "headers": ""}},
 		{name: "POST"},
 		{name: "POST-HTTP2", http2: true},
-		{name: "POST-close", options: map[string]string{"headers": "Connection: close"}},
+		{name: "POST-keep-alive", options: map[string]string{"headers": "Connection: keep-alive"}},
 		{name: "POST-expectBody", options: map[string]string{"expectBody": `"state": *"(ok|done)"`}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
@@ -104,9 +104,7 @@ func BenchmarkHTTPS(b *testing.B) {
 			s.StartTLS()
 			planner, run := Executors()[orrery.ExecutorHTTP], postTo(b, s)
 			maps.Copy(run.ExecutorConfig, c.options)
-			for range 500 { // until the server counts as busy
-				mustSucceed(b, planner, run)
-			}
+			mustSucceed(b, planner, run) // the full handshake
 			b.ReportAllocs()
 			for b.Loop() {
 				mustSucceed(b, planner, run)

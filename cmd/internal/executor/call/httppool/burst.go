@@ -67,8 +67,5 @@ func (s *server) prepare(ctx context.Context, until time.Time) (requests int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.keep(&s.unused, c, until)
-	if !s.mayShare(c, s.now()) {
-		return 1
-	}
 	return c.Available()
 }

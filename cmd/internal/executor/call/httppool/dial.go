@@ -3,7 +3,6 @@ package httppool
 import (
 	"context"
 	"crypto/tls"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -29,9 +28,6 @@ type dialer struct {
 	renewAt  time.Time
 }
 
-// socketKey finds the socket of a connection in the context of its dial.
-type socketKey struct{}
-
 func newDialer(settings *http.Transport, to target) *dialer {
 	// Unlike RoundTrip, NewClientConn does not encode international names, and hides the port from NO_PROXY.
 	if ascii, err := idna.Lookup.ToASCII(to.host); err == nil {
@@ -42,19 +38,6 @@ func newDialer(settings *http.Transport, to target) *dialer {
 		t.Proxy = func(*http.Request) (*url.URL, error) {
 			return settings.Proxy(&http.Request{URL: &url.URL{Scheme: to.scheme, Host: to.address()}})
 		}
-	}
-	dial := settings.DialContext
-	if dial == nil { // on WebAssembly
-		dial = new(net.Dialer).DialContext
-	}
-	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		opened, err := dial(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		s := ctx.Value(socketKey{}).(*socket)
-		s.Conn = opened
-		return s, nil
 	}
 	return &dialer{to: to, full: t}
 }
@@ -69,15 +52,11 @@ func (d *dialer) dial(ctx context.Context, now time.Time) (c *conn, err error) {
 			rejected = err != nil && !os.IsTimeout(err)
 		},
 	})
-	open := func(t *http.Transport) (*http.ClientConn, error) {
-		c.socket = &socket{}
-		return t.NewClientConn(context.WithValue(ctx, socketKey{}, c.socket), d.to.scheme, d.to.address())
-	}
 	resuming := d.withSessions(now)
 	_, hasSession := resuming.TLSClientConfig.ClientSessionCache.Get(d.to.host)
-	c.ClientConn, err = open(resuming)
+	c.ClientConn, err = resuming.NewClientConn(ctx, d.to.scheme, d.to.address())
 	if rejected && hasSession { // some servers issue sessions, and abort a handshake that offers one
-		c.ClientConn, err = open(d.full)
+		c.ClientConn, err = d.full.NewClientConn(ctx, d.to.scheme, d.to.address())
 	}
 	if err != nil {
 		return nil, err

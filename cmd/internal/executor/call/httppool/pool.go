@@ -5,7 +5,8 @@
 //
 // A request has two tries at most. The first may share a connection, and the second has a new one to itself. An unsafe
 // request, which may change something, gets the second only if the first cannot have had an effect. So it fails if
-// the server closes a connection while the request is on its way: trust.go keeps that rare.
+// the server closes a connection while the request is on its way. A server of HTTP/1 does that to idle connections
+// without saying which requests it has read, so an unsafe request reuses those only if it asks to.
 package httppool
 
 import (
@@ -15,6 +16,8 @@ import (
 	"net/url"
 	"sync"
 	"time"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // maxServers bounds the servers that a Pool remembers. Each takes a few KiB, mostly for its TLS session.
@@ -33,10 +36,32 @@ type Pool struct {
 // target identifies the requests that may share a connection.
 type target struct {
 	scheme, host, port string
-	safe               bool
+	safe               bool // they only read
 }
 
 func (t target) address() string { return net.JoinHostPort(t.host, t.port) }
+
+// sharing says when a request shares its connection. It is no part of the target, since the forecast of a burst has no
+// headers.
+type sharing int
+
+const (
+	never sharing = iota
+	overHTTP2
+	always
+)
+
+func sharingOf(r *http.Request) sharing {
+	switch wishes := r.Header["Connection"]; {
+	case httpguts.HeaderValuesContainsToken(wishes, "close"):
+		return never
+	case IsSafe(r.Method) || httpguts.HeaderValuesContainsToken(wishes, "keep-alive"):
+		return always
+	}
+	return overHTTP2
+}
+
+func (s sharing) allows(c *conn) bool { return s == always || (s == overHTTP2 && c.multiplexed) }
 
 // New returns a Pool with the proxy and timeouts of [http.DefaultTransport]. It keeps config, which must not be nil.
 func New(config *tls.Config) *Pool {
@@ -74,7 +99,7 @@ func (p *Pool) serverOf(r *http.Request) *server {
 		}
 		delete(p.servers, other)
 	}
-	s := &server{dialer: newDialer(p.settings, to), safe: to.safe, now: p.now}
+	s := &server{safe: to.safe, dialer: newDialer(p.settings, to), now: p.now, expectsHTTP2: to.scheme == "https"}
 	p.servers[to] = s
 	return s
 }

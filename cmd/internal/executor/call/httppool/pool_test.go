@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -18,42 +17,39 @@ import (
 )
 
 func TestWhenAPostReusesAConnection(t *testing.T) {
-	for name, c := range map[string]struct {
-		hint, connection string
-		idle             time.Duration
-		opened           int32
+	for _, c := range []struct {
+		protocol, connection string
+		idle                 time.Duration
+		opened               int32
 	}{
-		"soon":            {idle: unsafeIdle - 1},
-		"too late":        {idle: unsafeIdle, opened: 1},
-		"a long timeout":  {hint: "timeout=75,max=99", idle: unsafeIdle - 1},
-		"a short timeout": {hint: "max=99,Timeout=1", idle: time.Second / 4, opened: 1},
-		"no more allowed": {hint: "timeout=5,max=1", opened: 1},
-		"a broken hint":   {hint: "timeout=-1,,max"},
-		"the job's wish":  {connection: "Close", opened: 1},
+		{"HTTP/1", "", 0, 1},
+		{"HTTP/1", "Close", 0, 1},
+		{"HTTP/1", "Keep-Alive", unsafeIdle - 1, 0},
+		{"HTTP/1", "Keep-Alive", unsafeIdle, 1},
+		{"HTTP/2", "", unsafeIdle - 1, 0},
+		{"HTTP/2", "", unsafeIdle, 1},
+		{"HTTP/2", "Close", 0, 1},
+		{"HTTP/2", "Keep-Alive", 0, 0},
 	} {
-		for protocol, option := range protocols {
-			s := newReceiver(t, option)
-			s.warm()
-			s.send(s.post("/?"+c.hint, ""))
-			s.pass(c.idle)
-			r := s.post("/", "b")
-			r.Header.Set("Connection", c.connection)
-			if got := s.send(r); got.opened != c.opened || got.body != "b" {
-				t.Errorf("%s, %s: %+v", name, protocol, got)
-			}
+		s := newReceiver(t, protocols[c.protocol], withKeepAlive)
+		s.call() // of another job
+		s.connection = c.connection
+		s.call()
+		s.pass(c.idle)
+		if got := s.call(); got.opened != c.opened || got.body != "b" {
+			t.Errorf("%+v: %+v", c, got)
 		}
 	}
 }
 
-func TestOccasionalPostsResumeSessionsOnTheirOwnConnections(t *testing.T) {
+func TestPostsResumeSessionsOnTheirOwnConnections(t *testing.T) {
 	s := newReceiver(t)
-	for i := range 2 * busyRate {
+	for i := range 100 {
 		if got := s.call(); got.opened != 1 || got.resumed != (i > 0) {
 			t.Fatalf("call %d: %+v", i, got)
 		}
-		s.pass(probation)
 	}
-	s.pass(maxSessionAge)
+	s.pass(maxSessionAge + 1)
 	if s.call().resumed {
 		t.Error("the certificates are never checked again")
 	}
@@ -71,53 +67,70 @@ func TestAServerThatAbortsResumptionGetsAFullHandshake(t *testing.T) {
 
 func TestABusyConnectionIsReplaced(t *testing.T) {
 	s := newReceiver(t, withHTTP2)
-	for range maxAge/probation + 1 {
+	const pause = unsafeIdle / 2
+	for range maxAge/pause + 1 {
 		s.call()
-		s.pass(probation)
+		s.pass(pause)
 	}
 	if s.opened.Load() != 2 {
 		t.Errorf("%d connections, want 2", s.opened.Load())
 	}
 }
 
-func TestALostPostIsNotRepeatedAndEndsSharing(t *testing.T) {
+func TestALostPostIsNotRepeated(t *testing.T) {
 	for _, body := range []string{"", "b"} {
-		s := newReceiver(t)
-		s.warm()
-		if got := s.send(s.post("/die", body)); got != (result{arrived: 1, err: ErrLost}) {
+		s := newReceiver(t, withKeepAlive)
+		s.call()
+		if got := s.send(s.post("/die", body)); got.arrived != 1 || !errors.Is(got.err, ErrLost) {
 			t.Errorf("with %q: %+v", body, got)
-		}
-		for _, want := range []int32{1, 0} {
-			s.warm()
-			if got := s.call(); got.opened != want {
-				t.Errorf("%+v, want %d opened", got, want)
-			}
-			s.pass(distrustFor)
 		}
 	}
 }
 
-func TestAServerThatSilentlyClosesAfterEachResponseLosesNothing(t *testing.T) {
-	answered := make(chan net.Conn, 2*busyRate)
-	s := newReceiver(t, func(s *receiver) {
-		s.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			_, _ = io.ReadAll(r.Body)
-			s.arrived.Add(1)
-			c, _, _ := http.NewResponseController(w).Hijack()
-			defer c.Close()
-			answered <- c
-			_, _ = io.WriteString(c, "HTTP/1.1 204 No Content\r\n\r\n")
-			_, _ = c.Read(make([]byte, 1)) // the worst moment to close
+func TestABodyThatCannotBeReadAgainHasOneTry(t *testing.T) {
+	s := newReceiver(t)
+	for _, path := range []string{"/", "/die"} {
+		r := s.post(path, "b")
+		r.Method = http.MethodGet
+		r.GetBody = nil
+		if got := s.send(r); got.arrived != 1 {
+			t.Errorf("%s: %+v", path, got)
+		}
+	}
+}
+
+func TestSlowPostsOverHTTP2WaitForOneDial(t *testing.T) {
+	const calls = 40
+	var inProgress sync.WaitGroup
+	s := newReceiver(t, withHTTP2, func(s *receiver) {
+		s.Config.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			inProgress.Done()
+			inProgress.Wait()
 		})
 	})
-	s.warm()
-	for len(answered) > 0 {
-		(<-answered).Close()
-	}
-	kept := s.pool.serverOf(s.post("/", "")).reusable[0]
-	eventually(t, "the end has arrived", func() bool { return kept.Err() != nil })
-	for range 3 {
-		s.call()
+	eventually(t, "one connection does for all", func() bool { // a loaded machine can exceed maxOpening
+		s.pass(maxAge)
+		before := s.opened.Load()
+		inProgress.Add(calls)
+		var all sync.WaitGroup
+		for range calls {
+			all.Go(func() { s.send(s.post("/", "")) })
+		}
+		all.Wait()
+		return s.opened.Load() == before+1
+	})
+}
+
+func TestABurstWithKeepAliveUsesItsConnections(t *testing.T) {
+	for protocol, option := range protocols {
+		s := newReceiver(t, option)
+		s.pool.Prepare(s.post("/", ""), 2, time.Now().Add(time.Hour)) // a forecast has no headers
+		withKeepAlive(s)
+		for range 4 {
+			if got := s.call(); got.opened != 0 {
+				t.Errorf("%s: %+v", protocol, got)
+			}
+		}
 	}
 }
 
@@ -155,11 +168,11 @@ func TestOnlyAPostThatHTTP2HasRefusedIsSentAgain(t *testing.T) {
 
 func TestARequestOnAClosedConnectionIsUnsent(t *testing.T) {
 	for protocol, option := range protocols {
-		s := newReceiver(t, option)
-		s.warm()
+		s := newReceiver(t, option, withKeepAlive)
+		s.call()
 		r := s.post("/", "b")
 		to := s.pool.serverOf(r)
-		u, _ := to.take(false)
+		u, _ := to.acquire(t.Context(), always)
 		u.Close()
 		if got := to.send(r, u); got.fate != unsent {
 			t.Errorf("%s: %+v", protocol, got)
@@ -169,7 +182,9 @@ func TestARequestOnAClosedConnectionIsUnsent(t *testing.T) {
 
 func TestConcurrentPostsArriveOnceAndLeaveNoConnection(t *testing.T) {
 	const callers, calls = 8, 100
-	for protocol, option := range protocols {
+	for protocol, option := range map[string]func(*receiver){
+		"HTTP/1": withHTTP1, "HTTP/2": withHTTP2, "keep-alive": withKeepAlive,
+	} {
 		s := newReceiver(t, option, func(s *receiver) { s.Config.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: 3} })
 		s.pool.now = time.Now
 		var all sync.WaitGroup
@@ -206,8 +221,8 @@ func TestABurstOverHTTP2SharesOneConnection(t *testing.T) {
 }
 
 func TestAnExpiredConnectionStaysOpenUntilAnEmptyResponseIsHandedOver(t *testing.T) {
-	s := newReceiver(t)
-	s.warm()
+	s := newReceiver(t, withKeepAlive)
+	s.call()
 	r := s.post("/", "")
 	to := s.pool.serverOf(r)
 	c := to.reusable[0]

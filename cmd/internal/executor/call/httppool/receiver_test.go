@@ -23,6 +23,8 @@ type receiver struct {
 	t    *testing.T
 	pool *Pool
 
+	connection string // that header of its posts
+
 	passed                  atomic.Int64
 	opened, closed, arrived atomic.Int32
 }
@@ -38,7 +40,6 @@ func newReceiver(t *testing.T, options ...func(*receiver)) *receiver {
 		if r.URL.Path == "/die" {
 			panic(http.ErrAbortHandler)
 		}
-		w.Header().Set("Keep-Alive", r.URL.RawQuery)
 		_, _ = w.Write(body)
 	}))
 	s.Config.ErrorLog = log.New(io.Discard, "", 0)
@@ -61,6 +62,8 @@ func newReceiver(t *testing.T, options ...func(*receiver)) *receiver {
 
 func withHTTP1(*receiver)   {}
 func withHTTP2(s *receiver) { s.EnableHTTP2 = true }
+
+func withKeepAlive(s *receiver) { s.connection = "keep-alive" }
 
 var protocols = map[string]func(*receiver){"HTTP/1": withHTTP1, "HTTP/2": withHTTP2}
 
@@ -97,6 +100,9 @@ func (s *receiver) pass(d time.Duration) { s.passed.Add(int64(d)) }
 func (s *receiver) post(path, body string) *http.Request {
 	r, _ := http.NewRequestWithContext(s.t.Context(), http.MethodPost, s.URL+path, strings.NewReader(body))
 	r.Header.Set("Idempotency-Key", "7")
+	if s.connection != "" {
+		r.Header.Set("Connection", s.connection)
+	}
 	return r
 }
 
@@ -130,15 +136,6 @@ func (s *receiver) call() result {
 		s.t.Fatalf("%+v", got)
 	}
 	return got
-}
-
-// warm makes the receiver busy, and lets one connection wait for the probation.
-func (s *receiver) warm() {
-	s.t.Helper()
-	for range busyRate + 1 {
-		s.call()
-	}
-	s.pass(probation)
 }
 
 func eventually(t *testing.T, what string, holds func() bool) {

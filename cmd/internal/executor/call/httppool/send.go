@@ -7,12 +7,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
-	"strconv"
-	"strings"
 	"sync/atomic"
-	"time"
 
-	"golang.org/x/net/http/httpguts"
 	"golang.org/x/net/http2"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
@@ -29,11 +25,11 @@ const (
 )
 
 // ErrLost means that a shared connection ended under an unsafe request.
-var ErrLost = errors.New("the server closed a reused connection without a response, and may have carried out the " +
-	`call; the header "Connection: close" gives each call its own connection`)
+var ErrLost = errors.New("the server closed a reused connection without a response, and may have carried out the call")
 
-// Send is like [http.RoundTripper]. It reports a repeat also with an error. A request with a body needs GetBody, and
-// one with the header "Connection: close" shares no connection. The response's body must be closed.
+// Send is like [http.RoundTripper]. It reports a repeat also with an error. A body without GetBody has one try. With
+// the header "Connection: close" a request shares no connection, and with "Connection: keep-alive" an unsafe one also
+// shares over HTTP/1. The response's body must be closed.
 func (p *Pool) Send(r *http.Request) (*http.Response, Repeat, error) {
 	switch { // a redirect can lead anywhere
 	case r.URL.Scheme != "http" && r.URL.Scheme != "https":
@@ -42,15 +38,15 @@ func (p *Pool) Send(r *http.Request) (*http.Response, Repeat, error) {
 		return nil, NotRepeated, errors.New("the URL has no host")
 	}
 	s := p.serverOf(r)
-	alone := httpguts.HeaderValuesContainsToken(r.Header["Connection"], "close")
-	u, ok := s.take(alone)
-	if !ok {
-		var err error
-		if u, err = s.open(r.Context(), alone); err != nil {
-			return nil, NotRepeated, err
-		}
+	u, err := s.acquire(r.Context(), sharingOf(r))
+	if err != nil {
+		return nil, NotRepeated, err
 	}
-	switch first := s.send(r, u); first.fate {
+	first := s.send(r, u)
+	if hasBody(r) && r.GetBody == nil {
+		first.fate = final
+	}
+	switch first.fate {
 	case unsent:
 		second := s.sendAlone(r)
 		return second.response, NotRepeated, second.err
@@ -62,6 +58,8 @@ func (p *Pool) Send(r *http.Request) (*http.Response, Repeat, error) {
 		return first.response, NotRepeated, first.err
 	}
 }
+
+func hasBody(r *http.Request) bool { return r.Body != nil && r.Body != http.NoBody }
 
 // repeat sends a request that has been written once.
 func (s *server) repeat(r *http.Request, why Repeat) (*http.Response, Repeat, error) {
@@ -78,14 +76,14 @@ func (s *server) repeat(r *http.Request, why Repeat) (*http.Response, Repeat, er
 // sendAlone is the second try of a request.
 func (s *server) sendAlone(r *http.Request) try {
 	again := *r
-	if r.Body != nil && r.Body != http.NoBody {
+	if hasBody(r) {
 		body, err := r.GetBody()
 		if err != nil {
 			return try{fate: unsent, err: err}
 		}
 		again.Body = body
 	}
-	u, err := s.open(r.Context(), true)
+	u, err := s.open(r.Context(), never, nil)
 	if err != nil {
 		return try{fate: unsent, err: err}
 	}
@@ -107,7 +105,6 @@ const (
 	unsent          // no server can have seen it
 	refused         // see Refused
 	unanswered      // see Unanswered
-	lost            // see ErrLost; it has no other try
 )
 
 // progress is how far a request has come.
@@ -123,19 +120,19 @@ func (s *server) send(r *http.Request, u use) try {
 		WroteHeaders:         func() { p.written.Store(true) },
 		GotFirstResponseByte: func() { p.answered.Store(true) },
 	}))
-	r.Close = u.last
-	u.socket.guarded.Store(u.reused && !u.multiplexed && !s.safe)
+	r.Close = u.last && sharingOf(r) != always // or else it could contradict the header
 	response, err := u.RoundTrip(r)
 	if err == nil {
-		idle := idleAfter(response.Header.Get("Keep-Alive"), s.maxIdle())
-		response.Body = &body{ReadCloser: response.Body, server: s, conn: u.conn, idle: idle}
+		if u.multiplexed || !r.Close { // or else net/http closes the connection
+			response.Body = &body{ReadCloser: response.Body, server: s, use: u}
+		}
 		return try{response: response}
 	}
 	failed := try{err: err}
 	if r.Context().Err() == nil && !p.answered.Load() {
 		failed = s.diagnose(err, u, p.written.Load())
 	}
-	s.fail(u.conn, failed.fate == lost)
+	s.release(u.conn, true)
 	return failed
 }
 
@@ -149,7 +146,7 @@ func (s *server) diagnose(err error, u use, written bool) try {
 	}
 	reset, isReset := errors.AsType[http2.StreamError](err)
 	switch {
-	case !written || u.socket.guarded.Load():
+	case !written:
 		return try{fate: unsent, err: err}
 	case reset.Code == http2.ErrCodeRefusedStream || err.Error() == goAwayPhrase: // RFC 9113, section 8.7
 		return try{fate: refused, err: resend.ErrNoResponse}
@@ -161,44 +158,26 @@ func (s *server) diagnose(err error, u use, written bool) try {
 		return try{err: err}
 	case u.waited && s.safe:
 		return try{fate: unanswered, err: err}
+	case u.reused && u.multiplexed:
+		return try{err: fmt.Errorf(`%w; with the header "Connection: close", each call connects anew`, ErrLost)}
 	case u.reused:
-		return try{fate: lost, err: ErrLost}
+		return try{err: fmt.Errorf(`%w; without the header "Connection: keep-alive", each call connects anew`, ErrLost)}
 	}
 	return try{err: err}
-}
-
-// idleAfter returns how long a connection may wait, up to limit, after a Keep-Alive header such as "timeout=5, max=99".
-func idleAfter(keepAlive string, limit time.Duration) time.Duration {
-	for hint := range strings.SplitSeq(strings.ToLower(keepAlive), ",") {
-		name, value, ok := strings.Cut(strings.TrimSpace(hint), "=")
-		if !ok {
-			continue
-		}
-		n, err := strconv.ParseUint(value, 10, 16)
-		switch {
-		case err != nil:
-		case name == "timeout":
-			limit = min(limit, time.Duration(n)*time.Second/4) // the same margin as unsafeIdle
-		case name == "max" && n <= 1: // servers differ in whether it counts the current request
-			return 0
-		}
-	}
-	return limit
 }
 
 // body releases its connection when it is closed.
 type body struct {
 	io.ReadCloser
 	server *server
-	conn   *conn
-	idle   time.Duration
+	use    use
 	closed atomic.Bool
 }
 
 func (b *body) Close() error {
 	err := b.ReadCloser.Close()
 	if !b.closed.Swap(true) {
-		b.server.release(b.conn, b.idle)
+		b.server.release(b.use.conn, b.use.last)
 	}
 	return err
 }

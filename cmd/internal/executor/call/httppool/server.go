@@ -1,7 +1,6 @@
 package httppool
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"sync"
@@ -29,29 +28,30 @@ const (
 //
 // A multiplexed connection is also reusable while it carries requests.
 type server struct {
-	dialer *dialer
 	safe   bool // its requests only read
+	dialer *dialer
 	now    func() time.Time
 
 	mu       sync.Mutex
 	unused   []*conn // opened for a burst
 	reusable []*conn // the last is taken first, so that a surplus expires
-	trust    trust
+
+	expectsHTTP2 bool     // going by the last dial of a request
+	opening      *opening // the latest; nil: none yet
 }
 
 // conn is a connection.
 type conn struct {
 	*http.ClientConn
-	socket      *socket
 	multiplexed bool // HTTP/2
 
 	// The server's mutex guards the rest.
-	requests   int       // in progress. InFlight drops too early to close by: before an empty response is handed over
-	listed     bool      // in unused or reusable
-	answeredAt time.Time // the end of its last response
-	expiresAt  time.Time // it takes no request after this, unless another response arrives
-	retireAt   time.Time // it takes no request after this; zero: it is retired
-	expiry     *time.Timer
+	requests  int       // in progress. InFlight drops too early to close by: before an empty response is handed over
+	listed    bool      // in unused or reusable
+	opening   *opening  // nil: no request waits for it
+	expiresAt time.Time // it takes no request after this, unless another response arrives
+	retireAt  time.Time // it takes no request after this; zero: it is retired
+	expiry    *time.Timer
 }
 
 // capacity returns how many more requests it could carry at a time. [http.ClientConn.Reserve] is of no use here:
@@ -64,7 +64,7 @@ func (c *conn) capacity(at time.Time) int {
 	return max(c.Available()-starting, 0)
 }
 
-// use is the right to send one request on a connection. It must be released.
+// use is the right to send one request on a connection.
 type use struct {
 	*conn
 	waited bool // the connection was open before the request
@@ -72,39 +72,31 @@ type use struct {
 	last   bool // it will carry no other
 }
 
-// take returns an open connection, if there is one. With alone, it carries no other request, before or after.
-func (s *server) take(alone bool) (u use, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// take returns an open connection, if there is one. The caller holds the mutex.
+func (s *server) take(share sharing) (u use, ok bool) {
 	now := s.now()
-	c := pop(&s.unused, now)
+	c := pop(&s.unused, always, now)
 	reused := c == nil
-	if reused && !alone && s.mayReuse(now) {
-		c = pop(&s.reusable, now)
+	if reused {
+		c = pop(&s.reusable, share, now)
 	}
 	if c == nil {
 		return use{}, false
 	}
-	return s.begin(use{conn: c, waited: true, reused: reused, last: alone}, now), true
-}
-
-// open is like take, with a new connection.
-func (s *server) open(ctx context.Context, alone bool) (use, error) {
-	c, err := s.dialer.dial(ctx, s.now())
-	if err != nil {
-		return use{}, err
+	if c.multiplexed && share.allows(c) {
+		push(&s.reusable, c)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	now := s.now()
-	c.expiresAt = now.Add(s.maxIdle())
-	return s.begin(use{conn: c, last: alone}, now), nil
+	c.requests++
+	return use{conn: c, waited: true, reused: reused, last: !share.allows(c)}, true
 }
 
 // pop removes connections from the end of a list until one has capacity, and returns it or nil. The others expire, or
-// are listed again when they are released.
-func pop(list *[]*conn, now time.Time) *conn {
+// are listed again when they are released. It stops at one that share does not allow.
+func pop(list *[]*conn, share sharing, now time.Time) *conn {
 	for i, c := range slices.Backward(*list) {
+		if !share.allows(c) {
+			return nil
+		}
 		*list = slices.Delete(*list, i, i+1)
 		c.listed = false
 		if c.capacity(now) > 0 {
@@ -122,22 +114,6 @@ func push(list *[]*conn, c *conn) {
 	}
 }
 
-// mayReuse reports whether a request may take a reusable connection.
-func (s *server) mayReuse(now time.Time) bool {
-	if s.safe || len(s.reusable) == 0 {
-		return s.safe
-	}
-	oldest, newest := s.reusable[0], s.reusable[len(s.reusable)-1]
-	if !s.trust.keepsOpen && !oldest.multiplexed && now.Sub(oldest.answeredAt) >= probation {
-		s.trust.keepsOpen = oldest.Err() == nil && !isReadable(oldest.socket.Conn)
-	}
-	return s.mayShare(newest, now) && (newest.multiplexed || s.trust.keepsOpen)
-}
-
-func (s *server) mayShare(c *conn, now time.Time) bool {
-	return s.safe || s.trust.allowsSharing(c, now)
-}
-
 func (s *server) maxIdle() time.Duration {
 	if s.safe {
 		return safeIdle
@@ -145,47 +121,28 @@ func (s *server) maxIdle() time.Duration {
 	return unsafeIdle
 }
 
-// begin counts a request on its connection, and decides whether others may share that.
-func (s *server) begin(u use, now time.Time) use {
-	u.requests++
-	switch {
-	case u.last || !s.mayShare(u.conn, now):
-		u.last = true
-		u.retireAt = time.Time{}
-	case u.multiplexed && (s.safe || u.waited): // a new one does not know yet how many streams the server allows
-		push(&s.reusable, u.conn)
-	}
-	return u
-}
-
-// release ends a request that got a response. Its connection waits for the next one for idle; 0: not at all.
-func (s *server) release(c *conn, idle time.Duration) {
+// release ends a request. With retire, its connection takes no more.
+func (s *server) release(c *conn, retire bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.now()
-	s.trust.countResponse(now)
 	c.requests--
-	c.answeredAt = now
-	if idle == 0 || !s.mayShare(c, now) {
+	if retire {
 		c.retireAt = time.Time{}
 	}
-	until := now.Add(idle)
-	if (s.safe || c.multiplexed) && idle == s.maxIdle() && c.expiresAt.After(until) {
+	s.offer(c)
+}
+
+// offer makes a connection reusable if it can take a request, and wakes those that wait for it.
+func (s *server) offer(c *conn) {
+	until := s.now().Add(s.maxIdle())
+	if (s.safe || c.multiplexed) && c.expiresAt.After(until) {
 		until = c.expiresAt // it is kept for a burst
 	}
 	s.keep(&s.reusable, c, until)
-}
-
-// fail ends a request that got no response, and retires its connection. lost says that sharing may be the cause.
-func (s *server) fail(c *conn, lost bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if lost {
-		s.trust.lostAt = s.now()
+	if c.opening != nil {
+		c.opening.end()
+		c.opening = nil
 	}
-	c.requests--
-	c.retireAt = time.Time{}
-	s.closeIfIdle(c)
 }
 
 // keep lets a connection wait in a list until a time, if it can take a request.
@@ -196,7 +153,7 @@ func (s *server) keep(list *[]*conn, c *conn, until time.Time) {
 		push(list, c)
 	}
 	switch {
-	case !c.listed:
+	case !c.listed || c.retireAt.IsZero():
 		s.closeIfIdle(c)
 	case c.expiry == nil:
 		c.expiry = time.AfterFunc(until.Sub(now), func() { s.expire(c) })
