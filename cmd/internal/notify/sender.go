@@ -178,7 +178,7 @@ type loggingTransport struct {
 
 // RoundTrip implements [http.RoundTripper].
 func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, repeated, err := t.Send(r, resend.Options{Repeatable: true})
+	response, repeated, err := t.Send(r)
 	if repeated { // the URL may be secret
 		t.log.Info("notification got no response, and was sent again on a new connection",
 			"notification", r.Header.Get(HeaderNotification))

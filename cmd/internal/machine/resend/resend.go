@@ -21,7 +21,8 @@ import (
 var ErrNoResponse = errors.New("the server closed the connection without a response")
 
 // Transport sends requests. One that was never written moves to another connection as often as needed. One that was
-// is sent once more at most, on a new connection. It is safe for concurrent use.
+// is sent once more at most, on a new connection, if it may have failed only because its connection was not new.
+// It is safe for concurrent use.
 type Transport struct {
 	// Pool has the shared connections. Use it to open and close connections, but not to send.
 	Pool *http.Transport
@@ -46,18 +47,12 @@ func New(pool *http.Transport) *Transport {
 	return &Transport{Pool: pool, fresh: fresh}
 }
 
-// Options say how one request is sent.
-type Options struct {
-	// Repeatable allows a second arrival, if the first try may have failed only because its connection was not new.
-	Repeatable bool
-}
-
 // Send is like [http.RoundTripper]. repeated reports whether the server may have got the request twice, also with an
 // error. The request's context must be cancelled after use, and a body needs GetBody to be sent again.
-func (t *Transport) Send(r *http.Request, o Options) (response *http.Response, repeated bool, err error) {
+func (t *Transport) Send(r *http.Request) (response *http.Response, repeated bool, err error) {
 	first := send(t.Pool, r)
-	if first.err == nil || !o.Repeatable {
-		return first.response, false, first.err
+	if first.err == nil {
+		return first.response, false, nil
 	}
 	stale := first.stopped.Load() || closedAsIdle(first.err)
 	if !stale {

@@ -30,10 +30,10 @@ type result struct {
 }
 
 // send sends a request with a header for which net/http would repeat any method.
-func send(ctx context.Context, through *resend.Transport, method, to, body string, o resend.Options) result {
+func send(ctx context.Context, through *resend.Transport, method, to, body string) result {
 	request, _ := http.NewRequestWithContext(ctx, method, to, strings.NewReader(body))
 	request.Header.Set("Idempotency-Key", "7")
-	response, repeated, err := through.Send(request, o)
+	response, repeated, err := through.Send(request)
 	if err != nil {
 		return result{"", repeated, err}
 	}
@@ -49,7 +49,7 @@ func crowded(t *testing.T, pool *http.Transport, server string) *resend.Transpor
 	var calls sync.WaitGroup
 	for range resendtest.Crowd {
 		calls.Go(func() {
-			if got := send(t.Context(), transport, "GET", server+"/crowd", "", resend.Options{}); got.err != nil {
+			if got := send(t.Context(), transport, "GET", server+"/crowd", ""); got.err != nil {
 				t.Error(got.err)
 			}
 		})
@@ -60,17 +60,17 @@ func crowded(t *testing.T, pool *http.Transport, server string) *resend.Transpor
 
 func TestARequestDoesNotTryEachIdleConnection(t *testing.T) {
 	for name, c := range map[string]struct {
-		method, path, body  string
-		repeatable, proxied bool
-		dropped             int32
-		succeeds            bool
+		method, path, body string
+		proxied            bool
+		dropped            int32
+		succeeds           bool
 	}{
-		"a GET":                 {method: "GET", path: "/die", repeatable: true, dropped: 2},
-		"a GET through a proxy": {method: "GET", path: "/die", repeatable: true, proxied: true, dropped: 2},
-		"a POST":                {method: "POST", path: "/die", body: "b", dropped: 1},
-		"a POST without a body": {method: "POST", path: "/die", dropped: 1},
+		"a GET":                 {method: "GET", path: "/die", dropped: 2},
+		"a GET through a proxy": {method: "GET", path: "/die", proxied: true, dropped: 2},
+		"a POST":                {method: "POST", path: "/die", body: "b", dropped: 2},
+		"a POST without a body": {method: "POST", path: "/die", dropped: 2},
 		"the repeat is on a new one": {
-			method: "POST", path: "/stale", body: "b", repeatable: true, dropped: 1, succeeds: true,
+			method: "POST", path: "/stale", body: "b", dropped: 1, succeeds: true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -81,9 +81,8 @@ func TestARequestDoesNotTryEachIdleConnection(t *testing.T) {
 				pool.Proxy = http.ProxyURL(proxy)
 				server = "http://behind.invalid"
 			}
-			got := send(t.Context(), crowded(t, pool, server), c.method, server+c.path, c.body,
-				resend.Options{Repeatable: c.repeatable})
-			if s.Dropped.Load() != c.dropped || got.repeated != c.repeatable || (got.err == nil) != c.succeeds {
+			got := send(t.Context(), crowded(t, pool, server), c.method, server+c.path, c.body)
+			if s.Dropped.Load() != c.dropped || !got.repeated || (got.err == nil) != c.succeeds {
 				t.Errorf("dropped %d times, want %d: %+v", s.Dropped.Load(), c.dropped, got)
 			}
 			if c.succeeds && got.body != c.body {
@@ -95,7 +94,7 @@ func TestARequestDoesNotTryEachIdleConnection(t *testing.T) {
 
 func TestARequestOnANewConnectionIsNotRepeated(t *testing.T) {
 	s := resendtest.New(t)
-	got := send(t.Context(), resend.New(&http.Transport{}), "GET", s.URL+"/die", "", resend.Options{Repeatable: true})
+	got := send(t.Context(), resend.New(&http.Transport{}), "GET", s.URL+"/die", "")
 	if s.Dropped.Load() != 1 || got.repeated || got.err == nil {
 		t.Errorf("it arrived %d times: %+v", s.Dropped.Load(), got)
 	}
@@ -111,7 +110,7 @@ func TestARepeatThatCannotConnectReportsTheFirstArrival(t *testing.T) {
 			return new(net.Dialer).DialContext(ctx, network, address)
 		},
 	}, s.URL)
-	got := send(t.Context(), transport, "GET", s.URL+"/die", "", resend.Options{Repeatable: true})
+	got := send(t.Context(), transport, "GET", s.URL+"/die", "")
 	if got.repeated || !errors.Is(got.err, resend.ErrNoResponse) || !errors.Is(got.err, away) {
 		t.Errorf("%+v", got)
 	}
@@ -120,17 +119,16 @@ func TestARepeatThatCannotConnectReportsTheFirstArrival(t *testing.T) {
 func TestAResetStreamIsRepeatedOnceAtMost(t *testing.T) {
 	for _, code := range []http2.ErrCode{http2.ErrCodeProtocol, http2.ErrCodeRefusedStream} {
 		for _, body := range []string{"", "b"} {
-			for repeatable, want := range map[bool]int32{false: 1, true: 2} {
-				s := resendtest.NewResetting(t, code)
-				transport := resend.New(&http.Transport{
-					ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
-				})
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // net/http alone would never end
-				got := send(ctx, transport, "POST", s.URL, body, resend.Options{Repeatable: repeatable})
-				cancel()
-				if s.Dropped.Load() != want || got.repeated != repeatable || !errors.Is(got.err, resend.ErrNoResponse) {
-					t.Fatalf("%v with %q: it arrived %d times, want %d: %+v", code, body, s.Dropped.Load(), want, got)
-				}
+			const want = 2
+			s := resendtest.NewResetting(t, code)
+			transport := resend.New(&http.Transport{
+				ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // net/http alone would never end
+			got := send(ctx, transport, "POST", s.URL, body)
+			cancel()
+			if s.Dropped.Load() != want || !got.repeated || !errors.Is(got.err, resend.ErrNoResponse) {
+				t.Fatalf("%v with %q: it arrived %d times, want %d: %+v", code, body, s.Dropped.Load(), want, got)
 			}
 		}
 	}
@@ -144,7 +142,7 @@ func TestAnIdleTimeoutUnderAnEmptyResponseDoesNotFailTheCall(t *testing.T) {
 			PutIdleConn:  func(error) { <-t.Context().Done() }, // the response is never handed over
 		})
 		transport := resend.New(&http.Transport{IdleConnTimeout: time.Nanosecond})
-		got := send(ctx, transport, "HEAD", resendtest.New(t).URL, body, resend.Options{Repeatable: true})
+		got := send(ctx, transport, "HEAD", resendtest.New(t).URL, body)
 		if got.err != nil || !got.repeated || written.Load() != 2 {
 			t.Errorf("with %q: written %d times: %+v", body, written.Load(), got)
 		}
