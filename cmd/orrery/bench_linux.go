@@ -76,8 +76,8 @@ func benchCommand() *cobra.Command {
 		(*string)(&o.Call),
 		"call",
 		string(bench.HTTPGet),
-		"what the jobs send: http-get, https-post (JSON over HTTP/1.1, with a verified certificate) "+
-			"or h2-post (the same over HTTP/2)",
+		"what the jobs send: http-get, https-post (JSON over HTTP/1.1, with a verified certificate), "+
+			"keep-alive-post (the same with Connection: keep-alive) or h2-post (JSON over HTTP/2)",
 	)
 	f.BoolVar(&o.Keep, "keep", false, "keep the clusters' data")
 	f.StringVar(
@@ -221,7 +221,8 @@ func checkBenchCall(o bench.Options, chosen []bench.Measurement) error {
 	case o.Call == bench.HTTPGet:
 		return nil
 	case !o.Call.Secure():
-		return usagef("--call %q: expected %s, %s or %s", o.Call, bench.HTTPGet, bench.HTTPSPost, bench.H2Post)
+		return usagef("--call %q: expected %s, %s, %s or %s",
+			o.Call, bench.HTTPGet, bench.HTTPSPost, bench.KeepAlivePost, bench.H2Post)
 	case o.Addr != "":
 		return usagef("--call %s cannot be combined with --addr: only members that bench starts trust its certificate",
 			o.Call)

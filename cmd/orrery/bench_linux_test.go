@@ -44,7 +44,7 @@ func TestBenchFlagErrors(t *testing.T) {
 		"scale --jobs 1000001":                                                     "expected at most 1000000",
 		"scale --program " + file:                                                  "expected the path of an orrery program",
 		"writes --program x --addr " + agent.server.URL:                            "cannot be combined with --addr",
-		"burst --call post":                                                        "expected http-get, https-post or h2-post",
+		"burst --call post":                                                        "expected http-get, https-post, keep-alive-post or h2-post",
 		"burst shell --call h2-post":                                               "shell makes no calls",
 		"executions --call https-post --addr " + agent.server.URL:                  "trust its certificate",
 		"writes --rounds 0":                                                        "--rounds 0: expected at least 1",

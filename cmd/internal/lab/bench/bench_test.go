@@ -61,7 +61,7 @@ func TestMembersMakeSecureCalls_long(t *testing.T) {
 	}
 	defer func(usual time.Duration) { warmup = usual }(warmup)
 	warmup = time.Second
-	for _, call := range []Call{HTTPSPost, H2Post} {
+	for _, call := range []Call{HTTPSPost, H2Post, KeepAlivePost} {
 		b := New(Options{
 			Program:  programs.Agent,
 			Servers:  1,

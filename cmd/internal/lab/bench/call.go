@@ -13,13 +13,14 @@ type Call string
 
 // The kinds of calls.
 const (
-	HTTPGet   Call = "http-get"   // without TLS or a body
-	HTTPSPost Call = "https-post" // with a small JSON body, to a receiver that has only HTTP/1.1
-	H2Post    Call = "h2-post"    // the same, to a receiver that also has HTTP/2
+	HTTPGet       Call = "http-get"        // without TLS or a body
+	HTTPSPost     Call = "https-post"      // with a small JSON body, to a receiver that has only HTTP/1.1
+	H2Post        Call = "h2-post"         // the same, to a receiver that also has HTTP/2
+	KeepAlivePost Call = "keep-alive-post" // like HTTPSPost, from jobs that ask to reuse connections
 )
 
 // Secure reports whether the call uses TLS. Only members that the bench starts trust its certificate.
-func (c Call) Secure() bool { return c == HTTPSPost || c == H2Post }
+func (c Call) Secure() bool { return c == HTTPSPost || c == H2Post || c == KeepAlivePost }
 
 // postBody is as long as a typical webhook's.
 const postBody = `{"event":"report.due","account":"4711","format":"pdf","recipients":["ops@example.com"]}`
@@ -29,10 +30,14 @@ func (c Call) options(url string) map[string]string {
 	if !c.Secure() {
 		return map[string]string{"method": "GET", "url": url}
 	}
+	headers := `["Content-Type: application/json"]`
+	if c == KeepAlivePost {
+		headers = `["Content-Type: application/json", "Connection: keep-alive"]`
+	}
 	return map[string]string{
 		"method":  "POST",
 		"url":     url,
-		"headers": `["Content-Type: application/json"]`,
+		"headers": headers,
 		"body":    postBody,
 	}
 }
