@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	// FileBytes is the size of the rows that fill a file. Reading or dropping them takes some 20 ms.
+	// FileBytes is the size of the rows that fill a file. Sealing or dropping them takes some milliseconds.
 	FileBytes = 4 << 20
 
 	// OutboxBytes bounds the outbox, which every server holds in memory: about a week of 100,000 runs a day.
@@ -118,17 +118,7 @@ func (o Outbox) drop(n uint64) {
 
 // dropUpTo drops the rows up to and including a number.
 func (o Outbox) dropUpTo(last uint64) {
-	a, end := o.Meta.Archive, records.Archive.Key(last)
-	var keys []string
-	o.Tx.Scan(records.Archive.Prefix, "", func(key, value string) bool {
-		if key <= end {
-			keys = append(keys, key)
-			a.Rows--
-			a.Bytes -= int64(len(value))
-		}
-		return key < end
-	})
-	for _, key := range keys {
-		o.Tx.Del(key)
-	}
+	rows, bytes := o.Tx.DelUpTo(records.Archive.Key(last))
+	o.Meta.Archive.Rows -= uint64(rows)
+	o.Meta.Archive.Bytes -= int64(bytes)
 }

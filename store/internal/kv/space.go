@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
@@ -41,6 +42,36 @@ type space struct {
 	ordered
 	name  string
 	count int
+}
+
+// upTo iterates over the records up to and including a key.
+func (s *space) upTo(last string) iter.Seq2[string, string] {
+	return func(yield func(key, value string) bool) {
+		s.Ascend(s.name, func(key, value string) bool { return key <= last && yield(key, value) })
+	}
+}
+
+// deleteUpTo deletes those records. Like Delete, it leaves the count to the caller.
+func (s *space) deleteUpTo(last string) {
+	if b, isBundled := s.ordered.(*bundles); isBundled {
+		deleteBelow(b.items, b.itemFor(last).bound)
+	}
+	deleteBelow(s, last)
+	s.Delete(last)
+}
+
+// deleteBelow deletes the keys that are less than end.
+func deleteBelow(m ordered, end string) {
+	var keys []string
+	m.Ascend("", func(key, _ string) bool {
+		if key < end {
+			keys = append(keys, key)
+		}
+		return key < end
+	})
+	for _, key := range keys {
+		m.Delete(key)
+	}
 }
 
 // spaceFor returns the space of a key, and creates it if necessary.

@@ -44,6 +44,24 @@ func (t *Tx) Del(key string) {
 	}
 }
 
+// DelUpTo removes the records of a key's space up to and including that key, and returns their number and the bytes of
+// their values. In a bundled space, it is several times faster than [Tx.Del]. It must not be called during a scan.
+func (t *Tx) DelUpTo(last string) (records, bytes int) {
+	t.checkWritable()
+	s := t.of.spaceFor(last)
+	var sum uint64
+	for key, value := range s.upTo(last) { // nothing changes yet, as a usage may panic
+		t.of.noteReplaced(formerValue{key, value, true})
+		sum += snapshotfile.RecordHash(key, value)
+		records++
+		bytes += len(value)
+	}
+	s.deleteUpTo(last)
+	s.count -= records
+	t.of.sum -= sum
+	return records, bytes
+}
+
 func (t *Tx) checkWritable() {
 	if !t.writable || t.scans > 0 {
 		panic("store: write during a scan, or outside an update")

@@ -91,7 +91,7 @@ var (
 
 	// Archive is the archive's outbox, by the number of each row.
 	Archive = ByID{declare(Space{
-		Prefix: "archive/", Record: (*orrerypb.ArchiveRow)(nil),
+		Prefix: "archive/", Record: (*orrerypb.ArchiveRow)(nil), Bundled: true,
 		Restore: unnamed(FromBoth, "no row is lost"),
 	})}
 )
