@@ -6,9 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -212,13 +211,13 @@ func (g *Gateway) check(r *clientRequest) *orrerypb.Answer {
 		// They leave room for others.
 		return refusal(orrery.Unavailable, "%d requests are open at this member; try again", len(g.open))
 	}
-	if size := proto.Size(r.body); size > MaxRequest {
+	if size := codec.Size(r.body); size > MaxRequest {
 		return refusal(orrery.Invalid, "a request of %d bytes: at most %d are accepted", size, MaxRequest)
 	}
 	if r.origin.to.Member != "" { // it was decoded, so it can be encoded
 		return nil
 	}
-	if _, err := proto.Marshal(r.body); err != nil {
+	if _, err := codec.Marshal(r.body); err != nil {
 		return refusal(orrery.Invalid, "the request contains text that is not UTF-8")
 	}
 	return nil
@@ -408,7 +407,7 @@ func (g *Gateway) answer(r *clientRequest, response *orrerypb.Response) {
 		g.env.Send(r.origin.to, Answered{Ref: r.origin.id, Response: response})
 		return
 	}
-	if proto.Size(response) > maxReplyBytes { // the API matches the text, also from members of other releases
+	if codec.Size(response) > maxReplyBytes { // the API matches the text, also from members of other releases
 		response = &orrerypb.Response{
 			Answer: refusal(
 				orrery.Invalid, "the answer is longer than a message between members; ask for a page of it",

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -82,7 +81,7 @@ func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrery
 	if request.GetKnowsRules() || author.GetMember() == "" || e.Definition == nil || request.GetJob() == nil {
 		return request
 	}
-	request = proto.CloneOf(request)
+	request = codec.Clone(request)
 	job, stored := request.Job, e.Definition.Record.GetJob()
 	job.Rules = cmp.Or(job.Rules, stored.GetRules())
 	if len(job.Uses) > 0 {
@@ -130,7 +129,7 @@ func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
 	if sent.GetFormerRules() == rules && sent.GetFormerUntil() == until {
 		return sent
 	}
-	stored := proto.CloneOf(sent)
+	stored := codec.Clone(sent)
 	stored.FormerRules = rules
 	stored.FormerUntil = until
 	return stored

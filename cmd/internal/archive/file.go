@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/gzip"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/codec"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -94,7 +94,7 @@ func encodeFile(ctx context.Context, rows []*orrerypb.ArchiveRow, p pace) ([]byt
 }
 
 func encodeRow(lines *json.Encoder, row *orrerypb.ArchiveRow) error {
-	record, err := proto.MarshalOptions{Deterministic: true}.Marshal(row)
+	record, err := codec.Marshal(row)
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func decodeBlock(from *bytes.Reader, needles [][]byte) (rows []*orrerypb.Archive
 		}
 		row := new(orrerypb.ArchiveRow)
 		u.record, err = base64.StdEncoding.AppendDecode(u.record[:0], rest[bytes.LastIndexByte(rest, '"')+1:])
-		if err != nil || proto.Unmarshal(u.record, row) != nil {
+		if err != nil || codec.Unmarshal(u.record, row) != nil {
 			return nil, errNotRows
 		}
 		rows = append(rows, row)
