@@ -327,6 +327,15 @@ func (s cpuUsage) since(before cpuUsage) []Figure {
 	}
 }
 
+// each returns the cluster's CPU time since before for each of n operations. It is unknown, and left out, for a cluster
+// that was already running.
+func (s cpuUsage) each(before cpuUsage, n int) []Figure {
+	if s.cluster == 0 {
+		return nil
+	}
+	return []Figure{{"CPU each", float64((s.cluster - before.cluster).Microseconds()) / float64(max(1, n)), "µs"}}
+}
+
 // tick is the unit of the kernel's CPU accounting, 1/100 s on every Linux that Go supports.
 const tick = 10 * time.Millisecond
 

@@ -217,10 +217,10 @@ func (b *Bench) writes(ctx context.Context, r *Result) error {
 				return err
 			}
 			slices.Sort(took)
-			r.add(fmt.Sprintf("jobs %d to %d", from, to), append([]Figure{
+			r.add(fmt.Sprintf("jobs %d to %d", from, to), slices.Concat([]Figure{
 				perSecond("written", float64(to-from)/all.Seconds()),
 				millis("p50", quantile(took, .5)), millis("p99", quantile(took, .99)), count("clients", b.opts.Clients),
-			}, after.since(before)...)...)
+			}, after.since(before), after.each(before, to-from))...)
 			from = to
 		}
 		return nil

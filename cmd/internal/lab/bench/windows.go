@@ -128,11 +128,7 @@ func (m measuredLoad) windows() []Row {
 // that arrived in it, and the memory at its end. For each figure, more is worse.
 func (m measuredLoad) figures(from, to sample, v tally) []Figure {
 	figures := []Figure{millis("p50", quantile(v.lateness, .5)), millis("p99", quantile(v.lateness, .99))}
-	if m.samples[0].cluster > 0 { // unknown for a cluster that was already running
-		calls := max(1, m.arrivals.between(from.at, to.at))
-		each := float64((to.cluster - from.cluster).Microseconds()) / float64(calls)
-		figures = append(figures, Figure{"CPU each", each, "µs"})
-	}
+	figures = append(figures, to.each(from.cpuUsage, m.arrivals.between(from.at, to.at))...)
 	figures = append(figures,
 		mebibytes("leader", to.memory),
 		count("missed", v.missed),
@@ -148,8 +144,8 @@ func (m measuredLoad) figures(from, to sample, v tally) []Figure {
 func summarize(windows []Row) []Row {
 	worst := Row{At: "worst window", Figures: slices.Clone(windows[0].Figures)}
 	for _, w := range windows {
-		for i, f := range w.Figures {
-			worst.Figures[i].Value = max(worst.Figures[i].Value, f.Value)
+		for i, f := range worst.Figures {
+			worst.Figures[i].Value = max(f.Value, w.value(f.Name))
 		}
 	}
 	return []Row{
