@@ -67,6 +67,9 @@ func nameRune(r, before rune) bool {
 // plainName returns the accepted spelling of a name: é as one character, and full-width or
 // mathematical letters and ligatures as ASCII.
 func plainName(name string) string {
+	if isASCII(name) {
+		return name
+	}
 	var plain strings.Builder
 	for _, r := range name {
 		if ascii := norm.NFKC.String(string(r)); r >= utf8.RuneSelf && isASCII(ascii) {

@@ -3,7 +3,6 @@ package job
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -123,13 +122,13 @@ func (h Webhook) Validate(field string) error {
 }
 
 func (h Webhook) validate(field string) error {
-	if err := h.check(field); err != nil {
+	if err := h.check(field); err != nil || h.URL == "" {
 		return err
 	}
 	if err := checkTemplate(field+".url", h.URL, escapeURL); err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
+	for _, name := range check.SortedKeys(h.Headers) {
 		if err := checkTemplate(check.Key(field+".headers", name), h.Headers[name], escapeHeader); err != nil {
 			return err
 		}
@@ -201,7 +200,7 @@ func (h Webhook) check(field string) error {
 	if !option.IsHTTPURL(h.URL) {
 		return check.Valuef(field+".url", "%s: expected an http:// or https:// URL with a host", check.Quote(h.URL))
 	}
-	for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
+	for _, name := range check.SortedKeys(h.Headers) {
 		if !headerName(name) {
 			return check.Entryf(field+".headers", name, "expected a name of letters, digits and '-'")
 		}

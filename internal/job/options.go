@@ -49,7 +49,7 @@ func (j Job) optionProblems() iter.Seq[error] {
 		if err := j.checkArguments(); err != nil && !yield(check.Within("executor_config", err)) {
 			return
 		}
-		for _, name := range slices.Sorted(maps.Keys(j.Processors)) {
+		for _, name := range check.SortedKeys(j.Processors) {
 			if set, ok := option.OfProcessor(name); ok {
 				for err := range option.Problems(set, j.Processors[name]) {
 					if !yield(check.Within("processors", check.Within(name, err))) {
@@ -64,7 +64,7 @@ func (j Job) optionProblems() iter.Seq[error] {
 // OptionWarnings lists, one per line, options of a valid job that are probably mistakes or have
 // no effect.
 func (j Job) OptionWarnings() (all []string) {
-	for _, name := range slices.Sorted(maps.Keys(j.Processors)) {
+	for _, name := range check.SortedKeys(j.Processors) {
 		if set, ok := option.OfProcessor(name); !ok || set.Later {
 			all = append(all,
 				"processors: "+check.Quote(name)+
@@ -83,7 +83,7 @@ func (j Job) OptionWarnings() (all []string) {
 					set.Name+" has no such option or value")
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(set.Ignored)) {
+	for _, name := range check.SortedKeys(set.Ignored) {
 		if value, why := j.ExecutorConfig[name], set.Ignored[name]; value != "" && value != "0" && why != "" {
 			all = append(all, "executor_config: "+name+" is ignored: "+why)
 		}

@@ -2,7 +2,6 @@ package job
 
 import (
 	"cmp"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -93,7 +92,7 @@ func (g Given) List() (all Values) {
 }
 
 // Names returns the names, sorted.
-func (ps Params) Names() []string { return slices.Sorted(maps.Keys(ps)) }
+func (ps Params) Names() []string { return check.SortedKeys(ps) }
 
 // Check reports the first value that is unknown, missing or wrong, as an Error with code Invalid.
 // It shows no secret value.
@@ -107,7 +106,7 @@ func (ps Params) Check(given Given) error {
 
 // CheckNames is the part of Check that reports unknown values.
 func (ps Params) CheckNames(given Given) error {
-	for _, name := range slices.Concat(slices.Sorted(maps.Keys(given.Values)), slices.Sorted(maps.Keys(given.Sealed))) {
+	for _, name := range slices.Concat(check.SortedKeys(given.Values), check.SortedKeys(given.Sealed)) {
 		if _, declared := ps[name]; !declared {
 			return ps.unknown(name)
 		}
@@ -129,7 +128,7 @@ func (ps Params) unknown(name string) error {
 // Seal moves the values of secret parameters to Sealed. It returns the first error of seal.
 func (ps Params) Seal(values map[string]string, seal func(name, value string) ([]byte, error)) (Given, error) {
 	var all Values
-	for _, name := range slices.Sorted(maps.Keys(values)) {
+	for _, name := range check.SortedKeys(values) {
 		v := Value{Name: name, Text: values[name]}
 		if ps[name].Secret {
 			var err error

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -162,7 +161,7 @@ func ambiguousPathParams(j Job) (names []string) {
 		return nil
 	}
 	params := j.AllParams()
-	for _, name := range slices.Sorted(maps.Keys(params)) {
+	for _, name := range check.SortedKeys(params) {
 		p := params[name]
 		if p.Slash == SlashDefault && p.mayHaveSlash() && option.IsWithinPath(j.ExecutorConfig, name) {
 			names = append(names, name)

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"text/template/parse"
@@ -59,7 +58,7 @@ func (h Webhook) SecretNames() []string {
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	return check.SortedKeys(names)
 }
 
 // IsSecret reports whether the address refers to a secret; even its host may then be unknown.

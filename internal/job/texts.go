@@ -2,8 +2,6 @@ package job
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 )
@@ -22,7 +20,11 @@ func (t fieldText) name() string {
 
 // texts lists all texts of a job, in a fixed order.
 func (j Job) texts() []fieldText {
-	all := append(make([]fieldText, 0, 20), // the usual number
+	return j.appendTexts(make([]fieldText, 0, 20)) // the usual number, which stay on the caller's stack
+}
+
+func (j Job) appendTexts(all []fieldText) []fieldText {
+	all = append(all,
 		fieldText{"displayname", "", j.DisplayName},
 		fieldText{"description", "", j.Description},
 		fieldText{"owner", "", j.Owner},
@@ -60,7 +62,7 @@ func (j Job) texts() []fieldText {
 	all = appendPairs(all, "metadata", j.Metadata)
 	all = appendPairs(all, "labels", j.Labels)
 	all = appendPairs(all, "executor_config", j.ExecutorConfig)
-	for _, name := range slices.Sorted(maps.Keys(j.Processors)) {
+	for _, name := range check.SortedKeys(j.Processors) {
 		all = append(all, fieldText{"processors", "", name})
 		all = appendPairs(all, check.Key("processors", name), j.Processors[name])
 	}
@@ -69,7 +71,7 @@ func (j Job) texts() []fieldText {
 }
 
 func appendPairs(all []fieldText, field string, pairs map[string]string) []fieldText {
-	for _, key := range slices.Sorted(maps.Keys(pairs)) {
+	for _, key := range check.SortedKeys(pairs) {
 		all = append(all, fieldText{field, "", key}, fieldText{field, key, pairs[key]})
 	}
 	return all

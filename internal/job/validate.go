@@ -48,9 +48,9 @@ func (j Job) Validate(cfg ClusterConfig) error {
 func (j Job) Problems(cfg ClusterConfig) []error { return slices.Collect(j.problems(cfg)) }
 
 func (j Job) problems(cfg ClusterConfig) iter.Seq[error] {
-	cfg = cfg.WithDefaults()
-	j = j.WithDefaults(cfg)
 	return func(yield func(error) bool) {
+		cfg := cfg.WithDefaults()
+		j := j.WithDefaults(cfg)
 		for _, check := range jobChecks {
 			if err := check(j, cfg); err != nil && !yield(err) {
 				return

@@ -232,7 +232,7 @@ func FillAllowing(
 	if len(params) > 0 && parentSegments(filled["url"]) > parentSegments(config["url"]) {
 		return nil, check.Fieldf("url", "a parameter puts .. into its path")
 	}
-	for _, name := range slices.Sorted(maps.Keys(params)) {
+	for _, name := range check.SortedKeys(params) {
 		if strings.Contains(params[name], "/") &&
 			!slices.Contains(slashParams, name) &&
 			isInnerSegment(config["url"], name, values) {
@@ -286,7 +286,7 @@ func fillOptions(executor string, config map[string]string, values Lookup) (map[
 		config["pull"] = pull
 	}
 	filled := maps.Clone(config)
-	for _, name := range slices.Sorted(maps.Keys(config)) {
+	for _, name := range check.SortedKeys(config) {
 		kind := kindNamed(name)
 		if set != nil {
 			if o := set.option(name); o != nil {

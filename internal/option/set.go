@@ -132,7 +132,7 @@ func Problems(s *Set, values map[string]string) iter.Seq[error] {
 		values := s.current(values)
 		valid := true
 		misnamed := false
-		for _, name := range slices.Sorted(maps.Keys(values)) {
+		for _, name := range check.SortedKeys(values) {
 			if err := s.checkOne(name, values); err != nil {
 				misnamed = misnamed || s.option(name) == nil
 				valid = false
@@ -212,7 +212,7 @@ func (s *Set) unknown(name string) error {
 func EffectiveInDkron(s *Set, values map[string]string) (effective map[string]string, without []string) {
 	current := s.current(values)
 	effective = maps.Clone(current)
-	for _, name := range slices.Sorted(maps.Keys(current)) {
+	for _, name := range check.SortedKeys(current) {
 		if o := s.option(name); (o == nil && !s.Later) || (o != nil && o.Was != "" && o.check(current[name]) != nil) {
 			delete(effective, name)
 			without = append(without, name)

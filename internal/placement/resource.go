@@ -2,7 +2,6 @@ package placement
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,7 +67,7 @@ func CheckUses(uses map[string]int64) error {
 	if len(uses) > maxUses {
 		return check.Fieldf("uses", "%d entries: must be at most %d", len(uses), maxUses)
 	}
-	for _, name := range slices.Sorted(maps.Keys(uses)) {
+	for _, name := range check.SortedKeys(uses) {
 		if err := cmp.Or(check.Name("uses", name), checkAmount("uses."+name, uses[name], 1)); err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -115,7 +114,7 @@ func CheckTags(tags map[string]string, targets Targets) error {
 	if len(tags) > maxTags {
 		return check.Fieldf("tags", "%d entries: must be at most %d", len(tags), maxTags)
 	}
-	for _, key := range slices.Sorted(maps.Keys(tags)) {
+	for _, key := range check.SortedKeys(tags) {
 		_, n, err := splitTag(tags[key])
 		if err != nil {
 			return check.OfValue(check.Key("tags", key), err)
@@ -135,7 +134,7 @@ func CheckMemberTags(tags map[string]string) error {
 	if len(tags) > maxTags {
 		return check.Fieldf("members", "%d entries: must be at most %d", len(tags), maxTags)
 	}
-	for _, key := range slices.Sorted(maps.Keys(tags)) {
+	for _, key := range check.SortedKeys(tags) {
 		if _, n, err := splitTag(tags[key]); n > 0 || err != nil {
 			return check.Valuef(
 				check.Key("members", key),

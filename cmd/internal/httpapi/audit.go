@@ -146,7 +146,7 @@ func (c *call) logAuditIn(scope, when string, more ...slog.Attr) {
 	if own := c.who.Rights.Where(orrery.RolePing); scope == "" && len(own) == 1 && own[0] != orrery.AllScopes {
 		scope = own[0]
 	}
-	attrs := append([]slog.Attr{
+	attrs := append(make([]slog.Attr, 0, 10+len(more)),
 		slog.String("who", c.who.Name),
 		slog.String("from", cmp.Or(c.proxiedFrom(), c.r.RemoteAddr)),
 		slog.String("way", c.who.Way),
@@ -157,7 +157,8 @@ func (c *call) logAuditIn(scope, when string, more ...slog.Attr) {
 		slog.String("path", c.r.URL.Path),
 		slog.String("request_id", c.params.Key),
 		slog.String("when", when),
-	}, more...)
+	)
+	attrs = append(attrs, more...)
 	if c.who.Person != "" {
 		attrs = append(attrs, slog.String("person", c.who.Person))
 	}

@@ -100,7 +100,9 @@ func (i Info) member() actors.Member {
 func (g *Gossip) Members() []Info {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return slices.SortedFunc(maps.Values(g.members), func(a, b Info) int { return strings.Compare(a.Name, b.Name) })
+	all := slices.AppendSeq(make([]Info, 0, len(g.members)), maps.Values(g.members))
+	slices.SortFunc(all, func(a, b Info) int { return strings.Compare(a.Name, b.Name) })
+	return all
 }
 
 // Member returns one member.

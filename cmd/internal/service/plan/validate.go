@@ -139,14 +139,14 @@ func shortfall(members roster, job orrery.Job, cfg orrery.ClusterConfig) string 
 // error, unless it is built in.
 func checkExecutor(members roster, name string) (offered bool, err error) {
 	var known []string
-	for _, set := range orrery.ExecutorSets() {
-		known = append(known, set.Name)
-	}
 	for _, m := range members.alive {
 		if slices.Contains(m.Executors, name) {
 			return true, nil
 		}
 		known = append(known, m.Executors...)
+	}
+	for _, set := range orrery.ExecutorSets() {
+		known = append(known, set.Name)
 	}
 	if slices.Contains(known, name) {
 		return false, nil
