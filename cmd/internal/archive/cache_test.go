@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -40,7 +41,7 @@ func TestALookupUnpacksOneBlock(t *testing.T) {
 		x := &orrerypb.ExecutionRecord{Id: id, JobName: fmt.Sprint("job", id%50)}
 		rows = append(rows, &orrerypb.ArchiveRow{Number: id, Body: &orrerypb.ArchiveRow_Execution{Execution: x}})
 	}
-	entry, err := putFile(t.Context(), b, "file", rows, 0)
+	entry, err := putFile(t.Context(), b, "file", rows, pace.Pace{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -11,7 +12,7 @@ import (
 func WriteDay(ctx context.Context, b Bucket, folder string, files map[string][]*orrerypb.ArchiveRow) error {
 	index := map[string]fileEntry{}
 	for name, rows := range files {
-		data, entry, err := encodeFile(ctx, rows, 0)
+		data, entry, err := encodeFile(ctx, rows, pace.Pace{})
 		if err == nil {
 			err = b.Put(ctx, folder+name, bytes.NewReader(data))
 		}

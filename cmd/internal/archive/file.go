@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
 	"github.com/orrery-scheduler/orrery/internal/codec"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -65,7 +66,7 @@ func sortedByJob(rows []*orrerypb.ArchiveRow) []*orrerypb.ArchiveRow {
 }
 
 // encodeFile returns the content of a file and its entry in the index. Equal rows give equal bytes.
-func encodeFile(ctx context.Context, rows []*orrerypb.ArchiveRow, p pace) ([]byte, fileEntry, error) {
+func encodeFile(ctx context.Context, rows []*orrerypb.ArchiveRow, p pace.Pace) ([]byte, fileEntry, error) {
 	rows = sortedByJob(rows)
 	var file, text bytes.Buffer
 	var entry fileEntry
@@ -86,7 +87,7 @@ func encodeFile(ctx context.Context, rows []*orrerypb.ArchiveRow, p pace) ([]byt
 		}
 		entry.addBlock(rows[first:i+1], int64(file.Len()))
 		if i+1 < len(rows) {
-			p.pause(ctx, i+1-first, len(rows))
+			p.Pause(ctx)
 		}
 		first = i + 1
 	}

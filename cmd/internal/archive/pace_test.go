@@ -26,7 +26,7 @@ func TestAWritePausesOnlyWithTimeToSpare(t *testing.T) {
 		}{
 			{5, time.Hour, 40 * time.Millisecond},
 			{5, 0, 0},
-			{5, 20 * time.Millisecond, 8 * time.Millisecond},
+			{5, 20 * time.Millisecond, 10 * time.Millisecond},
 			{1, time.Hour, 0},
 		} {
 			file := actors.WriteArchive{

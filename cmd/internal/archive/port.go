@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -29,6 +30,9 @@ type Port struct {
 
 // Admit returns why a file of rows must not be written to an archive now, or nil.
 type Admit func(context.Context, *Guard, actors.WriteArchive) error
+
+// blockPause is a few times the work of encoding a block. It delays a full file by a second or two.
+const blockPause = 10 * time.Millisecond
 
 // NewPort returns a port that calls deliver with the result of each write.
 func NewPort(n network.Network, owner Owner, admit Admit, deliver func(actors.ArchiveWritten)) *Port {
@@ -76,13 +80,13 @@ func (p *Port) Write(w actors.WriteArchive) {
 		if former != nil {
 			<-former
 		}
-		pace := paceAfter(time.Since(p.idleSince))
+		spread := pace.New(blockPause, time.Since(p.idleSince)/2) // so a backlog is written at full speed
 		guard, err := p.Guard(w.Location)
 		if err == nil {
 			err = p.admit(ctx, guard, w)
 		}
 		if err == nil {
-			err = guard.Write(ctx, func(b Bucket) error { return writeRows(ctx, b, w.Name, w.Rows, pace) })
+			err = guard.Write(ctx, func(b Bucket) error { return writeRows(ctx, b, w.Name, w.Rows, spread) })
 		}
 		p.idleSince = time.Now()
 		answer := actors.ArchiveWritten{Ref: w.Ref}

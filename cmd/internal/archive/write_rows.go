@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -32,11 +33,11 @@ const (
 // repeated, and must be after an error. The storage need not allow overwriting. Calls for one archive should not
 // overlap, or the indexes need a repair, which later writes make.
 func WriteRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow) error {
-	return writeRows(ctx, b, name, rows, 0)
+	return writeRows(ctx, b, name, rows, pace.Pace{})
 }
 
 // writeRows is [WriteRows] at a pace.
-func writeRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow, p pace) error {
+func writeRows(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow, p pace.Pace) error {
 	folder, base := path.Split(name)
 	if startOf(folder).IsZero() || len(rows) == 0 {
 		return orrery.Invalidf("write %s: expected rows, and a name in a folder such as runs/2027/03/03/", name)
@@ -96,7 +97,7 @@ func extendDay(ctx context.Context, b Bucket, folder string, listed listing, add
 }
 
 // putFile stores rows, and returns the entry of the file that has them.
-func putFile(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow, p pace) (fileEntry, error) {
+func putFile(ctx context.Context, b Bucket, name string, rows []*orrerypb.ArchiveRow, p pace.Pace) (fileEntry, error) {
 	data, entry, err := encodeFile(ctx, rows, p)
 	if err != nil {
 		return entry, failure("write", name, err)

@@ -7,6 +7,7 @@
 package recording
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -365,7 +367,10 @@ const pieceSize = 256 << 10
 
 // Checkpoint starts a new part of the recording with the current state of all actors. The actors keep running; each
 // one pauses only while it is saved.
-func (r *Recorder) Checkpoint() error {
+func (r *Recorder) Checkpoint() error { return r.checkpoint(context.Background(), pace.Pace{}) }
+
+// checkpoint pauses between the pieces of the state, until ctx ends.
+func (r *Recorder) checkpoint(ctx context.Context, p pace.Pace) error {
 	r.checkpointMu.Lock()
 	defer r.checkpointMu.Unlock()
 	if err := r.hold(); err != nil {
@@ -386,7 +391,7 @@ func (r *Recorder) Checkpoint() error {
 	if err := r.nextPart(known); err != nil {
 		return err
 	}
-	if err := r.writeState(state); err != nil {
+	if err := r.writeState(ctx, state, p); err != nil {
 		return err
 	}
 	r.writeMu.Lock()
@@ -472,7 +477,7 @@ func (r *Recorder) saveActors() (known [][]byte, state *store.Snapshot, err erro
 }
 
 // writeState writes the pieces of a snapshot, each between two messages to the Store.
-func (r *Recorder) writeState(state *store.Snapshot) error {
+func (r *Recorder) writeState(ctx context.Context, state *store.Snapshot, p pace.Pace) error {
 	if state == nil {
 		return nil
 	}
@@ -487,6 +492,7 @@ func (r *Recorder) writeState(state *store.Snapshot) error {
 		if err != nil || last {
 			return err
 		}
+		p.Pause(ctx)
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
 )
 
 // Ring stores a member's most recent recordings in a directory, one file per part. It deletes the oldest files to
@@ -148,6 +150,9 @@ func (r *Ring) checkpointed() {
 // flushEvery bounds what is lost if the agent is killed. A panic in an actor loses nothing.
 const flushEvery = time.Second
 
+// piecePause follows each piece of a checkpoint, until the next flush is due. Followers take theirs at the same time.
+const piecePause = time.Millisecond
+
 // Keep flushes the recorder and takes checkpoints until ctx is done, and then flushes once more. Recording stops on a
 // disk error or if the ring is too small.
 func (r *Ring) Keep(ctx context.Context, recorder *Recorder) (err error) {
@@ -176,7 +181,7 @@ func (r *Ring) Keep(ctx context.Context, recorder *Recorder) (err error) {
 		if !r.full() && !recorder.buffer.dropping() {
 			continue
 		}
-		switch err := recorder.Checkpoint(); {
+		switch err := recorder.checkpoint(ctx, pace.New(piecePause, flushEvery)); {
 		case err == nil:
 			r.checkpointed()
 		case !errors.Is(err, ErrBusy):

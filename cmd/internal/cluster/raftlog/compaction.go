@@ -4,8 +4,11 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/pace"
 )
 
 // Raft takes a snapshot after a number of entries, regardless of sizes. Here one is due when the log has grown by half
@@ -139,5 +142,23 @@ func (l *Log) compact() error {
 	if err := l.raft.ReloadConfig(config); err != nil || !due {
 		return err
 	}
+	l.compacting.Store(true)
+	defer l.compacting.Store(false)
 	return l.do(l.ctx, func() error { return l.raft.Snapshot().Error() })
+}
+
+const (
+	// chunkPause is several times the work of a snapshot's chunk.
+	chunkPause = 4 * time.Millisecond
+
+	// snapshotSpare bounds the pauses of a snapshot: the Store keeps all that changes meanwhile, and a backup waits.
+	snapshotSpare = 3 * time.Second
+)
+
+// snapshotPace returns the pace of a snapshot that begins now.
+func (l *Log) snapshotPace() pace.Pace {
+	if !l.compacting.Load() {
+		return pace.Pace{}
+	}
+	return pace.New(chunkPause, snapshotSpare)
 }

@@ -130,6 +130,7 @@ type Log struct {
 	mustCatchUp    atomic.Bool  // the value of behindKey
 	withholdsState atomic.Bool  // see WithholdState
 	rebuilding     atomic.Bool  // no snapshots are taken
+	compacting     atomic.Bool  // a snapshot is taken that nobody waits for
 	recovering     atomic.Bool  // a peers file is being applied
 
 	delivering sync.Mutex // held by raft's calls of the state machine, and by Rebuild in their place

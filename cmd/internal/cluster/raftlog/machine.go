@@ -289,6 +289,7 @@ func (t *pendingSnapshot) Persist(sink raft.SnapshotSink) error {
 	if traced, ok := sink.(*tracedSink); ok {
 		traced.own = true
 	}
+	spread := t.l.snapshotPace()
 	for {
 		var p snapshotChunk
 		select {
@@ -305,6 +306,7 @@ func (t *pendingSnapshot) Persist(sink raft.SnapshotSink) error {
 			t.l.notifyWatch(SnapshotTaken, t.l.raft.CurrentTerm(), t.index)
 			return nil // raft closes the sink
 		}
+		spread.Pause(t.l.ctx)
 		t.l.mu.Lock()
 		t.requestNext()
 		t.l.mu.Unlock()
