@@ -26,6 +26,7 @@ var (
 	treeOpen   = peek.FieldOf((*orrerypb.TreeRecord)(nil), "open")
 	treeTables = peek.FieldOf((*orrerypb.TreeRecord)(nil), "tables")
 
+	recordVersion  = peek.FieldOf((*orrerypb.JobRecord)(nil), "version")
 	recordJob      = peek.FieldOf((*orrerypb.JobRecord)(nil), "job")
 	recordCreated  = peek.FieldOf((*orrerypb.JobRecord)(nil), "created_ns")
 	jobName        = peek.FieldOf((*orrerypb.Job)(nil), "name")

@@ -21,7 +21,7 @@ func (c *transaction) fire(command *orrerypb.Fire) *orrerypb.Answer {
 	if c.Meta.Paused && !c.Knob("ignore-pause") {
 		return apply.Outdated("the scheduler is paused: due times are not fired")
 	}
-	answer := apply.Outdated("no due time was decided: the jobs changed meanwhile")
+	changed := false
 	for _, item := range command.Items {
 		j := c.job(item.Uid)
 		if j == nil || !c.isCurrent(j, item) {
@@ -30,17 +30,20 @@ func (c *transaction) fire(command *orrerypb.Fire) *orrerypb.Answer {
 		if c.startBookings(j, item.Bookings) {
 			c.hold(j, "", 0) // its pause is over
 			c.saveJob(j)
-			answer = apply.Changed()
+			changed = true
 		}
 		if !decides(item.Decision) || !c.isCurrent(j, item) { // the bookings may have changed the job
 			continue
 		}
 		if checkDecision(j, item.Decision) == nil || c.Knob("fire-without-check") {
 			c.decide(j, item.Decision, item.Members)
-			answer = apply.Changed()
+			changed = true
 		}
 	}
-	return answer
+	if !changed {
+		return apply.Outdated("no due time was decided: the jobs changed meanwhile")
+	}
+	return apply.Changed()
 }
 
 // isCurrent reports whether an item was computed from the job's current state.
@@ -206,10 +209,11 @@ func (c *transaction) recordSkipped(j *job, d *orrerypb.Decision) {
 // unless changed.
 func (c *transaction) newExecution(j *job, cause orrery.CauseKind) *execution {
 	c.Meta.LastExecution++
-	x := &execution{def: j.def, ExecutionRecord: &orrerypb.ExecutionRecord{
+	x := &execution{def: j.def, ExecutionRecord: c.scratch.executions.take()}
+	*x.ExecutionRecord = orrerypb.ExecutionRecord{
 		Id: c.Meta.LastExecution, Uid: j.Uid, JobVersion: j.Version, JobName: j.Name,
 		Cause: uint32(cause), CreatedNs: c.At, CreatedTerm: c.s.term, Root: c.Meta.LastExecution, Scope: j.Scope,
-	}}
+	}
 	if c.Has(feature.Priority) && j.def != nil { // a deleted job may have none, and runs no more
 		x.Rank = rankOf(j.def.Job.Priority)
 	}

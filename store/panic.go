@@ -40,6 +40,8 @@ func (s *State) execute(commands []*orrerypb.Command) ([]*orrerypb.Answer, []*or
 // execute executes and saves commands. If one of them panics, the state is unchanged. With saveEach
 // it saves after each command, which shows which command's records cannot be saved.
 func (c *transaction) execute(commands []*orrerypb.Command, answers []*orrerypb.Answer, saveEach bool) (f *fault) {
+	c.scratch = &c.s.scratch
+	defer c.scratch.release()
 	at := 0
 	if c.s.kv.CanRollBack() { // a bare state cannot be rolled back
 		applied := c.s.applied
