@@ -1,6 +1,11 @@
 package actors
 
-import "time"
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/store"
+)
 
 // Each log entry costs every server a sync and several wake-ups, however little it holds. So due times that are close
 // together share one, and the more there are, the longer the Scheduler collects them.
@@ -38,4 +43,18 @@ func (s *Scheduler) countFireDue(items int) {
 func (s *Scheduler) nextFireAt() time.Duration {
 	every := fireEvery * time.Duration(s.dues.perSecond) / busyDues
 	return s.firedAt + min(max(every, fireEvery), maxFireEvery)
+}
+
+// inTurn cuts a decision after its first due time if the Scheduler is busy, and a call is late by several. A Fire has
+// members only for the first. The others would wait for an Assign, and all calls behind them too: a cluster that has
+// fallen behind would then slow down further. Missed due times, and those that cannot overlap, are decided together.
+func (s *Scheduler) inTurn(job *orrery.Job, d orrery.Decision) orrery.Decision {
+	if s.dues.perSecond < busyDues || len(d.Fires) < 2 || d.Fires[0].CatchUp || !d.Skipped.To.IsZero() {
+		return d
+	}
+	if store.Yields(job.Executor, job.Priority) && mayStart(job, 1) {
+		d.Next = d.Fires[1].Due
+		d.Fires = d.Fires[:1]
+	}
+	return d
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -27,6 +28,42 @@ func TestEntriesAreFurtherApartWhileMuchIsDue(t *testing.T) {
 		}
 		if waits != load.want {
 			t.Errorf("at %d a second it waits %v, want %v", load.perSecond, waits, load.want)
+		}
+	}
+}
+
+func TestABusySchedulerFiresLateCallsInTurn(t *testing.T) {
+	const late = 2 * time.Second
+	for name, c := range map[string]struct {
+		perSecond uint64
+		late      time.Duration
+		change    func(*orrery.Job)
+		fires     int
+	}{
+		"a call":          {2000, late, func(*orrery.Job) {}, 1},
+		"not busy":        {500, late, func(*orrery.Job) {}, 3},
+		"a command":       {2000, late, func(j *orrery.Job) { j.Executor = orrery.ExecutorShell }, 3},
+		"an urgent call":  {2000, late, func(j *orrery.Job) { j.Priority = 1 }, 3},
+		"without overlap": {2000, late, func(j *orrery.Job) { j.Overlap = orrery.OverlapSkip }, 3},
+		"after a misfire": {2000, time.Minute, func(j *orrery.Job) { j.Misfire = orrery.MisfireSkip }, 10},
+	} {
+		env := newTestScheduler()
+		for range 20 {
+			var jobs []store.DueJob
+			for uid := range c.perSecond / 10 {
+				jobs = append(jobs, dueJob(uid+2, "@every 10s", env.wall))
+			}
+			env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
+			env.give(Proposed{Ref: fires(env)[0].Ref, Fate: FateApplied})
+			env.pass(time.Second / 10)
+		}
+		job := dueJob(1, "@every 1s", env.wall.Add(-c.late))
+		job.Job.Executor = orrery.ExecutorHTTP
+		c.change(&job.Job)
+		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{job}})
+		d := fires(env)[0].Items[0].Item.Decision
+		if len(d.Fires) != c.fires || d.NextNs != d.Fires[c.fires-1].DueNs+int64(time.Second) {
+			t.Errorf("%s: want %d fires, and then the next second: %v", name, c.fires, d)
 		}
 	}
 }
