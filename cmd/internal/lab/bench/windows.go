@@ -5,6 +5,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 )
@@ -44,14 +45,14 @@ const afterInterrupt = time.Second
 
 // sampleLoad takes samples from now until the duration has passed or ctx is done, and reports progress.
 func (c *cluster) sampleLoad(ctx context.Context, t periodicLoad) (samples []sample, err error) {
-	leader := c.leaderURL(ctx)
+	leaderMemory := c.leaderMemory(ctx)
 	take := func(ctx context.Context) error {
 		s := sample{accepted: c.bench.receiver.accepted(), cpuUsage: c.cpuUsage()}
-		m, err := c.metrics(ctx, leader)
+		memory, err := leaderMemory(ctx)
 		if err != nil {
 			return err
 		}
-		s.memory = m["process_resident_memory_bytes"]
+		s.memory = memory
 		samples = append(samples, s)
 		c.sayProgress(t, samples[0].at, s)
 		return nil
@@ -70,6 +71,31 @@ func (c *cluster) sampleLoad(ctx context.Context, t periodicLoad) (samples []sam
 		_ = take(last) // the earlier samples suffice
 	}
 	return samples, err
+}
+
+// leaderMemory returns a function that reads the resident bytes of the current leader. It asks the kernel if it can:
+// to parse the metrics of thousands of jobs would delay their calls.
+func (c *cluster) leaderMemory(ctx context.Context) func(context.Context) (float64, error) {
+	if c.live != nil {
+		if m := c.live.Leader(ctx); m != nil {
+			return func(context.Context) (float64, error) { return residentBytes(m.PID()) }
+		}
+	}
+	url := c.leaderURL(ctx)
+	return func(ctx context.Context) (float64, error) {
+		m, err := c.metrics(ctx, url)
+		return m["process_resident_memory_bytes"], err
+	}
+}
+
+func residentBytes(pid int) (float64, error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
+	if err != nil {
+		return 0, fmt.Errorf("the leader has ended: %w", err)
+	}
+	var size, resident int
+	_, err = fmt.Sscan(string(text), &size, &resident)
+	return float64(resident * os.Getpagesize()), err
 }
 
 // sayProgress reports only on recent calls, so its cost does not grow.
