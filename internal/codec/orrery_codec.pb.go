@@ -7,6 +7,7 @@ import (
 	orrerypb "github.com/orrery-scheduler/orrery/proto/orrerypb"
 	protowire "google.golang.org/protobuf/encoding/protowire"
 	proto "google.golang.org/protobuf/proto"
+	slices "slices"
 )
 
 var unknownEntry = field.UnknownOf[orrerypb.Entry]()
@@ -1835,7 +1836,9 @@ func mergeAnswer(m *orrerypb.Answer, b []byte, depth int) bool {
 		case 96:
 			m.NoRoom = r.Varint() != 0
 		case 106:
-			packed := field.NewReader(r.Bytes())
+			list := r.Bytes()
+			m.Tokens = slices.Grow(m.Tokens, min(len(list), 64))
+			packed := field.NewReader(list)
 			for packed.More() {
 				m.Tokens = append(m.Tokens, uint64(packed.Varint()))
 			}
@@ -2431,7 +2434,9 @@ func mergeDecision(m *orrerypb.Decision, b []byte, depth int) bool {
 		case 58:
 			m.SkippedPause = r.Text()
 		case 2562:
-			packed := field.NewReader(r.Bytes())
+			list := r.Bytes()
+			m.SkippedDates = slices.Grow(m.SkippedDates, min(len(list), 64))
+			packed := field.NewReader(list)
 			for packed.More() {
 				m.SkippedDates = append(m.SkippedDates, int32(packed.Varint()))
 			}
@@ -5372,7 +5377,9 @@ func mergeJobRecord(m *orrerypb.JobRecord, b []byte, depth int) bool {
 			}
 			r.Require(mergeAuthor(m.Author, r.Bytes(), depth-1))
 		case 82:
-			packed := field.NewReader(r.Bytes())
+			list := r.Bytes()
+			m.TriggersSinceNs = slices.Grow(m.TriggersSinceNs, min(len(list), 64))
+			packed := field.NewReader(list)
 			for packed.More() {
 				m.TriggersSinceNs = append(m.TriggersSinceNs, int64(packed.Varint()))
 			}
@@ -6093,7 +6100,9 @@ func mergeJobState(m *orrerypb.JobState, b []byte, depth int) bool {
 		case 288:
 			m.Revision = uint64(r.Varint())
 		case 314:
-			packed := field.NewReader(r.Bytes())
+			list := r.Bytes()
+			m.Ends = slices.Grow(m.Ends, min(len(list), 64))
+			packed := field.NewReader(list)
 			for packed.More() {
 				m.Ends = append(m.Ends, uint32(packed.Varint()))
 			}
@@ -6151,7 +6160,9 @@ func mergeJobState(m *orrerypb.JobState, b []byte, depth int) bool {
 		case 664:
 			m.Held = uint64(r.Varint())
 		case 674:
-			packed := field.NewReader(r.Bytes())
+			list := r.Bytes()
+			m.RecentMs = slices.Grow(m.RecentMs, min(len(list), 64))
+			packed := field.NewReader(list)
 			for packed.More() {
 				m.RecentMs = append(m.RecentMs, uint32(packed.Varint()))
 			}
@@ -10589,7 +10600,9 @@ func mergeHeartbeat(m *orrerypb.Heartbeat, b []byte, depth int) bool {
 		case 640:
 			m.AcceptsOffers = r.Varint() != 0
 		case 650:
-			packed := field.NewReader(r.Bytes())
+			list := r.Bytes()
+			m.Lineage = slices.Grow(m.Lineage, min(len(list), 64))
+			packed := field.NewReader(list)
 			for packed.More() {
 				m.Lineage = append(m.Lineage, uint64(packed.Varint()))
 			}

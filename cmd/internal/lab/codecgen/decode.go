@@ -19,6 +19,9 @@ func (f *file) writeMerge(m *protogen.Message) {
 	f.line("return r.Done() }\n")
 }
 
+// packedRoom bounds the elements that are allocated ahead for a packed list, whose bytes only limit their number.
+const packedRoom = 64
+
 func (f *file) mergeField(field *protogen.Field, target string) {
 	switch {
 	case field.Desc.IsMap():
@@ -32,7 +35,9 @@ func (f *file) mergeField(field *protogen.Field, target string) {
 		f.line("if %s == nil { %[1]s = map[string]%s{} }", target, f.goType(value))
 		f.line("%s[k] = v", target)
 	case field.Desc.IsPacked():
-		f.line("packed := %s(r.Bytes())", fieldPackage.Ident("NewReader"))
+		f.line("list := r.Bytes()")
+		f.line("%s = %s(%[1]s, min(len(list), %[3]d))", target, protogen.GoImportPath("slices").Ident("Grow"), packedRoom)
+		f.line("packed := %s(list)", fieldPackage.Ident("NewReader"))
 		f.line("for packed.More() { %s = append(%[1]s, %s) }", target, f.scalar(field, "packed"))
 		f.line("r.Require(packed.Done())")
 	case field.Desc.IsList():
