@@ -77,7 +77,7 @@ func benchCommand() *cobra.Command {
 		"call",
 		string(bench.HTTPGet),
 		"what the jobs send: http-get, https-post (JSON over HTTP/1.1, with a verified certificate), "+
-			"keep-alive-post (the same with Connection: keep-alive) or h2-post (JSON over HTTP/2)",
+			"keep-alive-post (the same with keepAlive) or h2-post (JSON over HTTP/2)",
 	)
 	f.BoolVar(&o.Keep, "keep", false, "keep the clusters' data")
 	f.StringVar(

@@ -137,6 +137,12 @@ var executorSets = []*Set{
 				About:   "follow a 301 or 302 response to a POST with a GET, as browsers do; otherwise the redirect is the final response",
 			},
 			{
+				Name:    "keepAlive",
+				Kind:    KindSwitch,
+				Default: "false",
+				About:   "let a POST reuse a connection of HTTP/1.1; it then fails if the server is just closing that, as in a reload",
+			},
+			{
 				Name:  "expectBody",
 				Kind:  KindRegexp,
 				About: "regular expression that the response must match to count as a success",

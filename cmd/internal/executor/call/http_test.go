@@ -82,6 +82,26 @@ func TestASessionIsResumedOnlyWithTheSameOptionsFilesAndScope(t *testing.T) {
 	}
 }
 
+func TestOnlyKeepAliveLetsAPostReuseAConnection(t *testing.T) {
+	for keepAlive, want := range map[string]bool{"": false, "true": true} {
+		from := make(chan string, 20) // so many calls that no stall of the machine lets all connections expire
+		s := httptest.NewTLSServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			id, _ := r.TLS.ExportKeyingMaterial("connection", nil, 16)
+			from <- string(id)
+		}))
+		planner, run := Executors()[orrery.ExecutorHTTP], postTo(t, s)
+		run.ExecutorConfig["keepAlive"] = keepAlive
+		connections := map[string]bool{}
+		for range cap(from) {
+			mustSucceed(t, planner, run)
+			connections[<-from] = true
+		}
+		if reused := len(connections) < cap(from); reused != want {
+			t.Errorf("keepAlive %q: %d connections for %d calls", keepAlive, len(connections), cap(from))
+		}
+	}
+}
+
 // BenchmarkHTTPS includes the receiver.
 func BenchmarkHTTPS(b *testing.B) {
 	for _, c := range []struct {
@@ -92,7 +112,7 @@ func BenchmarkHTTPS(b *testing.B) {
 		{name: "GET", options: map[string]string{"method": "GET", "body": "", "headers": ""}},
 		{name: "POST"},
 		{name: "POST-HTTP2", http2: true},
-		{name: "POST-keep-alive", options: map[string]string{"headers": "Connection: keep-alive"}},
+		{name: "POST-keep-alive", options: map[string]string{"keepAlive": "true"}},
 		{name: "POST-expectBody", options: map[string]string{"expectBody": `"state": *"(ok|done)"`}},
 	} {
 		b.Run(c.name, func(b *testing.B) {

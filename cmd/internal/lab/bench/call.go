@@ -30,16 +30,16 @@ func (c Call) options(url string) map[string]string {
 	if !c.Secure() {
 		return map[string]string{"method": "GET", "url": url}
 	}
-	headers := `["Content-Type: application/json"]`
-	if c == KeepAlivePost {
-		headers = `["Content-Type: application/json", "Connection: keep-alive"]`
-	}
-	return map[string]string{
+	options := map[string]string{
 		"method":  "POST",
 		"url":     url,
-		"headers": headers,
+		"headers": `["Content-Type: application/json"]`,
 		"body":    postBody,
 	}
+	if c == KeepAlivePost {
+		options["keepAlive"] = "true"
+	}
+	return options
 }
 
 // request returns the same call for a bare loop. The URL must be valid.

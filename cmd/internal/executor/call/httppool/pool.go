@@ -41,8 +41,8 @@ type target struct {
 
 func (t target) address() string { return net.JoinHostPort(t.host, t.port) }
 
-// sharing says when a request shares its connection. It is no part of the target, since the forecast of a burst has no
-// headers.
+// sharing says when a request shares its connection. It is not part of the target, since the forecast of a burst lacks
+// it.
 type sharing int
 
 const (
@@ -51,11 +51,11 @@ const (
 	always
 )
 
-func sharingOf(r *http.Request) sharing {
-	switch wishes := r.Header["Connection"]; {
-	case httpguts.HeaderValuesContainsToken(wishes, "close"):
+func sharingOf(r *http.Request, keepAlive bool) sharing {
+	switch {
+	case httpguts.HeaderValuesContainsToken(r.Header["Connection"], "close"):
 		return never
-	case IsSafe(r.Method) || httpguts.HeaderValuesContainsToken(wishes, "keep-alive"):
+	case IsSafe(r.Method) || keepAlive:
 		return always
 	}
 	return overHTTP2

@@ -19,21 +19,24 @@ import (
 func TestWhenAPostReusesAConnection(t *testing.T) {
 	for _, c := range []struct {
 		protocol, connection string
+		keepAlive            bool
 		idle                 time.Duration
 		opened               int32
 	}{
-		{"HTTP/1", "", 0, 1},
-		{"HTTP/1", "Close", 0, 1},
-		{"HTTP/1", "Keep-Alive", unsafeIdle - 1, 0},
-		{"HTTP/1", "Keep-Alive", unsafeIdle, 1},
-		{"HTTP/2", "", unsafeIdle - 1, 0},
-		{"HTTP/2", "", unsafeIdle, 1},
-		{"HTTP/2", "Close", 0, 1},
-		{"HTTP/2", "Keep-Alive", 0, 0},
+		{"HTTP/1", "", false, 0, 1},
+		{"HTTP/1", "Close", true, 0, 1},
+		{"HTTP/1", "", true, unsafeIdle - 1, 0},
+		{"HTTP/1", "", true, unsafeIdle, 1},
+		{"HTTP/2", "", false, unsafeIdle - 1, 0},
+		{"HTTP/2", "", false, unsafeIdle, 1},
+		{"HTTP/2", "Close", true, 0, 1},
+		{"HTTP/2", "Keep-Alive", false, 0, 0},
+		{"HTTP/1", "Keep-Alive", false, 0, 1}, // as copied from a browser
 	} {
 		s := newReceiver(t, protocols[c.protocol], withKeepAlive)
 		s.call() // of another job
 		s.connection = c.connection
+		s.keepAlive = c.keepAlive
 		s.call()
 		s.pass(c.idle)
 		if got := s.call(); got.opened != c.opened || got.body != "b" {
@@ -124,7 +127,7 @@ func TestSlowPostsOverHTTP2WaitForOneDial(t *testing.T) {
 func TestABurstWithKeepAliveUsesItsConnections(t *testing.T) {
 	for protocol, option := range protocols {
 		s := newReceiver(t, option)
-		s.pool.Prepare(s.post("/", ""), 2, time.Now().Add(time.Hour)) // a forecast has no headers
+		s.pool.Prepare(s.post("/", ""), 2, time.Now().Add(time.Hour))
 		withKeepAlive(s)
 		for range 4 {
 			if got := s.call(); got.opened != 0 {
@@ -209,7 +212,7 @@ func TestABurstOverHTTP2SharesOneConnection(t *testing.T) {
 	s := newReceiver(t, withHTTP2)
 	s.pool.Prepare(s.post("/", ""), 40, time.Now().Add(time.Hour))
 	for range 40 {
-		response, _, err := s.pool.Send(s.post("/", "b"))
+		response, _, err := s.pool.Send(s.post("/", "b"), false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -249,7 +252,7 @@ func TestTheProxyAndTheDialerGetTheEncodedHostWithItsPort(t *testing.T) {
 			dialed = address
 			return nil, net.ErrClosed
 		}
-		_, _, _ = p.Send(&http.Request{URL: &url.URL{Scheme: "http", Host: host}})
+		_, _, _ = p.Send(&http.Request{URL: &url.URL{Scheme: "http", Host: host}}, false)
 		if asked != want || dialed != want {
 			t.Errorf("%s and %s, want %s", asked, dialed, want)
 		}

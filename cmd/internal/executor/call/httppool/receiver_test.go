@@ -24,6 +24,7 @@ type receiver struct {
 	pool *Pool
 
 	connection string // that header of its posts
+	keepAlive  bool
 
 	passed                  atomic.Int64
 	opened, closed, arrived atomic.Int32
@@ -63,7 +64,7 @@ func newReceiver(t *testing.T, options ...func(*receiver)) *receiver {
 func withHTTP1(*receiver)   {}
 func withHTTP2(s *receiver) { s.EnableHTTP2 = true }
 
-func withKeepAlive(s *receiver) { s.connection = "keep-alive" }
+func withKeepAlive(s *receiver) { s.keepAlive = true }
 
 var protocols = map[string]func(*receiver){"HTTP/1": withHTTP1, "HTTP/2": withHTTP2}
 
@@ -117,7 +118,7 @@ type result struct {
 
 func (s *receiver) send(r *http.Request) result {
 	opened, arrived := s.opened.Load(), s.arrived.Load()
-	response, repeat, err := s.pool.Send(r)
+	response, repeat, err := s.pool.Send(r, s.keepAlive)
 	got := result{opened: s.opened.Load() - opened, arrived: s.arrived.Load() - arrived, repeat: repeat, err: err}
 	if err == nil {
 		defer response.Body.Close()

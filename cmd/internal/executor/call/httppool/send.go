@@ -28,9 +28,9 @@ const (
 var ErrLost = errors.New("the server closed a reused connection without a response, and may have carried out the call")
 
 // Send is like [http.RoundTripper]. It reports a repeat also with an error. A body without GetBody has one try. With
-// the header "Connection: close" a request shares no connection, and with "Connection: keep-alive" an unsafe one also
+// the header "Connection: close" a request shares no connection, and with keepAlive an unsafe one also
 // shares over HTTP/1. The response's body must be closed.
-func (p *Pool) Send(r *http.Request) (*http.Response, Repeat, error) {
+func (p *Pool) Send(r *http.Request, keepAlive bool) (*http.Response, Repeat, error) {
 	switch { // a redirect can lead anywhere
 	case r.URL.Scheme != "http" && r.URL.Scheme != "https":
 		return nil, NotRepeated, fmt.Errorf("unsupported protocol scheme %q", r.URL.Scheme)
@@ -38,7 +38,7 @@ func (p *Pool) Send(r *http.Request) (*http.Response, Repeat, error) {
 		return nil, NotRepeated, errors.New("the URL has no host")
 	}
 	s := p.serverOf(r)
-	u, err := s.acquire(r.Context(), sharingOf(r))
+	u, err := s.acquire(r.Context(), sharingOf(r, keepAlive))
 	if err != nil {
 		return nil, NotRepeated, err
 	}
@@ -120,7 +120,7 @@ func (s *server) send(r *http.Request, u use) try {
 		WroteHeaders:         func() { p.written.Store(true) },
 		GotFirstResponseByte: func() { p.answered.Store(true) },
 	}))
-	r.Close = u.last && sharingOf(r) != always // or else it could contradict the header
+	r.Close = u.last
 	response, err := u.RoundTrip(r)
 	if err == nil {
 		if u.multiplexed || !r.Close { // or else net/http closes the connection
@@ -161,7 +161,7 @@ func (s *server) diagnose(err error, u use, written bool) try {
 	case u.reused && u.multiplexed:
 		return try{err: fmt.Errorf(`%w; with the header "Connection: close", each call connects anew`, ErrLost)}
 	case u.reused:
-		return try{err: fmt.Errorf(`%w; without the header "Connection: keep-alive", each call connects anew`, ErrLost)}
+		return try{err: fmt.Errorf("%w; without keepAlive, each call has its own connection", ErrLost)}
 	}
 	return try{err: err}
 }
