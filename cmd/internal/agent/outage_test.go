@@ -256,3 +256,16 @@ func TestTheCureOfATimedOutPostSaysThatItMayHaveTakenEffect(t *testing.T) {
 		t.Errorf("a GET is safe to repeat: %s", text)
 	}
 }
+
+func TestTheCureOfAnUnansweredPostSaysThatItMayHaveTakenEffect(t *testing.T) {
+	t.Parallel()
+	s := startGuarded(t, guarded(t, devConfig(t)))[0]
+	dying := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer dying.Close()
+	s.must("POST", "/v1/jobs", map[string]any{
+		"name": "bill", "schedule": "@manually", "executor": "http",
+		"executor_config": map[string]string{"url": dying.URL, "method": "POST"},
+	})
+	s.must("POST", "/v1/jobs/bill/run", nil)
+	s.gets("/v1/attention?job=bill", "may have taken effect")
+}

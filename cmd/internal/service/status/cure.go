@@ -116,7 +116,7 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return "its member went silent, and may have done the work; only if it has not, retry"
 	case slices.ContainsFunc(x.GetSlots(), lostWithItsWorker):
 		return "its worker was deleted, and may have done the work or still run it; only if it has not, retry"
-	case orrery.Reason(x.GetReason()) != orrery.ReasonTimeout:
+	case callCautions[orrery.Reason(x.GetReason())] == "":
 		return ""
 	}
 	if k.Culprit != k.Job {
@@ -124,10 +124,22 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		job = gateway.DefinitionOf(view)
 	}
 	if callsWithEffect(job) {
-		return "the call has timed out, but may have taken effect; only if it has not, retry"
+		return callCautions[orrery.Reason(x.GetReason())] + "; only if it has not, retry"
 	}
 	return ""
 }
+
+// callCautions has the ends of a call after which its server may have acted on it.
+var callCautions = map[orrery.Reason]string{
+	orrery.ReasonTimeout:   "the call has timed out, but may have taken effect",
+	orrery.ReasonExit:      "if the call has reached its server, it may have taken effect",
+	orrery.ReasonRestarted: callAborted,
+	orrery.ReasonShutdown:  callAborted,
+	orrery.ReasonCutOff:    callAborted,
+	orrery.ReasonDeadline:  callAborted,
+}
+
+const callAborted = "the call was aborted, but may have taken effect"
 
 // cautionForBookings returns what to consider before several failed bookings are retried together, or "". It examines a
 // page of the oldest.
