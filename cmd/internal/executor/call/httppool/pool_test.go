@@ -137,6 +137,18 @@ func TestABurstWithKeepAliveUsesItsConnections(t *testing.T) {
 	}
 }
 
+func TestARefusedPostIsNotCalledUnanswered(t *testing.T) {
+	s := newReceiver(t, withFrames(func(_ net.Conn, f *http2.Framer, stream uint32) {
+		_ = f.WriteRSTStream(stream, http2.ErrCodeRefusedStream)
+	}))
+	s.call()
+	r := s.post("/", "b")
+	r.GetBody = nil // so this is its last try
+	if got := s.send(r); got.err != errRefused {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestOnlyAPostThatHTTP2HasRefusedIsSentAgain(t *testing.T) {
 	reset := func(code http2.ErrCode) func(net.Conn, *http2.Framer, uint32) {
 		return func(_ net.Conn, f *http2.Framer, stream uint32) { _ = f.WriteRSTStream(stream, code) }

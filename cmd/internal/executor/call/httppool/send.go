@@ -27,6 +27,8 @@ const (
 // ErrLost means that a shared connection ended under an unsafe request.
 var ErrLost = errors.New("the server closed a reused connection without a response, and may have carried out the call")
 
+var errRefused = errors.New("the server refused the call, and has not begun it")
+
 // Send is like [http.RoundTripper]. It reports a repeat also with an error. A body without GetBody has one try. With
 // the header "Connection: close" a request shares no connection, and with keepAlive an unsafe one also
 // shares over HTTP/1. The response's body must be closed.
@@ -65,6 +67,8 @@ func hasBody(r *http.Request) bool { return r.Body != nil && r.Body != http.NoBo
 func (s *server) repeat(r *http.Request, why Repeat) (*http.Response, Repeat, error) {
 	second := s.sendAlone(r)
 	switch {
+	case second.fate == refused && why == Unanswered: // the first may have arrived
+		return nil, why, resend.ErrNoResponse
 	case second.fate != unsent:
 		return second.response, why, second.err
 	case why == Unanswered: // the second error alone would suggest that nothing has arrived
@@ -149,7 +153,7 @@ func (s *server) diagnose(err error, u use, written bool) try {
 	case !written:
 		return try{fate: unsent, err: err}
 	case reset.Code == http2.ErrCodeRefusedStream || err.Error() == goAwayPhrase: // RFC 9113, section 8.7
-		return try{fate: refused, err: resend.ErrNoResponse}
+		return try{fate: refused, err: errRefused}
 	case reset.Code == http2.ErrCodeProtocol && s.safe:
 		return try{fate: unanswered, err: resend.ErrNoResponse}
 	case reset.Code == http2.ErrCodeProtocol:
@@ -159,7 +163,7 @@ func (s *server) diagnose(err error, u use, written bool) try {
 	case u.waited && s.safe:
 		return try{fate: unanswered, err: err}
 	case u.reused && u.multiplexed:
-		return try{err: fmt.Errorf(`%w; with the header "Connection: close", each call connects anew`, ErrLost)}
+		return try{err: fmt.Errorf(`%w; with the header "Connection: close", each call has its own connection`, ErrLost)}
 	case u.reused:
 		return try{err: fmt.Errorf("%w; without keepAlive, each call has its own connection", ErrLost)}
 	}
