@@ -45,6 +45,10 @@ func (b *Bench) load(ctx context.Context, r *Result, t periodicLoad) error {
 		return c.underLoad(ctx, r, &t, func() error {
 			row, err := c.measureLoad(ctx, t)
 			r.Rows = append(r.Rows, row)
+			if due := row.value("due"); due > 0 && row.value("missed") == due {
+				r.note("%v: no call has arrived, so the delays mean nothing. "+
+					"Is the scheduler paused, or can the members not reach --sink?", t)
+			}
 			return err
 		})
 	})

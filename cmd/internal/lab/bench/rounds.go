@@ -53,7 +53,7 @@ type series struct {
 // beside returns the medians, with those of the other program if it has any.
 func (s *series) beside(other *series) Result {
 	r := s.medians()
-	r.note("rounds: %d; each figure is their median, but for %s their worst",
+	r.note("rounds: %d; figures are medians, except these, which are of the worst round: %s",
 		len(s.results), strings.Join(failures, ", "))
 	if len(other.results) == 0 {
 		return r

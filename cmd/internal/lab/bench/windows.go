@@ -119,6 +119,7 @@ type measuredLoad struct {
 func (m measuredLoad) row(v tally) Row {
 	first, last := m.samples[0], m.samples[len(m.samples)-1]
 	executed := float64(m.arrivals.between(first.at, last.at)) / last.at.Sub(first.at).Seconds()
+	executed = min(executed, float64(v.due)/last.at.Sub(first.at).Seconds()) // any more were left from the warmup
 	row := Row{At: m.String(), Summary: []Row{{At: "whole", Figures: m.figures(first, last, v)}}}
 	row.Figures = slices.Concat([]Figure{perSecond("executed", executed)}, v.delays(), []Figure{
 		count("doubled", m.sink.doubled()),
