@@ -424,6 +424,9 @@ func OptionValue(name string, value any) (string, error) { return option.TextOf(
 // ExecutorDocker runs a container with Docker or Podman. See [option.ExecutorDocker].
 const ExecutorDocker = option.ExecutorDocker
 
+// ExecutorKubernetes runs each attempt as a pod. See [option.ExecutorKubernetes].
+const ExecutorKubernetes = option.ExecutorKubernetes
+
 // ExecutorElsewhere is the executor of a job that something else runs, such as the cron of another machine. See
 // [option.ExecutorElsewhere].
 const ExecutorElsewhere = option.ExecutorElsewhere

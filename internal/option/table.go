@@ -166,6 +166,7 @@ var executorSets = []*Set{
 		}, tlsOptions("tlsNoVerifyPeer")),
 	},
 	dockerSet,
+	kubernetesSet,
 	grpcSet,
 	{Name: ExecutorNATS, Call: true, About: "sends a message to a NATS subject", Options: slices.Concat([]Option{
 		{
