@@ -69,6 +69,12 @@ func (t *Transport) Send(r *http.Request) (response *http.Response, repeated boo
 	return second.response, true, second.err
 }
 
+// SendOnce is like [Transport.Send], but never repeats a request that was written.
+func (t *Transport) SendOnce(r *http.Request) (*http.Response, error) {
+	only := send(t.Pool, r)
+	return only.response, only.err
+}
+
 // try is one use of net/http, in which a request is written once at most.
 type try struct {
 	written atomic.Bool // its headers are complete, if only in a buffer: a server may act on it
