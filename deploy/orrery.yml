@@ -216,6 +216,12 @@
 # socket of Docker or Podman, such as unix:///run/docker.sock; enables the executor docker, and with it root access for everyone who can write jobs
 #docker: ""
 
+# namespace for the pods of jobs; enables the executor kubernetes, and with it that namespace's accounts and secrets for everyone who can write jobs
+#kubernetes-namespace: ""
+
+# kubeconfig file whose current context starts those pods (default: the service account of this member's pod)
+#kubeconfig: ""
+
 # user that jobs run as, user or user:group; jobs may select further users, comma-separated, with su; the agent must be allowed to switch to them
 #run-as: ""
 

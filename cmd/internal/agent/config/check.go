@@ -46,6 +46,7 @@ func (c Config) check(p *checks) Problems {
 		c.checkAudit(p)
 	}
 	c.checkWork(p)
+	c.checkKubernetes(p)
 	c.checkTelemetry(p)
 	p.oneOf("compat", c.Compat, "", "none", "dkron")
 	c.checkDkron(p)

@@ -103,6 +103,9 @@ type Config struct {
 	DisableSu    bool              `koanf:"disable-su"`
 	Docker       string            `koanf:"docker"` // socket of Docker or Podman; "": no containers
 
+	KubernetesNamespace string `koanf:"kubernetes-namespace"` // "": no pods
+	Kubeconfig          string `koanf:"kubeconfig"`           // an absolute path; "": the pod's service account
+
 	// Default user or user:group of jobs, then those that jobs may choose, comma-separated; "": the agent's.
 	RunAs string `koanf:"run-as"`
 

@@ -111,7 +111,7 @@ var remoteKeys = []string{
 	"connect", "connect-token", "connect-token-file", "connect-ca-file", "connect-ephemeral", "connect-bandwidth",
 	"connect-proxy", "connect-proxy-password-file",
 	"node-name", "datacenter", "region", "data-dir", "tags",
-	"slots", "resources", "disable-shell", "disable-su", "docker",
+	"slots", "resources", "disable-shell", "disable-su", "docker", "kubernetes-namespace", "kubeconfig",
 	"run-as", "job-env", "plugin-dir", "stop", "stop-timeout",
 	"spool-max-bytes", "spool-max-age", "spool-send-every", "spool-pack-every", "recording", "log-level", "log-format",
 	"statsd-addr", "dog-statsd-addr", "dog-statsd-tags", "otel-endpoint",

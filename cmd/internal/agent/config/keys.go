@@ -280,6 +280,15 @@ var keys = []key{
 	{name: "disable-shell", kind: kindBool, help: "do not run shell jobs"},
 	{name: "disable-su", kind: kindBool, help: "refuse shell jobs that run as another user"},
 	{name: "docker", help: "socket of Docker or Podman, such as unix:///run/docker.sock; enables the executor docker, and with it root access for everyone who can write jobs"},
+	{
+		name: "kubernetes-namespace",
+		help: "namespace for the pods of jobs; enables the executor kubernetes, " +
+			"and with it that namespace's accounts and secrets for everyone who can write jobs",
+	},
+	{
+		name: "kubeconfig",
+		help: "kubeconfig file whose current context starts those pods (default: the service account of this member's pod)",
+	},
 	{name: "run-as", help: "user that jobs run as, user or user:group; jobs may select further users, comma-separated, with su; the agent must be allowed to switch to them"},
 	{name: "job-env", kind: kindList, help: "environment variable that jobs inherit from the agent, besides PATH, HOME, LANG, TZ and the like; NAME* matches a prefix; repeatable"},
 	{

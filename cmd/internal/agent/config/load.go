@@ -265,6 +265,7 @@ func (l *loader) finish() Config {
 		cfg.PluginDirs = append(cfg.PluginDirs, l.plugins)
 	}
 	l.readSecret(&cfg)
+	l.resolveKubeconfig(&cfg)
 	l.ownTags(&cfg)
 	if l.dkron && !cfg.Server && cfg.BootstrapExpect > 0 {
 		l.notice("bootstrap-expect is ignored: this member is not a server")
