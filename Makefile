@@ -37,6 +37,24 @@ test-alone: ## run the tests named *_alone, which measure time or need idle proc
 test-sandbox: ## run the sandbox's tests named *_long, which only compute
 	LONG=1 $(GOTEST) -count=1 -timeout 1h $(call named,_long,_alone) $(sandbox_packages)
 
+KUBE_APISERVER ?= $(CURDIR)/out/kube-apiserver
+apiserver_module = cmd/internal/lab/kubetest/testdata/apiserver
+
+.PHONY: test-kubernetes
+test-kubernetes: kube-apiserver ## run the tests named *_kubernetes against Kubernetes' API server; needs etcd
+	LONG=1 KUBE_APISERVER=$(KUBE_APISERVER) $(GOTEST) -count=1 -timeout 20m $(call named,_kubernetes,_(long|alone)) $(call packages_with,^func Test.*_kubernetes\b)
+
+.PHONY: kubelab
+kubelab: kube-apiserver ## keep the Kubernetes of those tests running, to try things by hand
+	KUBE_APISERVER=$(KUBE_APISERVER) go run ./cmd/internal/lab/kubetest/kubelab
+
+.PHONY: kube-apiserver
+kube-apiserver: $(KUBE_APISERVER)
+
+# Optimizing it would take longer than the tests. It appears whole or not at all, since two lanes of CI may build it.
+$(CURDIR)/out/kube-apiserver: $(wildcard $(apiserver_module)/*)
+	CGO_ENABLED=0 go build -C $(apiserver_module) -buildvcs=false -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o $@.$$$$ . && mv $@.$$$$ $@
+
 .PHONY: test-seeds
 test-seeds: ## run the random tests with a new seed, or with SEED=N
 	RAPID_SEED=$(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom))) go test -count=1 $(call packages_with,internal/fixedseed"$$)

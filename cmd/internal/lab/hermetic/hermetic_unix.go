@@ -26,11 +26,12 @@ const heapGrowth = 400
 // kept matches the variables of the caller that tests inherit.
 var kept = regexp.MustCompile(`^(` + strings.Join([]string{
 	`PATH|TMPDIR|DOCKER_HOST|XDG_RUNTIME_DIR|SUDO_UID|SSL_CERT_(FILE|DIR)`, // tools
-	`GO(ROOT|FLAGS|TOOLCHAIN|TMPDIR|WORK|CACHEPROG|COVERDIR)|CGO_\w+|CC`,   // builds
-	`GO(PROXY|NOPROXY|PRIVATE|SUMDB|NOSUMDB|INSECURE|AUTH)`,                // downloads
-	`GO(DEBUG|MAXPROCS|RACE|TRACEBACK)`,                                    // debugging
-	`LONG|LIVE_(FORMER|SIXTH|LOGS)|SKIP|SKIP_LOG|RAPID_\w+`,                // the choice of tests
-	`LD_PRELOAD|FAKETIME\w*`,                                               // the clock of .ci/at
+	`KUBE_APISERVER`, // a server that is already built
+	`GO(ROOT|FLAGS|TOOLCHAIN|TMPDIR|WORK|CACHEPROG|COVERDIR)|CGO_\w+|CC`, // builds
+	`GO(PROXY|NOPROXY|PRIVATE|SUMDB|NOSUMDB|INSECURE|AUTH)`,              // downloads
+	`GO(DEBUG|MAXPROCS|RACE|TRACEBACK)`,                                  // debugging
+	`LONG|LIVE_(FORMER|SIXTH|LOGS)|SKIP|SKIP_LOG|RAPID_\w+`,              // the choice of tests
+	`LD_PRELOAD|FAKETIME\w*`,                                             // the clock of .ci/at
 }, "|") + `)=`)
 
 func init() {

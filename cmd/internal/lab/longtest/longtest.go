@@ -1,9 +1,10 @@
 // Package longtest decides which tests run where. A test's name selects it:
 //
-//	TestName          go test ./...
-//	TestName_long     make test-long: real clusters, browsers and brokers, beside other tests; or make test-sandbox
-//	TestName_alone    make test-alone: the same, for tests that measure time or need idle processors
-//	TestName_upgrade  make upgrade-test, which builds the former releases
+//	TestName             go test ./...
+//	TestName_long        make test-long: real clusters, browsers and brokers, beside other tests; or make test-sandbox
+//	TestName_alone       make test-alone: the same, for tests that measure time or need idle processors
+//	TestName_upgrade     make upgrade-test, which builds the former releases
+//	TestName_kubernetes  make test-kubernetes, which builds Kubernetes' API server
 //
 // Tests skip themselves only through this package or under -short, so each of them runs in CI.
 package longtest
@@ -40,6 +41,15 @@ func Former(t testing.TB) (program string) {
 		t.Skip("needs a former release: make upgrade-test runs it")
 	}
 	return program
+}
+
+// Kubernetes skips the test unless LONG is set, as in `make test-kubernetes`. The test's name must end in _kubernetes.
+func Kubernetes(t testing.TB) {
+	t.Helper()
+	requireSuffix(t, "_kubernetes")
+	if os.Getenv("LONG") == "" {
+		t.Skip("needs Kubernetes' API server: make test-kubernetes runs it")
+	}
 }
 
 func requireSuffix(t testing.TB, suffixes ...string) {
