@@ -21,6 +21,10 @@ remote:
   proxy: "" # HTTPS_PROXY, which jobs use too
   noProxy: "" # NO_PROXY, for the requests of jobs
 
+kubernetes:
+  # Enables the executor kubernetes, whose pods run in this namespace. It must exist, and differ from the release's.
+  namespace: ""
+
 # Keys of orrery.yml for all members, such as timezone: Europe/Berlin. A change restarts the pods one at a time.
 config: {}
 

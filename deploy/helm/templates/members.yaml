@@ -7,6 +7,7 @@
 {{- $remote := not (empty (include "orrery.connect" .)) }}
 {{- $replicas := dict "server" .Values.servers "agent" .Values.agents "worker" (and $remote .Values.remote.workers) }}
 {{- $proxy := and $remote (print .Values.remote.proxy .Values.remote.noProxy (get .Values.remote "linkProxy")) | default "" }}
+{{- $podNamespace := include "orrery.podNamespace" . }}
 {{- range $kind := $remote | ternary (list "worker") (list "server" "agent") }}
 {{- $server := eq $kind "server" }}
 {{- $name := $server | ternary $release (print $release "-" $kind) }}
@@ -31,21 +32,15 @@ spec:
       annotations: {checksum/config: {{ print (toJson $config) $proxy | sha256sum | quote }}}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
+      {{- if $podNamespace }}
+      serviceAccountName: {{ $release }}
+      serviceAccount: {{ $release }} # Kubernetes would fill in this old field, and restore the other from it later
+      {{- end }}
+      automountServiceAccountToken: {{ not (empty $podNamespace) }}
       enableServiceLinks: false
       shareProcessNamespace: true
       terminationGracePeriodSeconds: {{ add $stopSeconds 10 }}
-      {{- range $field, $value := pick . "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
-      {{- if $value }}
-      {{ $field }}: {{ toJson $value }}
-      {{- end }}
-      {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+      {{- include "orrery.podSettings" . | trim | nindent 6 }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -54,10 +49,12 @@ spec:
             matchLabels: {app.kubernetes.io/name: {{ $name }}}
       containers:
         - name: orrery
-          image: {{ print .image.repository ":" .image.tag | quote }}
-          imagePullPolicy: {{ .image.pullPolicy }}
-          {{- if $remote }}
+          {{- include "orrery.containerSettings" . | trim | nindent 10 }}
           env:
+            {{- with $podNamespace }}
+            - {name: ORRERY_KUBERNETES_NAMESPACE, value: {{ quote . }}}
+            {{- end }}
+          {{- if $remote }}
             - {name: ORRERY_CONNECT, value: {{ quote .remote.connect }}}
             - {name: ORRERY_CONNECT_TOKEN_FILE, value: /etc/orrery/connect-token}
             {{- if .remote.privateCA }}
@@ -75,7 +72,6 @@ spec:
             exec: {command: [orrery, health, --patience, 1s]}
             timeoutSeconds: 3
           {{- else }}
-          env:
             {{- if $server }}
             - {name: ORRERY_SERVER, value: "true"}
             - {name: ORRERY_BOOTSTRAP_EXPECT, value: {{ quote .servers }}}
@@ -103,11 +99,6 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
           {{- end }}
-          resources: {{ toJson .resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}

@@ -34,12 +34,17 @@ var refused = map[string]string{
 	"remote: {connect: 'http://lb'}":                        "HTTPS",
 	"{remote: {connect: 'https://lb'}, agents: 2}":          "remote.workers",
 	"{remote: {connect: 'https://lb'}, ingress: {host: a}}": "ingress.host",
+
+	"kubernetes: {namespace: default}":                         "own namespace",
+	"kubernetes: {namespace: My_Jobs}":                         "/kubernetes/namespace",
+	"config: {kubernetes-namespace: default}":                  "use kubernetes.namespace",
+	"{kubernetes: {namespace: jobs}, config: {kubeconfig: x}}": "config.kubeconfig",
 }
 
 // checkChart verifies that the chart equals the manifests by default, is valid with every value set, and rejects
 // wrong values.
 func checkChart(manifests resmap.ResMap) error {
-	for _, values := range []string{"", "remote: null"} { // the second as after helm upgrade --reuse-values
+	for _, values := range []string{"", "{remote: null, kubernetes: null}"} { // the second as with --reuse-values
 		plain, err := renderChart("orrery", values)
 		if err != nil {
 			return err
@@ -61,6 +66,11 @@ func checkChart(manifests resmap.ResMap) error {
 	}
 	for values, want := range remoteReleases {
 		if err := checkRemote(values, want); err != nil {
+			return fmt.Errorf("with %s: %w", values, err)
+		}
+	}
+	for _, values := range podReleases {
+		if err := checkPodRelease(values); err != nil {
 			return fmt.Errorf("with %s: %w", values, err)
 		}
 	}

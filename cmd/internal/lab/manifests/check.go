@@ -12,9 +12,11 @@ import (
 	"slices"
 
 	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
+	rbac "k8s.io/api/rbac/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -55,6 +57,10 @@ type objects struct {
 	budgets   []policy.PodDisruptionBudget
 	secrets   []core.Secret
 	ingresses []networking.Ingress
+	accounts  []core.ServiceAccount
+	roles     []rbac.Role
+	bindings  []rbac.RoleBinding
+	jobs      []batch.Job
 }
 
 func decode(rendered resmap.ResMap) (all objects, _ error) {
@@ -115,6 +121,14 @@ func (o *objects) add(kind string, text []byte) error {
 		return add(&o.secrets, text)
 	case "Ingress":
 		return add(&o.ingresses, text)
+	case "ServiceAccount":
+		return add(&o.accounts, text)
+	case "Role":
+		return add(&o.roles, text)
+	case "RoleBinding":
+		return add(&o.bindings, text)
+	case "Job":
+		return add(&o.jobs, text)
 	case "ServiceMonitor": // its type would need the Prometheus operator's module
 		return nil
 	}

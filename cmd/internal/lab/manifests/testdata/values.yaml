@@ -3,6 +3,7 @@ image: {repository: registry.example.com/orrery, tag: "1.0", pullPolicy: IfNotPr
 imagePullSecrets: [{name: registry}]
 servers: 5
 agents: 2
+kubernetes: {namespace: batch}
 config:
   timezone: Europe/Berlin
   stop-timeout: 10m

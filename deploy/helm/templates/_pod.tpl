@@ -1,0 +1,24 @@
+{{/* What the members and the uninstall hook have in common. Both templates take the values. */}}
+{{- define "orrery.podSettings" }}
+{{- range $field, $value := pick . "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
+{{- if $value }}
+{{ $field }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  seccompProfile: {type: RuntimeDefault}
+{{- end }}
+
+{{- define "orrery.containerSettings" }}
+image: {{ print .image.repository ":" .image.tag | quote }}
+imagePullPolicy: {{ .image.pullPolicy }}
+resources: {{ toJson .resources }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
