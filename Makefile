@@ -7,7 +7,7 @@ BUSYBOX ?= $(shell command -v busybox)
 
 # $(call packages_with,REGEXP) lists the packages that have a test file with a matching line.
 packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' --exclude-dir=out --exclude-dir=testdata '$(1)' .)))
-# $(call named,SUFFIX,OTHER) selects the tests with a suffix, or those that match RUN unless they have the other suffix.
+# $(call named,SUFFIX,OTHER) selects the tests with a suffix, or those that match RUN unless their suffix matches OTHER.
 named = -run '$(or $(value RUN),$(1)$$)' -skip '$(2)$$'
 
 .PHONY: help
@@ -27,15 +27,15 @@ sandbox_packages = $(filter ./cmd/internal/lab/sandbox/%,$(long_packages))
 
 .PHONY: test-long
 test-long: ## run the tests named *_long side by side: real clusters, browsers and brokers; RUN=regexp selects some
-	LONG=1 $(GOTEST) -count=1 -timeout 20m $(call named,_long,_alone) $(filter-out $(sandbox_packages),$(long_packages))
+	LONG=1 $(GOTEST) -count=1 -timeout 20m $(call named,_long,_(alone|kubernetes)) $(filter-out $(sandbox_packages),$(long_packages))
 
 .PHONY: test-alone
 test-alone: ## run the tests named *_alone, which measure time or need idle processors, one package at a time
-	LONG=1 $(GOTEST) -count=1 -p 1 $(call named,_alone,_long) $(call packages_with,^func Test.*_alone\b)
+	LONG=1 $(GOTEST) -count=1 -p 1 $(call named,_alone,_(long|kubernetes)) $(call packages_with,^func Test.*_alone\b)
 
 .PHONY: test-sandbox
 test-sandbox: ## run the sandbox's tests named *_long, which only compute
-	LONG=1 $(GOTEST) -count=1 -timeout 1h $(call named,_long,_alone) $(sandbox_packages)
+	LONG=1 $(GOTEST) -count=1 -timeout 1h $(call named,_long,_(alone|kubernetes)) $(sandbox_packages)
 
 KUBE_APISERVER ?= $(CURDIR)/out/kube-apiserver
 apiserver_module = cmd/internal/lab/kubetest/testdata/apiserver

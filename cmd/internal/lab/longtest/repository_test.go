@@ -100,7 +100,7 @@ func testCommands(t *testing.T) (commands []command) {
 	return commands
 }
 
-var needsLong = regexp.MustCompile(`_(long|alone)$`)
+var needsLong = regexp.MustCompile(`_(long|alone|kubernetes)$`)
 
 // runs reports whether the command selects a test of a folder, and sets the variable that the test's name asks for.
 func (c command) runs(folder, test string) bool {
