@@ -20,14 +20,14 @@ import (
 
 // prepare returns the command of a waiting container, or why it must wait longer. The image idle has no command.
 func (n *node) prepare(ctx context.Context, pod Pod, c *container) (*exec.Cmd, *Details) {
-	waiting := c.state().Waiting
 	paths, err := n.mount(ctx, pod, c)
 	if err != nil {
-		return nil, waiting // the kubelet reports this only as an event
+		return nil, c.state().Waiting // the kubelet reports this only as an event
 	}
 	if image := c.spec.Image; strings.Contains(image, "missing") {
 		cause := fmt.Sprintf("failed to pull and unpack image %q: not found", image)
-		if !strings.Contains(waiting.Reason, "ImagePull") {
+		if !c.pullFailed {
+			c.pullFailed = true
 			return nil, &Details{Reason: "ErrImagePull", Message: cause}
 		}
 		cause = fmt.Sprintf("Back-off pulling image %q: ErrImagePull: %s", image, cause)

@@ -19,13 +19,14 @@ const (
 
 // container does for one container what the runtime does.
 type container struct {
-	spec    Container
-	id, dir string
-	log     *containerLog
-	onEnd   func()
-	term    sync.Once
-	reaper  sync.WaitGroup
-	process *process // nil until it starts, and for the image idle
+	spec       Container
+	id, dir    string
+	log        *containerLog
+	onEnd      func()
+	term       sync.Once
+	reaper     sync.WaitGroup
+	process    *process // nil until it starts, and for the image idle
+	pullFailed bool
 
 	mu      sync.Mutex
 	current State

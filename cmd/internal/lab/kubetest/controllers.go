@@ -120,7 +120,8 @@ func (n *node) recountQuotas(ctx context.Context) {
 func quotaUsed(pods []Pod) string {
 	used := 0
 	for _, p := range pods {
-		overdue := !p.DeletionTimestamp.IsZero() && time.Since(p.DeletionTimestamp) > seconds(p.DeletionGracePeriodSeconds)
+		grace := seconds(p.DeletionGracePeriodSeconds)
+		overdue := !p.DeletionTimestamp.IsZero() && time.Since(p.DeletionTimestamp) > grace
 		if !p.Status.Ended() && !overdue {
 			used++
 		}

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
@@ -24,6 +25,23 @@ func TestExpansionIsThatOfKubernetes(t *testing.T) {
 		if got := expand(text, map[string]string{"A": "1"}); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
+	}
+}
+
+func TestRandomFatesFollowTheirSeed(t *testing.T) {
+	one, other := Random(7, 0.2, time.Second), Random(7, 0.2, time.Second)
+	lost := 0
+	for range 1000 {
+		fate := one(Request{})
+		if fate != other(Request{}) || fate.request.delay > time.Second {
+			t.Fatalf("%+v is not repeated, or too late", fate)
+		}
+		if fate.answer.lost {
+			lost++
+		}
+	}
+	if lost < 150 || lost > 250 {
+		t.Errorf("lost %d of 1000 answers, want about 200", lost)
 	}
 }
 

@@ -217,7 +217,8 @@ func (n *Namespace) Revoke(verb, resource string) (restore func()) {
 	var left []roleRule
 	for _, rule := range n.rules {
 		for _, r := range rule.Resources {
-			verbs := slices.DeleteFunc(slices.Clone(rule.Verbs), func(v string) bool { return v == verb && r == resource })
+			revoked := func(v string) bool { return v == verb && r == resource }
+			verbs := slices.DeleteFunc(slices.Clone(rule.Verbs), revoked)
 			if len(verbs) > 0 {
 				left = append(left, roleRule{rule.APIGroups, []string{r}, verbs})
 			}
