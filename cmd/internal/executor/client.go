@@ -1,4 +1,4 @@
-// Package executor runs attempts: shell commands, containers, plugins and calls to other servers. Attempts
+// Package executor runs attempts: shell commands, containers, pods, plugins and calls to servers. Attempts
 // belong to a supervisor process, which the agent starts and controls through a socket in its data
 // directory. The supervisor outlives the agent, so attempts survive its crashes, hangs and upgrades.
 //
@@ -11,6 +11,7 @@
 //	supervisor    the process that owns attempts: timeouts, lease, journal
 //	call          the http, grpc, kafka, nats and rabbitmq executors
 //	docker        the docker executor
+//	pod           the kubernetes executor
 //	shell         the shell executor and plugins: process groups and cgroups
 //	processor     the log, syslog and fluent processors
 //	task          what an executor implements, and the output and identity of an attempt
@@ -48,6 +49,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -70,6 +72,10 @@ type Options struct {
 	// Docker is the socket of Docker or Podman, such as unix:///run/docker.sock; "": no containers.
 	// Open checks only its form, as the engine may start later.
 	Docker string
+
+	// KubernetesNamespace is the namespace for pods; "": no pods. Kubeconfig is the file that says how to reach it;
+	// "": as the service account of the member's own pod. Open reads the credentials, but sends no request.
+	KubernetesNamespace, Kubeconfig string
 
 	// JobEnv names additional variables of the agent that jobs inherit. NAME* matches a prefix.
 	JobEnv []string
@@ -100,9 +106,12 @@ func Kinds(o Options) []string {
 	if o.Docker != "" {
 		kinds = append(kinds, orrery.ExecutorDocker)
 	}
+	if o.KubernetesNamespace != "" {
+		kinds = append(kinds, orrery.ExecutorKubernetes)
+	}
 	for _, name := range plugin.Names(o.Plugins, plugin.Executor) {
 		set, ours := orrery.ExecutorOptions(name)
-		if !ours || set.Later || set.Plugin || (name == orrery.ExecutorDocker && o.Docker == "") {
+		if !ours || set.Later || set.Plugin || supervisor.MissingSetting(name, o.settings()) != "" {
 			// Dkron includes plugins for some of ours.
 			kinds = append(kinds, name)
 		}
@@ -123,6 +132,9 @@ func (o Options) settings() *supervisorpb.Settings {
 		JobEnv:            o.JobEnv,
 		Docker:            o.Docker,
 		ResultsKey:        o.ResultsKey,
+
+		KubernetesNamespace: o.KubernetesNamespace,
+		Kubeconfig:          o.Kubeconfig,
 	}
 }
 
@@ -204,6 +216,9 @@ func open(
 	err := platform.CheckRunAs(cfg.Options.RunAs)
 	if err == nil && cfg.Options.Docker != "" {
 		_, err = docker.Socket(cfg.Options.Docker)
+	}
+	if err == nil && cfg.Options.KubernetesNamespace != "" {
+		_, err = kube.Connect(cfg.Options.Kubeconfig)
 	}
 	if err == nil {
 		c.peers, err = find(c, ctx)

@@ -126,29 +126,18 @@ func parseJob(run *orrerypb.RunAttempt, o *orrery.OptionValues) (job, error) {
 	}
 	j.nameFiles(&env)
 	// Before env, which may have secrets.
-	j.Entrypoint, j.Cmd = o.Arguments("entrypoint", env.Get), o.Arguments("args", env.Get)
+	program, err := task.ReadProgram(run, o, env.Get)
+	if err != nil {
+		return job{}, err
+	}
+	j.Entrypoint = program.Entrypoint
+	j.Cmd = program.Args
+	j.script = program.Script
 	for _, v := range o.Variables("env") {
 		env.Set(v.Name, v.Value)
 	}
 	j.nameFiles(&env)
 	j.Env = env.Lines
-	if !o.Has("command") {
-		return j, o.Err()
-	}
-	if words, script := o.Words("command"); len(words) > 0 && !o.Has("shell") {
-		j.Cmd = words
-		j.script = script
-		return j, o.Err()
-	}
-	command, err := task.ReadCommand(run, o)
-	if err != nil {
-		return j, err
-	}
-	j.Cmd = command.Args
-	if command.Shell {
-		j.Entrypoint = command.Args[:1]
-		j.Cmd = command.Args[1:]
-	}
 	return j, o.Err()
 }
 

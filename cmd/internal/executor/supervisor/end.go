@@ -24,7 +24,8 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case p.reason != "" && (e.At.IsZero() || e.At.After(p.stopped)):
+	case s.finished: // the journal may be closed: the next supervisor finds the result
+	case p.reason != "" && !e.ByItself && (e.At.IsZero() || e.At.After(p.stopped)):
 		e.Code = cmp.Or(e.Code, exitForced)
 		s.end(p, p.reason, e)
 	case e.Reason != "":
@@ -49,6 +50,7 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	p.result.Reason = reason
 	p.result.ExitCode = e.Code
 	p.result.Cost = e.Cost
+	p.outputCut = e.OutputCut
 	p.result.Succeeded = reason == orrery.ReasonNone
 	switch {
 	case p.startedAt != 0: // the wall clock may have jumped since
@@ -141,6 +143,7 @@ func (s *Supervisor) recorded(p *process) {
 	p.timers = nil
 	p.results = nil
 	p.cleanUp = nil
+	p.remote = nil
 	s.report(p.fence)
 	s.checkIdle()
 }

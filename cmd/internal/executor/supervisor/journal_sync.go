@@ -33,6 +33,15 @@ func (j *journal) syncSoon(done func(error)) {
 	}
 }
 
+// awaitSync returns when all that was written is durable.
+func (j *journal) awaitSync() error {
+	done := make(chan error, 1)
+	j.mu.Lock()
+	j.syncSoon(func(err error) { done <- err })
+	j.mu.Unlock()
+	return <-done
+}
+
 // countProcess counts the result of a process that waits for a sync. mu must be held.
 func (j *journal) countProcess() {
 	j.processesWaiting++

@@ -18,12 +18,16 @@ func (s *Supervisor) leaseExpired(p *process) bool {
 // setLease sets the time by which all leased processes must have ended. The latest call counts,
 // whether earlier or later; a TERM already sent cannot be undone.
 func (s *Supervisor) setLease(until time.Duration) {
-	earlier := until < s.leaseEnd
+	earlier := until < s.leaseEnd || s.leaseEnd == 0
 	s.leaseEnd = until
 	for _, fence := range s.fences() {
-		s.recordChange(s.processes[fence])
+		p := s.processes[fence]
+		if !p.leased {
+			continue
+		}
+		s.recordChange(p)
 		if earlier { // the existing checks will notice an extension
-			s.enforceLease(s.processes[fence])
+			s.enforceLease(p)
 		}
 	}
 }
@@ -42,6 +46,9 @@ func (s *Supervisor) setLeased(fence orrery.Fence, leased bool) {
 func (s *Supervisor) enforceLease(p *process) {
 	p.stopLeaseTimer()
 	if !p.leased || p.step != running {
+		return
+	}
+	if p.remote != nil && s.leaseEnd == 0 { // after a reboot: the next lease, or the leader, decides
 		return
 	}
 	left := s.leaseEnd - s.boot()

@@ -25,7 +25,7 @@ type planned struct {
 func (s *Supervisor) plan(o *supervisorpb.Start, settings *supervisorpb.Settings) (task.Plan, error) {
 	run := o.GetRun()
 	kind := s.executors[run.GetExecutor()]
-	if kind == nil || (run.GetExecutor() == orrery.ExecutorDocker && settings.GetDocker() == "") {
+	if kind == nil || MissingSetting(run.GetExecutor(), settings) != "" {
 		// A plugin may have that name.
 		kind = s.planPlugin
 	}
@@ -40,6 +40,17 @@ func (s *Supervisor) plan(o *supervisorpb.Start, settings *supervisorpb.Settings
 		return task.Plan{}, err
 	}
 	return kind(run, settings)
+}
+
+// MissingSetting says how to enable an executor that the settings leave off, and is "" for any other.
+func MissingSetting(executor string, s *supervisorpb.Settings) string {
+	switch {
+	case executor == orrery.ExecutorDocker && s.GetDocker() == "":
+		return "set docker to the socket of Docker or Podman"
+	case executor == orrery.ExecutorKubernetes && s.GetKubernetesNamespace() == "":
+		return "set kubernetes-namespace to the namespace for its pods"
+	}
+	return ""
 }
 
 // filled returns an attempt with the values of its secrets and parameters. It does not change run.

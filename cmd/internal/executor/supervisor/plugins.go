@@ -143,10 +143,8 @@ func createIn(dir, name string) (*os.File, error) {
 func (s *Supervisor) planPlugin(run *orrerypb.RunAttempt, settings *supervisorpb.Settings) (task.Plan, error) {
 	name := run.GetExecutor()
 	path := plugin.Find(settings.GetPluginDirs(), plugin.Executor, name)
-	if path == "" && name == orrery.ExecutorDocker {
-		return task.Plan{}, orrery.Invalidf(
-			"executor docker is not enabled on this member: set docker to the socket of Docker or Podman",
-		)
+	if cure := MissingSetting(name, settings); path == "" && cure != "" {
+		return task.Plan{}, orrery.Invalidf("executor %s is not enabled on this member: %s", name, cure)
 	}
 	if path == "" || s.planPluginCall == nil {
 		text := "expected one of " + strings.Join(slices.Sorted(maps.Keys(s.executors)), ", ")

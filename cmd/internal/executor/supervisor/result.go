@@ -36,7 +36,7 @@ func (p *process) setOutput(t *spool.Tail, truncated bool) {
 		n = orrery.MaxOutputTail
 	}
 	p.result.Output, p.result.Truncated = t.Show(p.failure, n)
-	p.result.Truncated = p.result.Truncated || truncated
+	p.result.Truncated = p.result.Truncated || truncated || p.outputCut
 	if p.result.Handed == nil {
 		return
 	}
@@ -50,7 +50,7 @@ func (p *process) setOutput(t *spool.Tail, truncated bool) {
 		Output:   unlessSame(output, p.result.Output),
 		Stdout:   unlessSame(stdout, output),
 		NoStdout: len(stdout) == 0 && len(output) > 0,
-		Cut:      cut,
+		Cut:      cut || p.outputCut,
 		Sealed:   p.result.Handed.Sealed,
 	}
 }

@@ -18,7 +18,13 @@ func (s *Supervisor) recordChange(p *process) {
 	if p.cleanUp == nil || p.step >= recording {
 		return
 	}
-	err := s.journal.recordDetached(&supervisorpb.Detached{
+	if err := s.journal.recordDetached(s.detached(p)); err != nil {
+		s.log.Error("cannot record the state of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	}
+}
+
+func (s *Supervisor) detached(p *process) *supervisorpb.Detached {
+	d := &supervisorpb.Detached{
 		Fence:       uint64(p.fence),
 		Settings:    p.settings,
 		Leased:      p.leased,
@@ -28,10 +34,12 @@ func (s *Supervisor) recordChange(p *process) {
 		StartedNs:   wire.Nanos(p.result.Started),
 		Reason:      string(p.reason),
 		StoppedNs:   wire.Nanos(p.stopped),
-	})
-	if err != nil {
-		s.log.Error("cannot record the state of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
 	}
+	if p.remote != nil {
+		d.MayRun = p.remote.checkpoint.MayRun
+		d.LogStartNs = wire.Nanos(p.remote.checkpoint.LogStart)
+	}
+	return d
 }
 
 // cleanUp frees what a detached attempt has left, once its result is on disk.
@@ -42,7 +50,7 @@ func (s *Supervisor) cleanUp(p *process, f func() error) {
 }
 
 // resume takes over the detached attempts of the previous supervisor, with the plans of planner. If
-// the machine has rebooted, they are ended as lost. Call it before serving agents.
+// the machine has rebooted, those that ran on it are ended as lost. Call it before serving agents.
 func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,18 +73,20 @@ func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
 		p.result = orrery.Result{Started: wire.Time(d.GetStartedNs())}
 		p.reason = orrery.Reason(d.GetReason())
 		p.stopped = wire.Time(d.GetStoppedNs())
-		if rebooted {
+		switch {
+		case rebooted && plan.Remote == nil:
 			p.reason = orrery.ReasonRestarted
 			p.stopped = p.result.Started
-		} else {
+		case !rebooted && p.leased:
 			s.leaseEnd = time.Duration(d.GetLeaseBootNs())
 		}
 		s.spool.Limit(spoolLimits(p.settings))
 		p.out = task.ResumeOutput(s.spool, p.id)
-		p.cleanUp = plan.CleanUp
+		s.adopt(p, plan, task.Checkpoint{MayRun: d.GetMayRun(), LogStart: wire.Time(d.GetLogStartNs())})
 		p.started = make(chan struct{})
 		t, err := plan.Start(p.out, func(e task.Exit) { s.exited(p, e) })
 		s.started(p, t, err, time.Since(p.result.Started))
+		s.recordChange(p) // a lease from before a reboot means nothing
 	}
 	s.checkIdle()
 }

@@ -24,10 +24,13 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/call"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/docker"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/shell"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Options are the options of a supervisor process.
@@ -138,6 +141,8 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 	executors := call.Executors()
 	executors[orrery.ExecutorShell] = sh.Plan
 	executors[orrery.ExecutorDocker] = docker.Plan
+	pods := new(pod.Executor)
+	executors[orrery.ExecutorKubernetes] = pods.Plan
 	s := newSupervisor(o.Release, log, executors, j, output, cmp.Or(o.Idle, defaultIdle))
 	s.survivors = survivors
 	s.planPluginCall = sh.PlanPlugin
@@ -145,7 +150,13 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 	s.onUnrecorded = func() { ForgetAgents(o.Dir) }
 	// The rest changes if the supervisor's own container restarts.
 	kernel, _, _ := strings.Cut(j.current.GetMachine(), "/")
-	s.resume(docker.Resume, !sameBoot(kernel, j.previous.GetMachine()))
+	resume := func(run *orrerypb.RunAttempt, settings *supervisorpb.Settings) (task.Plan, error) {
+		if run.GetExecutor() == orrery.ExecutorKubernetes {
+			return pods.Resume(run, settings)
+		}
+		return docker.Resume(run, settings)
+	}
+	s.resume(resume, !sameBoot(kernel, j.previous.GetMachine()))
 	return s, sh, nil
 }
 

@@ -44,6 +44,7 @@ type Order struct {
 	//	*Order_Ping
 	//	*Order_Settings
 	//	*Order_Expect
+	//	*Order_Secrets
 	Body          isOrder_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -176,6 +177,15 @@ func (x *Order) GetExpect() *orrerypb.ExpectCalls {
 	return nil
 }
 
+func (x *Order) GetSecrets() *Secrets {
+	if x != nil {
+		if x, ok := x.Body.(*Order_Secrets); ok {
+			return x.Secrets
+		}
+	}
+	return nil
+}
+
 type isOrder_Body interface {
 	isOrder_Body()
 }
@@ -220,6 +230,10 @@ type Order_Expect struct {
 	Expect *orrerypb.ExpectCalls `protobuf:"bytes,10,opt,name=expect,proto3,oneof"` // only a hint, which older supervisors ignore
 }
 
+type Order_Secrets struct {
+	Secrets *Secrets `protobuf:"bytes,11,opt,name=secrets,proto3,oneof"`
+}
+
 func (*Order_Hello) isOrder_Body() {}
 
 func (*Order_Start) isOrder_Body() {}
@@ -239,6 +253,8 @@ func (*Order_Ping) isOrder_Body() {}
 func (*Order_Settings) isOrder_Body() {}
 
 func (*Order_Expect) isOrder_Body() {}
+
+func (*Order_Secrets) isOrder_Body() {}
 
 // Answer: supervisor to agent. First comes Welcome, then a Held for each process, then
 // Ready; after that, changes as they happen.
@@ -476,20 +492,22 @@ func (x *Hello) GetIncarnation() uint64 {
 
 // Settings are the parts of the agent's configuration that apply to the supervisor.
 type Settings struct {
-	state             protoimpl.MessageState `protogen:"open.v1"`
-	DisableShell      bool                   `protobuf:"varint,1,opt,name=disable_shell,json=disableShell,proto3" json:"disable_shell,omitempty"`
-	DisableSu         bool                   `protobuf:"varint,2,opt,name=disable_su,json=disableSu,proto3" json:"disable_su,omitempty"`
-	SpoolMaxBytes     int64                  `protobuf:"varint,3,opt,name=spool_max_bytes,json=spoolMaxBytes,proto3" json:"spool_max_bytes,omitempty"`
-	SpoolMaxAgeNs     int64                  `protobuf:"varint,4,opt,name=spool_max_age_ns,json=spoolMaxAgeNs,proto3" json:"spool_max_age_ns,omitempty"`
-	SpoolAttemptBytes int64                  `protobuf:"varint,5,opt,name=spool_attempt_bytes,json=spoolAttemptBytes,proto3" json:"spool_attempt_bytes,omitempty"`
-	RunAs             string                 `protobuf:"bytes,6,opt,name=run_as,json=runAs,proto3" json:"run_as,omitempty"`                 // since protocol 2
-	PluginDirs        []string               `protobuf:"bytes,7,rep,name=plugin_dirs,json=pluginDirs,proto3" json:"plugin_dirs,omitempty"`  // searched in order
-	Member            string                 `protobuf:"bytes,8,opt,name=member,proto3" json:"member,omitempty"`                            // the member's name
-	JobEnv            []string               `protobuf:"bytes,9,rep,name=job_env,json=jobEnv,proto3" json:"job_env,omitempty"`              // additional variables that jobs inherit; NAME* matches a prefix
-	Docker            string                 `protobuf:"bytes,10,opt,name=docker,proto3" json:"docker,omitempty"`                           // address of the container engine; "": none
-	ResultsKey        []byte                 `protobuf:"bytes,11,opt,name=results_key,json=resultsKey,proto3" json:"results_key,omitempty"` // the public key with which secret results are sealed; empty: they are only masked
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	DisableShell        bool                   `protobuf:"varint,1,opt,name=disable_shell,json=disableShell,proto3" json:"disable_shell,omitempty"`
+	DisableSu           bool                   `protobuf:"varint,2,opt,name=disable_su,json=disableSu,proto3" json:"disable_su,omitempty"`
+	SpoolMaxBytes       int64                  `protobuf:"varint,3,opt,name=spool_max_bytes,json=spoolMaxBytes,proto3" json:"spool_max_bytes,omitempty"`
+	SpoolMaxAgeNs       int64                  `protobuf:"varint,4,opt,name=spool_max_age_ns,json=spoolMaxAgeNs,proto3" json:"spool_max_age_ns,omitempty"`
+	SpoolAttemptBytes   int64                  `protobuf:"varint,5,opt,name=spool_attempt_bytes,json=spoolAttemptBytes,proto3" json:"spool_attempt_bytes,omitempty"`
+	RunAs               string                 `protobuf:"bytes,6,opt,name=run_as,json=runAs,proto3" json:"run_as,omitempty"`                                            // since protocol 2
+	PluginDirs          []string               `protobuf:"bytes,7,rep,name=plugin_dirs,json=pluginDirs,proto3" json:"plugin_dirs,omitempty"`                             // searched in order
+	Member              string                 `protobuf:"bytes,8,opt,name=member,proto3" json:"member,omitempty"`                                                       // the member's name
+	JobEnv              []string               `protobuf:"bytes,9,rep,name=job_env,json=jobEnv,proto3" json:"job_env,omitempty"`                                         // additional variables that jobs inherit; NAME* matches a prefix
+	Docker              string                 `protobuf:"bytes,10,opt,name=docker,proto3" json:"docker,omitempty"`                                                      // address of the container engine; "": none
+	ResultsKey          []byte                 `protobuf:"bytes,11,opt,name=results_key,json=resultsKey,proto3" json:"results_key,omitempty"`                            // the public key with which secret results are sealed; empty: they are only masked
+	KubernetesNamespace string                 `protobuf:"bytes,12,opt,name=kubernetes_namespace,json=kubernetesNamespace,proto3" json:"kubernetes_namespace,omitempty"` // for pods; "": none
+	Kubeconfig          string                 `protobuf:"bytes,13,opt,name=kubeconfig,proto3" json:"kubeconfig,omitempty"`                                              // "": the service account of the member's own pod
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Settings) Reset() {
@@ -597,6 +615,20 @@ func (x *Settings) GetResultsKey() []byte {
 		return x.ResultsKey
 	}
 	return nil
+}
+
+func (x *Settings) GetKubernetesNamespace() string {
+	if x != nil {
+		return x.KubernetesNamespace
+	}
+	return ""
+}
+
+func (x *Settings) GetKubeconfig() string {
+	if x != nil {
+		return x.Kubeconfig
+	}
+	return ""
 }
 
 // Welcome answers Hello. A supervisor that retires holds nothing, is of another release, and
@@ -1181,9 +1213,11 @@ func (*Pong) Descriptor() ([]byte, []int) {
 	return file_supervisor_proto_rawDescGZIP(), []int{15}
 }
 
+// Started is sent again when the progress changes.
 type Started struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fence         uint64                 `protobuf:"varint,1,opt,name=fence,proto3" json:"fence,omitempty"`
+	Progress      *Progress              `protobuf:"bytes,2,opt,name=progress,proto3" json:"progress,omitempty"` // unset: it runs on this machine
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1225,6 +1259,143 @@ func (x *Started) GetFence() uint64 {
 	return 0
 }
 
+func (x *Started) GetProgress() *Progress {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
+}
+
+// Progress is the state of an attempt on another machine, such as a pod.
+type Progress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Independent   bool                   `protobuf:"varint,1,opt,name=independent,proto3" json:"independent,omitempty"`                       // it continues without this member
+	Wait          string                 `protobuf:"bytes,2,opt,name=wait,proto3" json:"wait,omitempty"`                                      // what keeps it from starting or ending
+	SinceNs       int64                  `protobuf:"varint,3,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`                // when that wait began
+	NeedsSecrets  bool                   `protobuf:"varint,4,opt,name=needs_secrets,json=needsSecrets,proto3" json:"needs_secrets,omitempty"` // it was taken over, and awaits Secrets
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Progress) Reset() {
+	*x = Progress{}
+	mi := &file_supervisor_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Progress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Progress) ProtoMessage() {}
+
+func (x *Progress) ProtoReflect() protoreflect.Message {
+	mi := &file_supervisor_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Progress.ProtoReflect.Descriptor instead.
+func (*Progress) Descriptor() ([]byte, []int) {
+	return file_supervisor_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Progress) GetIndependent() bool {
+	if x != nil {
+		return x.Independent
+	}
+	return false
+}
+
+func (x *Progress) GetWait() string {
+	if x != nil {
+		return x.Wait
+	}
+	return ""
+}
+
+func (x *Progress) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *Progress) GetNeedsSecrets() bool {
+	if x != nil {
+		return x.NeedsSecrets
+	}
+	return false
+}
+
+// Secrets are the decrypted secrets of an attempt that was taken over; never stored.
+type Secrets struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Fence         uint64                 `protobuf:"varint,1,opt,name=fence,proto3" json:"fence,omitempty"`
+	Values        map[string]string      `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Error         string                 `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"` // why some are missing
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Secrets) Reset() {
+	*x = Secrets{}
+	mi := &file_supervisor_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Secrets) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Secrets) ProtoMessage() {}
+
+func (x *Secrets) ProtoReflect() protoreflect.Message {
+	mi := &file_supervisor_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Secrets.ProtoReflect.Descriptor instead.
+func (*Secrets) Descriptor() ([]byte, []int) {
+	return file_supervisor_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *Secrets) GetFence() uint64 {
+	if x != nil {
+		return x.Fence
+	}
+	return 0
+}
+
+func (x *Secrets) GetValues() map[string]string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *Secrets) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 // Note is one record of the supervisor's journal.
 type Note struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1242,7 +1413,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_supervisor_proto_msgTypes[17]
+	mi := &file_supervisor_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1254,7 +1425,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[17]
+	mi := &file_supervisor_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1267,7 +1438,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{17}
+	return file_supervisor_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Note) GetBody() isNote_Body {
@@ -1368,7 +1539,7 @@ type Life struct {
 
 func (x *Life) Reset() {
 	*x = Life{}
-	mi := &file_supervisor_proto_msgTypes[18]
+	mi := &file_supervisor_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1380,7 +1551,7 @@ func (x *Life) String() string {
 func (*Life) ProtoMessage() {}
 
 func (x *Life) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[18]
+	mi := &file_supervisor_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1393,7 +1564,7 @@ func (x *Life) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Life.ProtoReflect.Descriptor instead.
 func (*Life) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{18}
+	return file_supervisor_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Life) GetMachine() string {
@@ -1429,7 +1600,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_supervisor_proto_msgTypes[19]
+	mi := &file_supervisor_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1612,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[19]
+	mi := &file_supervisor_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1625,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{19}
+	return file_supervisor_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Group) GetFence() uint64 {
@@ -1484,13 +1655,15 @@ type Detached struct {
 	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`                                 // why it is being terminated; "": it is not
 	StoppedNs     int64                  `protobuf:"varint,8,opt,name=stopped_ns,json=stoppedNs,proto3" json:"stopped_ns,omitempty"`         // since when
 	LeaseBootNs   int64                  `protobuf:"varint,9,opt,name=lease_boot_ns,json=leaseBootNs,proto3" json:"lease_boot_ns,omitempty"` // the end of the lease
+	MayRun        bool                   `protobuf:"varint,10,opt,name=may_run,json=mayRun,proto3" json:"may_run,omitempty"`                 // see task.Checkpoint
+	LogStartNs    int64                  `protobuf:"varint,11,opt,name=log_start_ns,json=logStartNs,proto3" json:"log_start_ns,omitempty"`   // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Detached) Reset() {
 	*x = Detached{}
-	mi := &file_supervisor_proto_msgTypes[20]
+	mi := &file_supervisor_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1502,7 +1675,7 @@ func (x *Detached) String() string {
 func (*Detached) ProtoMessage() {}
 
 func (x *Detached) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[20]
+	mi := &file_supervisor_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1515,7 +1688,7 @@ func (x *Detached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detached.ProtoReflect.Descriptor instead.
 func (*Detached) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{20}
+	return file_supervisor_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Detached) GetFence() uint64 {
@@ -1581,11 +1754,25 @@ func (x *Detached) GetLeaseBootNs() int64 {
 	return 0
 }
 
+func (x *Detached) GetMayRun() bool {
+	if x != nil {
+		return x.MayRun
+	}
+	return false
+}
+
+func (x *Detached) GetLogStartNs() int64 {
+	if x != nil {
+		return x.LogStartNs
+	}
+	return 0
+}
+
 var File_supervisor_proto protoreflect.FileDescriptor
 
 const file_supervisor_proto_rawDesc = "" +
 	"\n" +
-	"\x10supervisor.proto\x12\x14orrery.supervisor.v1\x1a\forrery.proto\"\x9e\x04\n" +
+	"\x10supervisor.proto\x12\x14orrery.supervisor.v1\x1a\forrery.proto\"\xd9\x04\n" +
 	"\x05Order\x123\n" +
 	"\x05hello\x18\x01 \x01(\v2\x1b.orrery.supervisor.v1.HelloH\x00R\x05hello\x123\n" +
 	"\x05start\x18\x02 \x01(\v2\x1b.orrery.supervisor.v1.StartH\x00R\x05start\x12-\n" +
@@ -1597,7 +1784,8 @@ const file_supervisor_proto_rawDesc = "" +
 	"\x04ping\x18\b \x01(\v2\x1a.orrery.supervisor.v1.PingH\x00R\x04ping\x12<\n" +
 	"\bsettings\x18\t \x01(\v2\x1e.orrery.supervisor.v1.SettingsH\x00R\bsettings\x120\n" +
 	"\x06expect\x18\n" +
-	" \x01(\v2\x16.orrery.v1.ExpectCallsH\x00R\x06expectB\x06\n" +
+	" \x01(\v2\x16.orrery.v1.ExpectCallsH\x00R\x06expect\x129\n" +
+	"\asecrets\x18\v \x01(\v2\x1d.orrery.supervisor.v1.SecretsH\x00R\asecretsB\x06\n" +
 	"\x04body\"\x91\x03\n" +
 	"\x06Answer\x129\n" +
 	"\awelcome\x18\x01 \x01(\v2\x1d.orrery.supervisor.v1.WelcomeH\x00R\awelcome\x120\n" +
@@ -1612,7 +1800,7 @@ const file_supervisor_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\arelease\x18\x02 \x01(\tR\arelease\x12:\n" +
 	"\bsettings\x18\x03 \x01(\v2\x1e.orrery.supervisor.v1.SettingsR\bsettings\x12 \n" +
-	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\"\xf1\x02\n" +
+	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\"\xc4\x03\n" +
 	"\bSettings\x12#\n" +
 	"\rdisable_shell\x18\x01 \x01(\bR\fdisableShell\x12\x1d\n" +
 	"\n" +
@@ -1628,7 +1816,11 @@ const file_supervisor_proto_rawDesc = "" +
 	"\x06docker\x18\n" +
 	" \x01(\tR\x06docker\x12\x1f\n" +
 	"\vresults_key\x18\v \x01(\fR\n" +
-	"resultsKey\"\x7f\n" +
+	"resultsKey\x121\n" +
+	"\x14kubernetes_namespace\x18\f \x01(\tR\x13kubernetesNamespace\x12\x1e\n" +
+	"\n" +
+	"kubeconfig\x18\r \x01(\tR\n" +
+	"kubeconfig\"\x7f\n" +
 	"\aWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\arelease\x18\x02 \x01(\tR\arelease\x12\x10\n" +
@@ -1663,9 +1855,22 @@ const file_supervisor_proto_rawDesc = "" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\x05\n" +
 	"\x03Bye\"\x06\n" +
 	"\x04Ping\"\x06\n" +
-	"\x04Pong\"\x1f\n" +
+	"\x04Pong\"[\n" +
 	"\aStarted\x12\x14\n" +
-	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\x9f\x02\n" +
+	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12:\n" +
+	"\bprogress\x18\x02 \x01(\v2\x1e.orrery.supervisor.v1.ProgressR\bprogress\"\x80\x01\n" +
+	"\bProgress\x12 \n" +
+	"\vindependent\x18\x01 \x01(\bR\vindependent\x12\x12\n" +
+	"\x04wait\x18\x02 \x01(\tR\x04wait\x12\x19\n" +
+	"\bsince_ns\x18\x03 \x01(\x03R\asinceNs\x12#\n" +
+	"\rneeds_secrets\x18\x04 \x01(\bR\fneedsSecrets\"\xb3\x01\n" +
+	"\aSecrets\x12\x14\n" +
+	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12A\n" +
+	"\x06values\x18\x02 \x03(\v2).orrery.supervisor.v1.Secrets.ValuesEntryR\x06values\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\x1a9\n" +
+	"\vValuesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9f\x02\n" +
 	"\x04Note\x120\n" +
 	"\x04life\x18\x01 \x01(\v2\x1a.orrery.supervisor.v1.LifeH\x00R\x04life\x123\n" +
 	"\x05group\x18\x02 \x01(\v2\x1b.orrery.supervisor.v1.GroupH\x00R\x05group\x122\n" +
@@ -1679,7 +1884,7 @@ const file_supervisor_proto_rawDesc = "" +
 	"\asockets\x18\x03 \x01(\tR\asockets\"1\n" +
 	"\x05Group\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x12\n" +
-	"\x04pgid\x18\x02 \x01(\x03R\x04pgid\"\xa8\x02\n" +
+	"\x04pgid\x18\x02 \x01(\x03R\x04pgid\"\xe3\x02\n" +
 	"\bDetached\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12:\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1e.orrery.supervisor.v1.SettingsR\bsettings\x12\x16\n" +
@@ -1692,7 +1897,11 @@ const file_supervisor_proto_rawDesc = "" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
 	"stopped_ns\x18\b \x01(\x03R\tstoppedNs\x12\"\n" +
-	"\rlease_boot_ns\x18\t \x01(\x03R\vleaseBootNsBGZEgithub.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpbb\x06proto3"
+	"\rlease_boot_ns\x18\t \x01(\x03R\vleaseBootNs\x12\x17\n" +
+	"\amay_run\x18\n" +
+	" \x01(\bR\x06mayRun\x12 \n" +
+	"\flog_start_ns\x18\v \x01(\x03R\n" +
+	"logStartNsBGZEgithub.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpbb\x06proto3"
 
 var (
 	file_supervisor_proto_rawDescOnce sync.Once
@@ -1706,7 +1915,7 @@ func file_supervisor_proto_rawDescGZIP() []byte {
 	return file_supervisor_proto_rawDescData
 }
 
-var file_supervisor_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_supervisor_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_supervisor_proto_goTypes = []any{
 	(*Order)(nil),                // 0: orrery.supervisor.v1.Order
 	(*Answer)(nil),               // 1: orrery.supervisor.v1.Answer
@@ -1725,14 +1934,17 @@ var file_supervisor_proto_goTypes = []any{
 	(*Ping)(nil),                 // 14: orrery.supervisor.v1.Ping
 	(*Pong)(nil),                 // 15: orrery.supervisor.v1.Pong
 	(*Started)(nil),              // 16: orrery.supervisor.v1.Started
-	(*Note)(nil),                 // 17: orrery.supervisor.v1.Note
-	(*Life)(nil),                 // 18: orrery.supervisor.v1.Life
-	(*Group)(nil),                // 19: orrery.supervisor.v1.Group
-	(*Detached)(nil),             // 20: orrery.supervisor.v1.Detached
-	nil,                          // 21: orrery.supervisor.v1.Start.SecretsEntry
-	(*orrerypb.ExpectCalls)(nil), // 22: orrery.v1.ExpectCalls
-	(*orrerypb.RunAttempt)(nil),  // 23: orrery.v1.RunAttempt
-	(*orrerypb.Result)(nil),      // 24: orrery.v1.Result
+	(*Progress)(nil),             // 17: orrery.supervisor.v1.Progress
+	(*Secrets)(nil),              // 18: orrery.supervisor.v1.Secrets
+	(*Note)(nil),                 // 19: orrery.supervisor.v1.Note
+	(*Life)(nil),                 // 20: orrery.supervisor.v1.Life
+	(*Group)(nil),                // 21: orrery.supervisor.v1.Group
+	(*Detached)(nil),             // 22: orrery.supervisor.v1.Detached
+	nil,                          // 23: orrery.supervisor.v1.Start.SecretsEntry
+	nil,                          // 24: orrery.supervisor.v1.Secrets.ValuesEntry
+	(*orrerypb.ExpectCalls)(nil), // 25: orrery.v1.ExpectCalls
+	(*orrerypb.RunAttempt)(nil),  // 26: orrery.v1.RunAttempt
+	(*orrerypb.Result)(nil),      // 27: orrery.v1.Result
 }
 var file_supervisor_proto_depIdxs = []int32{
 	2,  // 0: orrery.supervisor.v1.Order.hello:type_name -> orrery.supervisor.v1.Hello
@@ -1744,30 +1956,33 @@ var file_supervisor_proto_depIdxs = []int32{
 	13, // 6: orrery.supervisor.v1.Order.bye:type_name -> orrery.supervisor.v1.Bye
 	14, // 7: orrery.supervisor.v1.Order.ping:type_name -> orrery.supervisor.v1.Ping
 	3,  // 8: orrery.supervisor.v1.Order.settings:type_name -> orrery.supervisor.v1.Settings
-	22, // 9: orrery.supervisor.v1.Order.expect:type_name -> orrery.v1.ExpectCalls
-	4,  // 10: orrery.supervisor.v1.Answer.welcome:type_name -> orrery.supervisor.v1.Welcome
-	5,  // 11: orrery.supervisor.v1.Answer.held:type_name -> orrery.supervisor.v1.Held
-	6,  // 12: orrery.supervisor.v1.Answer.ready:type_name -> orrery.supervisor.v1.Ready
-	16, // 13: orrery.supervisor.v1.Answer.started:type_name -> orrery.supervisor.v1.Started
-	5,  // 14: orrery.supervisor.v1.Answer.ended:type_name -> orrery.supervisor.v1.Held
-	7,  // 15: orrery.supervisor.v1.Answer.replaced:type_name -> orrery.supervisor.v1.Replaced
-	15, // 16: orrery.supervisor.v1.Answer.pong:type_name -> orrery.supervisor.v1.Pong
-	3,  // 17: orrery.supervisor.v1.Hello.settings:type_name -> orrery.supervisor.v1.Settings
-	23, // 18: orrery.supervisor.v1.Held.run:type_name -> orrery.v1.RunAttempt
-	24, // 19: orrery.supervisor.v1.Held.ended:type_name -> orrery.v1.Result
-	23, // 20: orrery.supervisor.v1.Start.run:type_name -> orrery.v1.RunAttempt
-	21, // 21: orrery.supervisor.v1.Start.secrets:type_name -> orrery.supervisor.v1.Start.SecretsEntry
-	18, // 22: orrery.supervisor.v1.Note.life:type_name -> orrery.supervisor.v1.Life
-	19, // 23: orrery.supervisor.v1.Note.group:type_name -> orrery.supervisor.v1.Group
-	5,  // 24: orrery.supervisor.v1.Note.ended:type_name -> orrery.supervisor.v1.Held
-	12, // 25: orrery.supervisor.v1.Note.forget:type_name -> orrery.supervisor.v1.Forget
-	20, // 26: orrery.supervisor.v1.Note.detached:type_name -> orrery.supervisor.v1.Detached
-	3,  // 27: orrery.supervisor.v1.Detached.settings:type_name -> orrery.supervisor.v1.Settings
-	28, // [28:28] is the sub-list for method output_type
-	28, // [28:28] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	25, // 9: orrery.supervisor.v1.Order.expect:type_name -> orrery.v1.ExpectCalls
+	18, // 10: orrery.supervisor.v1.Order.secrets:type_name -> orrery.supervisor.v1.Secrets
+	4,  // 11: orrery.supervisor.v1.Answer.welcome:type_name -> orrery.supervisor.v1.Welcome
+	5,  // 12: orrery.supervisor.v1.Answer.held:type_name -> orrery.supervisor.v1.Held
+	6,  // 13: orrery.supervisor.v1.Answer.ready:type_name -> orrery.supervisor.v1.Ready
+	16, // 14: orrery.supervisor.v1.Answer.started:type_name -> orrery.supervisor.v1.Started
+	5,  // 15: orrery.supervisor.v1.Answer.ended:type_name -> orrery.supervisor.v1.Held
+	7,  // 16: orrery.supervisor.v1.Answer.replaced:type_name -> orrery.supervisor.v1.Replaced
+	15, // 17: orrery.supervisor.v1.Answer.pong:type_name -> orrery.supervisor.v1.Pong
+	3,  // 18: orrery.supervisor.v1.Hello.settings:type_name -> orrery.supervisor.v1.Settings
+	26, // 19: orrery.supervisor.v1.Held.run:type_name -> orrery.v1.RunAttempt
+	27, // 20: orrery.supervisor.v1.Held.ended:type_name -> orrery.v1.Result
+	26, // 21: orrery.supervisor.v1.Start.run:type_name -> orrery.v1.RunAttempt
+	23, // 22: orrery.supervisor.v1.Start.secrets:type_name -> orrery.supervisor.v1.Start.SecretsEntry
+	17, // 23: orrery.supervisor.v1.Started.progress:type_name -> orrery.supervisor.v1.Progress
+	24, // 24: orrery.supervisor.v1.Secrets.values:type_name -> orrery.supervisor.v1.Secrets.ValuesEntry
+	20, // 25: orrery.supervisor.v1.Note.life:type_name -> orrery.supervisor.v1.Life
+	21, // 26: orrery.supervisor.v1.Note.group:type_name -> orrery.supervisor.v1.Group
+	5,  // 27: orrery.supervisor.v1.Note.ended:type_name -> orrery.supervisor.v1.Held
+	12, // 28: orrery.supervisor.v1.Note.forget:type_name -> orrery.supervisor.v1.Forget
+	22, // 29: orrery.supervisor.v1.Note.detached:type_name -> orrery.supervisor.v1.Detached
+	3,  // 30: orrery.supervisor.v1.Detached.settings:type_name -> orrery.supervisor.v1.Settings
+	31, // [31:31] is the sub-list for method output_type
+	31, // [31:31] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_supervisor_proto_init() }
@@ -1786,6 +2001,7 @@ func file_supervisor_proto_init() {
 		(*Order_Ping)(nil),
 		(*Order_Settings)(nil),
 		(*Order_Expect)(nil),
+		(*Order_Secrets)(nil),
 	}
 	file_supervisor_proto_msgTypes[1].OneofWrappers = []any{
 		(*Answer_Welcome)(nil),
@@ -1796,7 +2012,7 @@ func file_supervisor_proto_init() {
 		(*Answer_Replaced)(nil),
 		(*Answer_Pong)(nil),
 	}
-	file_supervisor_proto_msgTypes[17].OneofWrappers = []any{
+	file_supervisor_proto_msgTypes[19].OneofWrappers = []any{
 		(*Note_Life)(nil),
 		(*Note_Group)(nil),
 		(*Note_Ended)(nil),
@@ -1809,7 +2025,7 @@ func file_supervisor_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_supervisor_proto_rawDesc), len(file_supervisor_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

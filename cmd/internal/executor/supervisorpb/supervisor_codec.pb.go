@@ -66,6 +66,10 @@ func sizeOrder(m *Order) int {
 		if o != nil {
 			n += 1 + protowire.SizeBytes(codec.Size(o.Expect))
 		}
+	case *Order_Secrets:
+		if o != nil {
+			n += 1 + protowire.SizeBytes(sizeSecrets(o.Secrets))
+		}
 	}
 	return n
 }
@@ -117,6 +121,10 @@ func putOrder(w field.Writer, m *Order) field.Writer {
 	case *Order_Expect:
 		if o != nil {
 			w = codec.PutNested(w, o.Expect).Wrap(82, w.Free())
+		}
+	case *Order_Secrets:
+		if o != nil {
+			w = putSecrets(w, o.Secrets).Wrap(90, w.Free())
 		}
 	}
 	return w
@@ -227,6 +235,16 @@ func mergeOrder(m *Order, b []byte, depth int) bool {
 				o.Expect = new(orrerypb.ExpectCalls)
 			}
 			r.Require(codec.MergeNested(o.Expect, r.Bytes(), depth-1))
+		case 90:
+			o, ok := m.Body.(*Order_Secrets)
+			if !ok {
+				o = new(Order_Secrets)
+				m.Body = o
+			}
+			if o.Secrets == nil {
+				o.Secrets = new(Secrets)
+			}
+			r.Require(mergeSecrets(o.Secrets, r.Bytes(), depth-1))
 		default:
 			return false
 		}
@@ -279,6 +297,10 @@ func cloneOrder(m *Order) *Order {
 	case *Order_Expect:
 		if o != nil {
 			c.Body = &Order_Expect{Expect: field.OrNew(codec.Clone(o.Expect))}
+		}
+	case *Order_Secrets:
+		if o != nil {
+			c.Body = &Order_Secrets{Secrets: field.OrNew(cloneSecrets(o.Secrets))}
 		}
 	}
 	if b := *unknownOrder.In(m); len(b) > 0 {
@@ -642,6 +664,12 @@ func sizeSettings(m *Settings) int {
 	if len(m.ResultsKey) > 0 {
 		n += 1 + protowire.SizeBytes(len(m.ResultsKey))
 	}
+	if len(m.KubernetesNamespace) > 0 {
+		n += 1 + protowire.SizeBytes(len(m.KubernetesNamespace))
+	}
+	if len(m.Kubeconfig) > 0 {
+		n += 1 + protowire.SizeBytes(len(m.Kubeconfig))
+	}
 	return n
 }
 
@@ -651,6 +679,12 @@ func putSettings(w field.Writer, m *Settings) field.Writer {
 	}
 	if b := *unknownSettings.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.Kubeconfig) > 0 {
+		w = w.Text(106, m.Kubeconfig)
+	}
+	if len(m.KubernetesNamespace) > 0 {
+		w = w.Text(98, m.KubernetesNamespace)
 	}
 	if len(m.ResultsKey) > 0 {
 		w = w.Bytes(90, m.ResultsKey)
@@ -721,6 +755,10 @@ func mergeSettings(m *Settings, b []byte, depth int) bool {
 			m.Docker = r.Text()
 		case 90:
 			m.ResultsKey = append([]byte(nil), r.Bytes()...)
+		case 98:
+			m.KubernetesNamespace = r.Text()
+		case 106:
+			m.Kubeconfig = r.Text()
 		default:
 			return false
 		}
@@ -750,6 +788,8 @@ func cloneSettings(m *Settings) *Settings {
 	if len(m.ResultsKey) > 0 {
 		c.ResultsKey = append([]byte{}, m.ResultsKey...)
 	}
+	c.KubernetesNamespace = m.KubernetesNamespace
+	c.Kubeconfig = m.Kubeconfig
 	if b := *unknownSettings.In(m); len(b) > 0 {
 		*unknownSettings.In(c) = append([]byte{}, b...)
 	}
@@ -1591,6 +1631,9 @@ func sizeStarted(m *Started) int {
 	if m.Fence != 0 {
 		n += 1 + protowire.SizeVarint(uint64(m.Fence))
 	}
+	if m.Progress != nil {
+		n += 1 + protowire.SizeBytes(sizeProgress(m.Progress))
+	}
 	return n
 }
 
@@ -1600,6 +1643,9 @@ func putStarted(w field.Writer, m *Started) field.Writer {
 	}
 	if b := *unknownStarted.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Progress != nil {
+		w = putProgress(w, m.Progress).Wrap(18, w.Free())
 	}
 	if m.Fence != 0 {
 		w = w.Varint(8, uint64(m.Fence))
@@ -1614,6 +1660,11 @@ func mergeStarted(m *Started, b []byte, depth int) bool {
 		switch r.Varint() {
 		case 8:
 			m.Fence = uint64(r.Varint())
+		case 18:
+			if m.Progress == nil {
+				m.Progress = new(Progress)
+			}
+			r.Require(mergeProgress(m.Progress, r.Bytes(), depth-1))
 		default:
 			return false
 		}
@@ -1627,8 +1678,197 @@ func cloneStarted(m *Started) *Started {
 	}
 	c := new(Started)
 	c.Fence = m.Fence
+	if m.Progress != nil {
+		c.Progress = field.OrNew(cloneProgress(m.Progress))
+	}
 	if b := *unknownStarted.In(m); len(b) > 0 {
 		*unknownStarted.In(c) = append([]byte{}, b...)
+	}
+	return c
+}
+
+var unknownProgress = field.UnknownOf[Progress]()
+
+func (m *Progress) CodecSize() int { return sizeProgress(m) }
+
+func (m *Progress) CodecPut(w field.Writer) field.Writer { return putProgress(w, m) }
+
+func (m *Progress) CodecMerge(b []byte, depth int) bool { return mergeProgress(m, b, depth) }
+
+func (m *Progress) CodecClone() proto.Message { return cloneProgress(m) }
+
+func sizeProgress(m *Progress) int {
+	if m == nil {
+		return 0
+	}
+	n := len(*unknownProgress.In(m))
+	if m.Independent {
+		n += 1 + protowire.SizeVarint(protowire.EncodeBool(m.Independent))
+	}
+	if len(m.Wait) > 0 {
+		n += 1 + protowire.SizeBytes(len(m.Wait))
+	}
+	if m.SinceNs != 0 {
+		n += 1 + protowire.SizeVarint(uint64(m.SinceNs))
+	}
+	if m.NeedsSecrets {
+		n += 1 + protowire.SizeVarint(protowire.EncodeBool(m.NeedsSecrets))
+	}
+	return n
+}
+
+func putProgress(w field.Writer, m *Progress) field.Writer {
+	if m == nil {
+		return w
+	}
+	if b := *unknownProgress.In(m); len(b) > 0 {
+		w = w.Raw(b)
+	}
+	if m.NeedsSecrets {
+		w = w.Varint(32, protowire.EncodeBool(m.NeedsSecrets))
+	}
+	if m.SinceNs != 0 {
+		w = w.Varint(24, uint64(m.SinceNs))
+	}
+	if len(m.Wait) > 0 {
+		w = w.Text(18, m.Wait)
+	}
+	if m.Independent {
+		w = w.Varint(8, protowire.EncodeBool(m.Independent))
+	}
+	return w
+}
+
+func mergeProgress(m *Progress, b []byte, depth int) bool {
+	r := field.NewReader(b)
+	r.Require(depth > 0)
+	for r.More() {
+		switch r.Varint() {
+		case 8:
+			m.Independent = r.Varint() != 0
+		case 18:
+			m.Wait = r.Text()
+		case 24:
+			m.SinceNs = int64(r.Varint())
+		case 32:
+			m.NeedsSecrets = r.Varint() != 0
+		default:
+			return false
+		}
+	}
+	return r.Done()
+}
+
+func cloneProgress(m *Progress) *Progress {
+	if m == nil {
+		return nil
+	}
+	c := new(Progress)
+	c.Independent = m.Independent
+	c.Wait = m.Wait
+	c.SinceNs = m.SinceNs
+	c.NeedsSecrets = m.NeedsSecrets
+	if b := *unknownProgress.In(m); len(b) > 0 {
+		*unknownProgress.In(c) = append([]byte{}, b...)
+	}
+	return c
+}
+
+var unknownSecrets = field.UnknownOf[Secrets]()
+
+func (m *Secrets) CodecSize() int { return sizeSecrets(m) }
+
+func (m *Secrets) CodecPut(w field.Writer) field.Writer { return putSecrets(w, m) }
+
+func (m *Secrets) CodecMerge(b []byte, depth int) bool { return mergeSecrets(m, b, depth) }
+
+func (m *Secrets) CodecClone() proto.Message { return cloneSecrets(m) }
+
+func sizeSecrets(m *Secrets) int {
+	if m == nil {
+		return 0
+	}
+	n := len(*unknownSecrets.In(m))
+	if m.Fence != 0 {
+		n += 1 + protowire.SizeVarint(uint64(m.Fence))
+	}
+	if len(m.Values) > 0 {
+		for k, v := range m.Values {
+			n += 1 + protowire.SizeBytes(1+protowire.SizeBytes(len(k))+1+protowire.SizeBytes(len(v)))
+		}
+	}
+	if len(m.Error) > 0 {
+		n += 1 + protowire.SizeBytes(len(m.Error))
+	}
+	return n
+}
+
+func putSecrets(w field.Writer, m *Secrets) field.Writer {
+	if m == nil {
+		return w
+	}
+	if b := *unknownSecrets.In(m); len(b) > 0 {
+		w = w.Raw(b)
+	}
+	if len(m.Error) > 0 {
+		w = w.Text(26, m.Error)
+	}
+	if len(m.Values) > 0 {
+		for _, k := range field.Descending(make([]string, 0, 8), m.Values) {
+			end := w.Free()
+			w = w.Text(18, m.Values[k])
+			w = w.Text(10, k)
+			w = w.Wrap(18, end)
+		}
+	}
+	if m.Fence != 0 {
+		w = w.Varint(8, uint64(m.Fence))
+	}
+	return w
+}
+
+func mergeSecrets(m *Secrets, b []byte, depth int) bool {
+	r := field.NewReader(b)
+	r.Require(depth > 0)
+	for r.More() {
+		switch r.Varint() {
+		case 8:
+			m.Fence = uint64(r.Varint())
+		case 18:
+			entry := field.NewReader(r.Bytes())
+			entry.Require(entry.Varint() == 10)
+			k := entry.Text()
+			entry.Require(entry.Varint() == 18)
+			v := entry.Text()
+			r.Require(entry.Done())
+			if m.Values == nil {
+				m.Values = map[string]string{}
+			}
+			m.Values[k] = v
+		case 26:
+			m.Error = r.Text()
+		default:
+			return false
+		}
+	}
+	return r.Done()
+}
+
+func cloneSecrets(m *Secrets) *Secrets {
+	if m == nil {
+		return nil
+	}
+	c := new(Secrets)
+	c.Fence = m.Fence
+	if len(m.Values) > 0 {
+		c.Values = make(map[string]string, len(m.Values))
+		for k, v := range m.Values {
+			c.Values[k] = v
+		}
+	}
+	c.Error = m.Error
+	if b := *unknownSecrets.In(m); len(b) > 0 {
+		*unknownSecrets.In(c) = append([]byte{}, b...)
 	}
 	return c
 }
@@ -1989,6 +2229,12 @@ func sizeDetached(m *Detached) int {
 	if m.LeaseBootNs != 0 {
 		n += 1 + protowire.SizeVarint(uint64(m.LeaseBootNs))
 	}
+	if m.MayRun {
+		n += 1 + protowire.SizeVarint(protowire.EncodeBool(m.MayRun))
+	}
+	if m.LogStartNs != 0 {
+		n += 1 + protowire.SizeVarint(uint64(m.LogStartNs))
+	}
 	return n
 }
 
@@ -1998,6 +2244,12 @@ func putDetached(w field.Writer, m *Detached) field.Writer {
 	}
 	if b := *unknownDetached.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.LogStartNs != 0 {
+		w = w.Varint(88, uint64(m.LogStartNs))
+	}
+	if m.MayRun {
+		w = w.Varint(80, protowire.EncodeBool(m.MayRun))
 	}
 	if m.LeaseBootNs != 0 {
 		w = w.Varint(72, uint64(m.LeaseBootNs))
@@ -2055,6 +2307,10 @@ func mergeDetached(m *Detached, b []byte, depth int) bool {
 			m.StoppedNs = int64(r.Varint())
 		case 72:
 			m.LeaseBootNs = int64(r.Varint())
+		case 80:
+			m.MayRun = r.Varint() != 0
+		case 88:
+			m.LogStartNs = int64(r.Varint())
 		default:
 			return false
 		}
@@ -2078,6 +2334,8 @@ func cloneDetached(m *Detached) *Detached {
 	c.Reason = m.Reason
 	c.StoppedNs = m.StoppedNs
 	c.LeaseBootNs = m.LeaseBootNs
+	c.MayRun = m.MayRun
+	c.LogStartNs = m.LogStartNs
 	if b := *unknownDetached.In(m); len(b) > 0 {
 		*unknownDetached.In(c) = append([]byte{}, b...)
 	}

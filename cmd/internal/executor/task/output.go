@@ -102,6 +102,13 @@ func (o *Output) Rewind() {
 	}
 }
 
+// CancelRewind announces that the beginning of the streams is no longer available, so nothing will be skipped.
+func (o *Output) CancelRewind() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	clear(o.replays[:])
+}
+
 // Writer returns a writer of one stream. It never fails.
 func (o *Output) Writer(stream spool.Stream) io.Writer { return streamWriter{o, stream} }
 
@@ -183,7 +190,7 @@ func (o *Output) recordAll(p []byte) bool {
 func (o *Output) Note(text string) {
 	o.mu.Lock()
 	line := NoteLine(text, o.Tail)
-	clear(o.replays[:])
+	o.replays[spool.Stderr] = nil
 	o.mu.Unlock()
 	o.Write(spool.Stderr, line)
 }

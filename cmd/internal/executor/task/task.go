@@ -42,6 +42,10 @@ type Plan struct {
 	// CleanUp is set if the task is detached: it outlives the supervisor, and the next one takes it over.
 	// It frees what the task has left, and is called when the result is on disk, possibly again.
 	CleanUp func() error
+
+	// Remote is set if a detached task runs on another machine, so that it also outlives a reboot, and a supervisor that
+	// is told to stop. It is called before Start.
+	Remote func(Keeper)
 }
 
 // Task is a running attempt.
@@ -61,6 +65,8 @@ type Exit struct {
 	Reason orrery.Reason
 	// At is when a detached task ended, if that was only noticed later.
 	At time.Time
+	// ByItself is set if no Term or Kill has reached the task, so that its own result counts.
+	ByItself bool
 
 	Step string      // what it was doing when it ended; "": unknown
 	Cost orrery.Cost // zero: not measured
@@ -68,7 +74,8 @@ type Exit struct {
 	Results    map[string]string // for the jobs after it; not masked
 	BadResults error             // why they cannot be read, which fails a task that has succeeded
 
-	Survived bool // it continues, as it belongs to another user and may not be signalled
+	OutputCut bool // some of its output could not be read
+	Survived  bool // it continues, as it belongs to another user and may not be signalled
 }
 
 // ExitNotStarted is a shell's exit code for a command that it cannot run.

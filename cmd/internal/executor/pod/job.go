@@ -1,0 +1,176 @@
+package pod
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// job contains the parsed options of an attempt.
+type job struct {
+	template  object // the option pod, with the other options applied
+	container object // the job's, within template
+
+	shared []orrery.Pair // the identity and the parameters, for every container
+	own    []orrery.Pair // further variables of the job's container
+	login  []byte        // as Docker's config.json; nil: none
+	items  task.Items
+
+	timeout time.Duration // the option; 0: none
+}
+
+// itemsFolder holds $ORRERY_ITEMS.
+const itemsFolder = "/.orrery"
+
+var pullPolicies = map[string]string{"missing": "IfNotPresent", "always": "Always", "never": "Never"}
+
+func parseJob(run *orrerypb.RunAttempt) (j job, err error) {
+	o := options.Read(run.GetExecutorConfig())
+	j = job{shared: task.Environment(run), timeout: o.Duration("timeout")}
+	j.items, err = task.ItemsOf(run)
+	if err != nil {
+		return job{}, err
+	}
+	if err := j.readTemplate(o.Text("pod")); err != nil {
+		return job{}, err
+	}
+	if err := j.setProgram(run, o); err != nil {
+		return job{}, err
+	}
+	if err := j.setImage(o); err != nil {
+		return job{}, err
+	}
+	if err := j.setUser(o.Text("user")); err != nil {
+		return job{}, err
+	}
+	j.setLimits(run, o)
+	return j, o.Err()
+}
+
+func (j *job) readTemplate(text string) error {
+	j.template = object{}
+	if text != "" {
+		decoder := json.NewDecoder(strings.NewReader(text))
+		decoder.UseNumber()
+		if decoder.Decode(&j.template) != nil || j.template == nil {
+			return orrery.Invalidf("pod: expected an object with metadata and spec")
+		}
+	}
+	spec := child(j.template, "spec")
+	if len(children(spec, "containers")) == 0 {
+		add(spec, "containers", object{})
+	}
+	spec["restartPolicy"] = "Never"
+	j.container = children(spec, "containers")[0]
+	setDefault(j.container, "name", "job")
+	setDefault(j.container, "terminationMessagePath", "/dev/termination-log")
+	j.container["terminationMessagePolicy"] = "File" // the end of the log is no result
+	return nil
+}
+
+// setProgram sets what the container runs, where, and with which variables.
+func (j *job) setProgram(run *orrerypb.RunAttempt, o *orrery.OptionValues) error {
+	files := []orrery.Pair{{Name: orrery.ResultsVariable, Value: fmt.Sprint(j.container["terminationMessagePath"])}}
+	if j.items.Offered {
+		files = append(files, orrery.Pair{Name: jobs.ItemsVariable, Value: itemsFolder + "/" + itemsKey})
+	}
+	j.own = append(o.Variables("env"), files...)
+	var known task.Variables // without env, which may have secrets
+	for _, v := range append(files, j.shared...) {
+		known.Set(v.Name, v.Value)
+	}
+	program, err := task.ReadProgram(run, o, known.Get)
+	if program.Entrypoint != nil {
+		j.container["command"] = literals(program.Entrypoint)
+		delete(j.container, "args")
+	}
+	if program.Args != nil {
+		j.container["args"] = literals(program.Args)
+	}
+	if o.Has("cwd") {
+		j.container["workingDir"] = o.Text("cwd")
+	}
+	return err
+}
+
+func (j *job) setImage(o *orrery.OptionValues) error {
+	if o.Has("image") {
+		j.container["image"] = o.Text("image")
+	}
+	if o.Has("pull") {
+		j.container["imagePullPolicy"] = pullPolicies[o.Word("pull")]
+	}
+	if !o.Has("login") {
+		return nil
+	}
+	if !strings.Contains(o.Text("login"), ":") {
+		return orrery.Invalidf("login: expected user:password")
+	}
+	login := object{"auth": base64.StdEncoding.EncodeToString([]byte(o.Text("login")))}
+	registry := registryOf(fmt.Sprint(j.container["image"]))
+	if registry == "" {
+		return orrery.Invalidf("login: expected an image that names its registry, such as registry.example.com/report:3")
+	}
+	j.login, _ = json.Marshal(object{"auths": object{registry: login}}) // strings never fail
+	return nil
+}
+
+// registryOf returns the host in the name of an image, or "" if each node chooses one.
+func registryOf(image string) string {
+	host, _, found := strings.Cut(image, "/")
+	if found && (strings.ContainsAny(host, ".:") || host == "localhost") {
+		return host
+	}
+	return ""
+}
+
+func (j *job) setUser(text string) error {
+	if text == "" {
+		return nil
+	}
+	fields := []string{"runAsUser", "runAsGroup"}
+	for i, part := range strings.SplitN(text, ":", len(fields)) {
+		id, err := strconv.ParseUint(part, 10, 31)
+		if err != nil {
+			return orrery.Invalidf("user: expected a numeric UID or UID:GID, such as 1000:1000")
+		}
+		child(j.container, "securityContext")[fields[i]] = id
+	}
+	return nil
+}
+
+func (j *job) setLimits(run *orrerypb.RunAttempt, o *orrery.OptionValues) {
+	if o.Has("mem_limit") {
+		child(j.container, "resources", "limits")["memory"] = strconv.FormatInt(o.Size("mem_limit"), 10)
+	}
+	if o.Has("cpus") {
+		child(j.container, "resources", "limits")["cpu"] = fmt.Sprintf("%.0fm", o.Decimal("cpus")*1000)
+	}
+	spec := child(j.template, "spec")
+	setDefault(spec, "terminationGracePeriodSeconds", seconds(time.Duration(run.GetKillGraceNs())))
+	// The shortest timeout also holds while this member is away.
+	for _, timeout := range []time.Duration{j.timeout, time.Duration(run.GetTimeoutNs())} {
+		current, unset := strconv.ParseInt(fmt.Sprint(spec["activeDeadlineSeconds"]), 10, 64)
+		if timeout > 0 && (unset != nil || seconds(timeout) < current) {
+			spec["activeDeadlineSeconds"] = seconds(timeout)
+		}
+	}
+}
+
+// literal keeps Kubernetes from expanding $(NAME) and $$ in an argument or a variable.
+func literal(text string) string { return strings.ReplaceAll(text, "$", "$$") }
+
+func literals(texts []string) (escaped []string) {
+	for _, text := range texts {
+		escaped = append(escaped, literal(text))
+	}
+	return escaped
+}

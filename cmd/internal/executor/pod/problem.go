@@ -1,0 +1,168 @@
+package pod
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+)
+
+// problem is what keeps a pod from starting or ending.
+type problem struct {
+	what  string
+	cause string // in Kubernetes' words; may be ""
+	cure  string // may be ""
+
+	final    bool // waiting will not help
+	obstacle bool // it keeps the pod from starting, and is no routine
+}
+
+func (p *problem) Error() string { return p.line(nil) }
+
+// line words the problem. It shortens the cause, so that the cure fits into a record.
+func (p *problem) line(masks task.Masks) string {
+	line, cure := p.what, ""
+	if p.cause != "" {
+		line += ": " + strings.TrimRight(masks.Apply(p.cause), ". \n")
+	}
+	if p.cure != "" {
+		cure = "; " + p.cure
+	}
+	if room := task.MaxLine - len(cure); len(line) > room {
+		line = strings.ToValidUTF8(line[:room-len("…")], "") + "…"
+	}
+	return task.OneLine(line + cure)
+}
+
+// after returns the problem as the reason for a start that has timed out.
+func (p problem) after(timeout time.Duration) *problem {
+	p.what = "not started within its start_timeout of " + text.FormatDuration(timeout) + ": " + p.what
+	return &p
+}
+
+const (
+	cureRights = "add that to the Role of this member's service account"
+	cureImage  = "check the image's name, and login or imagePullSecrets"
+)
+
+// explain returns the problem of a step that has failed with err, or nil for nil.
+func (n Namespace) explain(step string, err error) *problem {
+	if known, ok := errors.AsType[*problem](err); ok || err == nil {
+		return known
+	}
+	p := &problem{what: "cannot " + step, cause: err.Error()}
+	switch code := kube.CodeOf(err); {
+	case code == 0:
+		p.cure = "check that this member reaches the Kubernetes API"
+	case code == http.StatusUnauthorized: // also while the API server restarts, or a token is replaced
+		p.cure = "check the credentials of this member"
+	case exceedsQuota(err):
+		_, p.cause, _ = strings.Cut(p.cause, "is forbidden: ") // without the name, all pods that wait say the same
+		p.cure = "raise the quota, or run fewer or smaller pods"
+		p.obstacle = true
+	case code == http.StatusConflict, code == http.StatusTooManyRequests, code >= http.StatusInternalServerError:
+		p.cure = "check the API server and its webhooks"
+	default:
+		p.cure = n.cureRefusal(p.cause)
+		p.final = true
+	}
+	return p
+}
+
+// cureRefusal goes by Kubernetes' words, since one status stands for all of these.
+func (n Namespace) cureRefusal(message string) string {
+	for _, known := range [][2]string{
+		{`" cannot `, cureRights},
+		{"violates PodSecurity", "set that securityContext under pod"},
+		{"must specify", "set mem_limit and cpus, or resources under pod"},
+		{"service account", "create it, or correct serviceAccountName under pod"},
+		{`namespaces "`, "create it, or correct kubernetes-namespace"},
+		{"denied", "change the job, or the policy of the namespace " + n.Name},
+		{"is forbidden", "change the job, or the policy of the namespace " + n.Name},
+		{"is invalid", "correct the job"},
+		{"cannot be handled", "correct pod in the job"},
+	} {
+		if strings.Contains(message, known[0]) {
+			return known[1]
+		}
+	}
+	return ""
+}
+
+func exceedsQuota(err error) bool {
+	return kube.CodeOf(err) == http.StatusForbidden &&
+		(strings.Contains(err.Error(), "exceeded quota") || strings.Contains(err.Error(), "status unknown for quota"))
+}
+
+func alreadyExists(err error) bool {
+	refusal, ok := errors.AsType[*kube.Refusal](err)
+	return ok && refusal.Reason == "AlreadyExists"
+}
+
+// mayHaveCreated reports whether a resource may exist after a create that returned err.
+func mayHaveCreated(err error) bool {
+	return kube.CodeOf(err) == 0 || kube.CodeOf(err) >= http.StatusInternalServerError || alreadyExists(err)
+}
+
+// waitOf returns what a pod that has not ended waits for. It is nil if the pod runs, or is ending in time.
+func (n Namespace) waitOf(p *Pod) *problem {
+	switch unscheduled := p.condition("PodScheduled", "False"); {
+	case p.overdue():
+		return &problem{
+			what: "the node " + p.Spec.NodeName + " does not confirm that the pod has ended",
+			cure: fmt.Sprintf("if that node is off: kubectl delete pod --force -n %s %s", n.Name, p.Metadata.Name),
+		}
+	case p.Deleted(), p.decisive().started():
+		return nil
+	case len(p.Spec.SchedulingGates) > 0:
+		return n.starting("it has the scheduling gate " + p.Spec.SchedulingGates[0].Name)
+	case unscheduled != nil && unscheduled.Reason != "SchedulingGated":
+		return &problem{
+			what:     "the pod cannot be scheduled",
+			cause:    cmp.Or(unscheduled.Message, unscheduled.Reason),
+			cure:     "add a node, or change what the pod asks for",
+			obstacle: true,
+		}
+	}
+	for _, c := range slices.Concat(p.Status.InitContainerStatuses, []containerStatus{p.main()}) {
+		if w := c.State.Waiting; w != nil && w.Reason != "PodInitializing" {
+			return n.waitOfContainer(c)
+		}
+	}
+	return n.starting("")
+}
+
+func (n Namespace) waitOfContainer(c containerStatus) *problem {
+	w := c.State.Waiting
+	p := n.starting(joinWords(w.Reason, w.Message))
+	switch {
+	case w.Reason == "ContainerCreating":
+		return p
+	case strings.Contains(w.Reason, "Image"):
+		p.what = "cannot pull the image"
+		p.cure = cureImage
+		p.final = w.Reason == "InvalidImageName" || w.Reason == "ErrImageNeverPull"
+	default:
+		p.what = "the container " + c.Name + " cannot start"
+	}
+	p.obstacle = !p.final
+	return p
+}
+
+// starting is the wait of every new pod. If it lasts, as for a missing volume, only the pod's events say why.
+func (n Namespace) starting(cause string) *problem {
+	cure := "if that lasts, see kubectl events --types Warning -n " + n.Name
+	return &problem{what: "the pod is starting", cause: cause, cure: cure}
+}
+
+// joinWords joins the texts that are not empty with colons.
+func joinWords(texts ...string) string {
+	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ": ")
+}

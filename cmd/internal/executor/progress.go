@@ -1,0 +1,80 @@
+package executor
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	wire "github.com/orrery-scheduler/orrery/proto"
+)
+
+// Wait is a running attempt whose pod cannot start or end yet.
+type Wait struct {
+	Attempt orrery.AttemptID
+	Fence   orrery.Fence
+	Job     string
+	Text    string    // the cause and the cure, in one line without secrets
+	Since   time.Time // by this member's clock
+}
+
+// Waits returns the attempts that wait, including test runs, oldest first.
+func (c *Client) Waits() (waits []Wait) {
+	c.eachRunning(func(fence orrery.Fence, a *attempt) {
+		if text := a.progress.GetWait(); text != "" {
+			waits = append(waits, Wait{attemptID(a), fence, a.run.GetJob(), text, wire.Time(a.progress.GetSinceNs())})
+		}
+	})
+	slices.SortFunc(waits, func(a, b Wait) int { return cmp.Compare(a.Fence, b.Fence) })
+	return waits
+}
+
+// Dependent returns the number of running attempts that need this member: all but the pods whose gate is open.
+func (c *Client) Dependent() (n int) {
+	c.eachRunning(func(_ orrery.Fence, a *attempt) {
+		if !a.progress.GetIndependent() {
+			n++
+		}
+	})
+	return n
+}
+
+// Holds reports whether an attempt runs, or has a result that is not forgotten yet.
+func (c *Client) Holds(fence orrery.Fence) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, a := c.lookup(fence)
+	return a != nil
+}
+
+func (c *Client) eachRunning(f func(orrery.Fence, *attempt)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.peers {
+		for fence, a := range p.attempts {
+			if a.running {
+				f(fence, a)
+			}
+		}
+	}
+}
+
+// started reports the start of an attempt to the Executor. Later progress stays in the client.
+func (p *peer) started(s *supervisorpb.Started) {
+	fence := orrery.Fence(s.GetFence())
+	p.c.mu.Lock()
+	a := p.attempts[fence]
+	known := a != nil && a.progress != nil
+	if a != nil {
+		a.progress = s.GetProgress()
+		if a.progress.GetNeedsSecrets() {
+			p.markDirty(fence)
+		}
+	}
+	p.c.mu.Unlock()
+	if !known {
+		p.c.deliver(actors.ProcessStarted{Fence: fence})
+	}
+}
