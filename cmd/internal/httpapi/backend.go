@@ -45,7 +45,7 @@ type Backend interface {
 	// Join cancels a leave or makes this member rejoin. The error is Conflict if it neither left nor was
 	// leaving.
 	Join(context.Context) error
-	// Remove removes a member that will not return.
+	// Remove removes a member that will not return. Only the leader can remove one that is no longer listed.
 	Remove(ctx context.Context, member string) error
 
 	// Servers only: the raft servers and, on the leader, their removal and the transfer of leadership.

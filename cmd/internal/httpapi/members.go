@@ -256,20 +256,44 @@ func removeMember(c *call) error {
 			return err
 		}
 		err := c.api.backend.RemovePeer(c.r.Context(), name)
-		switch {
-		case orrery.CodeOf(err) == orrery.NotFound && unknown != nil:
-			return withSpelling(c, name, unknown)
-		case err != nil && orrery.CodeOf(err) != orrery.NotFound:
+		if err != nil && orrery.CodeOf(err) != orrery.NotFound {
 			return err
 		}
-	}
-	if unknown != nil {
-		return c.json(http.StatusOK, removed(api.Member{Server: true}, name))
+		if unknown != nil {
+			return removeForgotten(c, api.Member{Name: name, Server: err == nil}, unknown)
+		}
 	}
 	if err := c.api.backend.Remove(c.r.Context(), name); err != nil {
 		return err
 	}
 	return c.json(http.StatusOK, m)
+}
+
+// removeForgotten removes a member that gossip no longer lists, on the leader. Attempts with on_lost: wait may still
+// wait for it. unknown is the error if nothing is left of it.
+func removeForgotten(c *call, m api.Member, unknown error) error {
+	awaited, err := hasOpenExecution(c, m.Name)
+	switch {
+	case err != nil:
+		return err
+	case awaited:
+		err = c.api.backend.Remove(c.r.Context(), m.Name)
+	case !m.Server:
+		return withSpelling(c, m.Name, unknown)
+	}
+	return c.reply(removed(m, m.Name), err)
+}
+
+// hasOpenExecution reports whether an open execution has had an attempt on a member.
+func hasOpenExecution(c *call, member string) (bool, error) {
+	search := &orrerypb.ListExecutionsRequest{Open: true, Member: member, Limit: 1}
+	for {
+		found, more, err := c.client().SearchExecutions(search)
+		if err != nil || len(found) > 0 || more == 0 {
+			return len(found) > 0, err
+		}
+		search.Before = more
+	}
 }
 
 // removeDisplaced removes a remote worker whose name an alive member of the gossip has taken.

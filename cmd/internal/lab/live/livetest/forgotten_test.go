@@ -1,0 +1,41 @@
+//go:build linux
+
+package livetest
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+func TestDeletingAForgottenMemberEndsTheWaitForIt_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	c := newWorkshop(t, 1, 1, lostAfter)
+	c.put(api.Job{
+		Name: "patient", Schedule: "@manually", Tags: map[string]string{"who": "m2"}, OnLost: "wait",
+		Executor: "shell", ExecutorConfig: c.command("takes=1h"), KillGrace: api.DurationOrDefault(time.Second),
+	})
+	c.run("patient")
+	c.began("patient", 1)
+	for _, m := range c.Members() {
+		if err := m.PowerLoss(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := c.Member("m1").Start(); err != nil {
+		t.Fatal(err)
+	}
+	c.ready()
+	var members []api.Member
+	c.call("GET", "/v1/members", nil, &members)
+	if len(members) != 1 {
+		t.Fatalf("m2 is not forgotten: %+v", members)
+	}
+	c.call("DELETE", "/v1/members/m2", nil, nil)
+	if x := c.ended("patient"); x.State != "lost" {
+		t.Errorf("it ended as %s, want lost", x.State)
+	}
+}
