@@ -206,6 +206,9 @@ func (m *member) executorOptions(c config.Config) executor.Options {
 		Plugins:       m.pluginFolders(c),
 		OneSupervisor: m.file.get().FirstRelease,
 		Spool:         spool.Limits{Total: c.SpoolMaxBytes, Age: c.SpoolMaxAge},
+
+		KubernetesNamespace: c.KubernetesNamespace,
+		Kubeconfig:          c.Kubeconfig,
 	}
 }
 
