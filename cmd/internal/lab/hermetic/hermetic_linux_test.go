@@ -32,6 +32,7 @@ func TestTheCallerLeavesNoTrace(t *testing.T) {
 	caller.Env = append(os.Environ(), restarted+"=", "LIVE_LOGS=surroundings",
 		"HOME="+home, "XDG_CONFIG_HOME="+os.Getenv("HOME"),
 		"TZ=Asia/Tokyo", "LC_ALL=tr_TR", "CI=true", "TERM=dumb",
+		"KUBECONFIG="+home, "KUBERNETES_SERVICE_HOST=127.0.0.1",
 		"ORRERY_TOKEN=mine", "https_proxy=http://127.0.0.1:1", "RAPID_SEED=7")
 	out, err := caller.CombinedOutput()
 	if err != nil {
@@ -48,6 +49,7 @@ func TestTheCallerLeavesNoTrace(t *testing.T) {
 	}
 	for _, trace := range []string{
 		"HOME=" + home, "XDG_CONFIG_HOME=", "LC_ALL=", "CI=", "TERM=", "ORRERY_TOKEN=", "https_proxy=",
+		"KUBECONFIG=", "KUBERNETES_",
 	} {
 		if strings.Contains(string(out), "\n"+trace) {
 			t.Errorf("the child inherits %s", trace)

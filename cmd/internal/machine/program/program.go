@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -18,6 +19,7 @@ import (
 const (
 	maxOutput    = 1 << 20     // bytes: far more than a credential or a list of addresses
 	maxComplaint = 300         // bytes of stderr that fit a line of the log
+	minSecret    = 6           // bytes: hiding shorter arguments, such as -q, would garble that line
 	pipeGrace    = time.Second // for a child that keeps the pipes of an ended program open
 )
 
@@ -60,10 +62,26 @@ func (c Command) Output(ctx context.Context) ([]byte, error) {
 	default:
 		return stdout.data, nil
 	}
-	if line := stderr.lastLine(); line != "" {
+	if line := c.complaint(stderr.data); line != "" {
 		return nil, fmt.Errorf("%s: %w: %q", c.Name, err, line)
 	}
 	return nil, fmt.Errorf("%s: %w", c.Name, err)
+}
+
+// complaint returns the last line of stderr without the values of arguments and variables, which programs repeat
+// when they refuse them.
+func (c Command) complaint(stderr []byte) string {
+	all := strings.TrimSpace(string(stderr))
+	line := all[strings.LastIndexByte(all, '\n')+1:]
+	for _, given := range slices.Concat(c.Args, c.Env) {
+		_, value, _ := strings.Cut(given, "=")
+		for _, secret := range []string{value, given} {
+			if len(secret) >= minSecret {
+				line = strings.ReplaceAll(line, secret, "***")
+			}
+		}
+	}
+	return text.Shorten(line, maxComplaint)
 }
 
 // innermost drops the wrappers of an error, which repeat the program's name.
@@ -87,9 +105,4 @@ func (c *capture) Write(p []byte) (int, error) {
 		c.data = append(c.data, p...)
 	}
 	return len(p), nil
-}
-
-func (c *capture) lastLine() string {
-	all := strings.TrimSpace(string(c.data))
-	return text.Shorten(all[strings.LastIndexByte(all, '\n')+1:], maxComplaint)
 }
