@@ -52,7 +52,7 @@
 # member to join, host or host:port, tried once
 #join: []
 
-# member to join, tried until it succeeds
+# member to join, tried until it succeeds: host, host:port, provider=k8s with options that select pods, or exec= with a program that prints addresses
 #retry-join: []
 
 # number of attempts of retry-join; 0 is unlimited

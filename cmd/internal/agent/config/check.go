@@ -39,6 +39,7 @@ func (c Config) check(p *checks) Problems {
 	c.checkMember(p)
 	c.checkAddresses(p)
 	c.checkCluster(p)
+	c.checkJoin(p)
 	c.checkConnect(p)
 	if !c.IsRemote() {
 		c.checkSecurity(p)

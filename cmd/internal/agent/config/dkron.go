@@ -71,17 +71,6 @@ func (l *loader) ownTags(cfg *Config) {
 
 // checkDkron reports settings that Dkron accepts but that would be misinterpreted here.
 func (c Config) checkDkron(p *checks) {
-	for _, j := range []struct {
-		key     string
-		targets []string
-	}{{"join", c.Join}, {"retry-join", c.RetryJoin}} {
-		for _, target := range j.targets {
-			if strings.HasPrefix(target, "provider=") {
-				p.add(j.key, strings.Fields(target)[0], "cloud auto-join is not supported: expected the members' addresses or a DNS name that resolves to\n"+
-					"  all servers: `retry-join: [orrery.internal]`; on Kubernetes, a headless service: `retry-join: [orrery.default.svc]`")
-			}
-		}
-	}
 	// Dkron and Orrery both store their log and snapshots in the directory raft, and each would delete the other's.
 	if c.DataDir == "" {
 		return

@@ -136,14 +136,14 @@ func TestUnsupportedDkronSettings(t *testing.T) {
 		"auto-join in a list": {
 			"retry-join:\n  - provider=aws region=eu-west-1 secret_access_key=abc\n",
 			[]string{
-				"retry-join provider=aws: cloud auto-join is not supported",
-				"retry-join: [orrery.internal]",
+				"retry-join: provider=aws is not supported",
+				"exec=PROGRAM",
 				"(dkron.yml:",
 			},
 		},
 		"auto-join as one": {
-			`retry-join: provider=k8s label_selector="app=dkron"` + "\n",
-			[]string{"retry-join provider=k8s: ", "headless service"},
+			`retry-join: provider=azure secret_access_key="abc="` + "\n",
+			[]string{"retry-join: provider=azure is not supported"},
 		},
 		"Dkron's data": {
 			"data-dir: " + folder + "\n",

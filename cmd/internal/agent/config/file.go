@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/discover"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
 )
@@ -242,6 +243,9 @@ func (k key) split(value string) []string {
 
 // parts splits a text into its values.
 func (k key) parts(text string) []string {
+	if k.name == "retry-join" {
+		return discover.Split(text)
+	}
 	switch k.kind {
 	case kindList, kindTags:
 		return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })

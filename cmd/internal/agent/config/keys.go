@@ -122,7 +122,12 @@ var keys = []key{
 		help: "number of servers to wait for before the first election, the same on all of them; 0 joins an existing cluster",
 	},
 	{name: "join", kind: kindList, help: "member to join, host or host:port, tried once; repeatable"},
-	{name: "retry-join", kind: kindList, help: "member to join, tried until it succeeds; repeatable"},
+	{
+		name: "retry-join",
+		kind: kindList,
+		help: "member to join, tried until it succeeds: host, host:port, provider=k8s with options that select pods, " +
+			"or exec= with a program that prints addresses; repeatable",
+	},
 	{name: "retry-max", kind: kindInt, help: "number of attempts of retry-join; 0 is unlimited"},
 	{
 		name:   "retry-interval",

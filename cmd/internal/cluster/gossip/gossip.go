@@ -56,7 +56,7 @@ type Config struct {
 	Profile   string // timings: "lan", "wan" or "local"
 
 	Join          []string      // tried once: host or host:port; all addresses of a name
-	RetryJoin     []string      // tried until one answers, and again when needed
+	RetryJoin     []string      // tried until one answers, and again when needed; also queries of package discover
 	RetryInterval time.Duration // after a few quick tries
 	RetryMax      int           // give up after this many intervals without an answer; 0: never
 	Lost          time.Duration // after which a failed member is removed

@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/discover"
 )
 
 const (
@@ -30,6 +31,7 @@ const (
 // RetryJoin, as serf gives up on members that were lost for long.
 func (g *Gossip) joinLoop() {
 	known := g.loadPeers()
+	hosts, queries := splitQueries(g.cfg.RetryJoin)
 	g.join(g.cfg.Join, slog.LevelWarn)
 	started := time.Now()
 	joined := false
@@ -52,12 +54,16 @@ func (g *Gossip) joinLoop() {
 			wait = g.cfg.RetryInterval
 		case g.cfg.RetryMax > 0 && !joined && time.Since(started) > time.Duration(g.cfg.RetryMax)*g.cfg.RetryInterval:
 			g.cfg.Failed(fmt.Errorf("retry-join: none of %s answered in %d intervals of %v: check that one of them runs, with the same encrypt key",
-				strings.Join(g.cfg.RetryJoin, ", "), g.cfg.RetryMax, g.cfg.RetryInterval))
+				strings.Join(targetNames(g.cfg.RetryJoin), ", "), g.cfg.RetryMax, g.cfg.RetryInterval))
 			return
 		default:
 			wait = min(pause, g.cfg.RetryInterval)
-			g.join(g.cfg.RetryJoin, slog.LevelDebug) // reported by Unanswered
+			g.join(hosts, slog.LevelDebug) // reported by Unanswered
 			g.join(known, slog.LevelDebug)
+			// A query that hangs must not delay a restart. A new server waits, or it might start a second cluster.
+			if g.alone() || g.cfg.Cluster == "" {
+				g.join(queries, slog.LevelDebug)
+			}
 			g.markAsked()
 			pause = 2 * wait
 		}
@@ -109,10 +115,10 @@ func (g *Gossip) joinAt(target, address string, level slog.Level) {
 	}
 	g.recordJoin(target, err)
 	if err == errForeign && !g.logs.loggedRecently(target) {
-		g.cfg.Log.Error("not joining another cluster", "address", target, "error", err)
+		g.cfg.Log.Error("not joining another cluster", "address", discover.Name(target), "error", err)
 	}
 	if err != nil && !g.leaving() {
-		g.cfg.Log.Log(g.ctx, level, "no member answers", "address", target, "error", err)
+		g.cfg.Log.Log(g.ctx, level, "no member answers", "address", discover.Name(target), "error", err)
 		return
 	}
 	g.refresh() // members found this way need not be asked again
@@ -224,41 +230,15 @@ func (g *Gossip) Unanswered() []string {
 		switch err := g.joinErrors[target]; err {
 		case nil:
 		case errSelf:
-			own = append(own, target+": "+err.Error())
+			own = append(own, discover.Name(target)+": "+err.Error())
 		default:
-			others = append(others, target+": "+err.Error())
+			others = append(others, discover.Name(target)+": "+err.Error())
 		}
 	}
 	if len(own) == len(targets) {
 		return own
 	}
 	return others
-}
-
-// resolve returns all addresses of a target except this member's.
-func (g *Gossip) resolve(target string, level slog.Level) []string {
-	host, port, err := splitAddress(target, g.port)
-	var ips []netip.Addr
-	if err == nil {
-		ips, err = lookup(g.ctx, host)
-	}
-	if err != nil {
-		if !g.leaving() {
-			g.recordJoin(target, err)
-			g.cfg.Log.Log(g.ctx, level, "cannot resolve an address to join", "address", target, "error", err)
-		}
-		return nil
-	}
-	var list []string
-	for _, ip := range ips {
-		if a := netip.AddrPortFrom(ip, uint16(port)); a != g.wire.advertise {
-			list = append(list, a.String())
-		}
-	}
-	if len(list) == 0 {
-		g.recordJoin(target, errSelf)
-	}
-	return list
 }
 
 // verifyName asks other members whether this one owns its name, which also introduces it to them.
