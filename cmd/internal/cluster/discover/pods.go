@@ -37,7 +37,8 @@ func parseProvider(options map[string]string) (Query, error) {
 	}
 	var q podQuery
 	for _, key := range slices.Sorted(maps.Keys(options)) {
-		switch value := options[key]; key {
+		value := options[key]
+		switch key {
 		case "provider":
 		case "kubeconfig":
 			q.kubeconfig = value

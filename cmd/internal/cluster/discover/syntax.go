@@ -65,8 +65,8 @@ func parseOptions(text string) (map[string]string, error) {
 				`as in provider=k8s label_selector="app=orrery,role=server"; addresses come before provider=`,
 				len(options)+1)
 		}
-		key, quoted, value := match[1], match[2], match[3]
-		if quoted != "" {
+		key, value := match[1], match[3]
+		if quoted := match[2]; quoted != "" {
 			unquoted, err := strconv.Unquote(quoted)
 			if err != nil {
 				return nil, fmt.Errorf(`%s: invalid text in quotes: expected one line, with \\ for a backslash`, key)

@@ -129,7 +129,9 @@ func (p *plugin) fill(ctx context.Context, g *grant) {
 	proof, until, err := p.run(ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	g.proof, g.until, g.endedAt = proof, until, p.now()
+	g.proof = proof
+	g.until = until
+	g.endedAt = p.now()
 	if err != nil {
 		g.err = fmt.Errorf("credential plugin %w", err)
 	}

@@ -40,7 +40,8 @@ cd "$(dirname "$0")"; echo "$1 $A $KUBERNETES_EXEC_INFO" >> starts; cat answer`)
 	for range 2 {
 		wantError(t, c.Call(t.Context(), Request{}, nil), "login printed no credentials")
 	}
-	s.write("answer", fmt.Sprintf(`{"status": {"clientCertificateData": %q, "clientKeyData": %[1]q}}`, clientPEM(t, "bob")))
+	pair := clientPEM(t, "bob")
+	s.write("answer", fmt.Sprintf(`{"status": {"clientCertificateData": %q, "clientKeyData": %[1]q}}`, pair))
 	for range 2 {
 		now = now.Add(time.Hour)
 		wantAnswer(t, c, "bob")
