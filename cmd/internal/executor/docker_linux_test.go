@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -90,24 +89,6 @@ func (d *dock) unblock() {
 
 func (d *dock) path(fence uint64) string {
 	return fmt.Sprintf("/containers/orrery-%s-%v", d.cluster, idOf(fence))
-}
-
-func (d *dock) stored(fence uint64, stream spool.Stream) (text string) {
-	_, _ = d.Spool().Read(idOf(fence), stream, 0, func(r spool.Record) error { text += string(r.Data); return nil })
-	return text
-}
-
-func (d *dock) waitOutput(fence uint64, text string) {
-	d.t.Helper()
-	eventually(d.t, "the output "+text, func() bool { return strings.Contains(d.stored(fence, spool.Any), text) })
-}
-
-// killSupervisor kills the supervisor. If the agent is still there, it starts the next one.
-func (d *dock) killSupervisor() {
-	for _, pid := range supervisors(d.dir) {
-		_ = syscall.Kill(pid, syscall.SIGKILL)
-		waitGone(d.t, pid)
-	}
 }
 
 // expect waits for the end of an attempt, and checks its reason, its output, and that it leaves no container.

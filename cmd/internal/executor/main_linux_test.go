@@ -25,6 +25,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin/plugintest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
@@ -229,6 +230,24 @@ func (m *member) wait(fence orrery.Fence) orrery.Result {
 func (m *member) waitStarted(fence orrery.Fence) {
 	m.t.Helper()
 	eventually(m.t, fmt.Sprintf("the start of %d", fence), func() bool { return m.started(fence) })
+}
+
+func (m *member) stored(fence uint64, stream spool.Stream) (text string) {
+	_, _ = m.Spool().Read(idOf(fence), stream, 0, func(r spool.Record) error { text += string(r.Data); return nil })
+	return text
+}
+
+func (m *member) waitOutput(fence uint64, text string) {
+	m.t.Helper()
+	eventually(m.t, "the output "+text, func() bool { return strings.Contains(m.stored(fence, spool.Any), text) })
+}
+
+// killSupervisor kills the supervisor. If the agent is still there, it starts the next one.
+func (m *member) killSupervisor() {
+	for _, pid := range supervisors(m.dir) {
+		_ = syscall.Kill(pid, syscall.SIGKILL)
+		waitGone(m.t, pid)
+	}
 }
 
 // run carries out one attempt.

@@ -131,9 +131,11 @@ func (a *attempt) tend(v view) *problem {
 	}
 	wait := a.site.waitOf(p)
 	switch {
-	case p.decisive().started(), v.err != nil: // it runs, or may
+	case p.Deleted():
+	case p.decisive().started():
 		a.idleSince = time.Now()
-	case a.givenUp != nil || p.Deleted():
+		a.givenUp = nil
+	case a.givenUp != nil, v.err != nil: // the latter: it may run by now
 	case wait.final:
 		a.givenUp = wait
 	case time.Since(a.idleSince) > a.startTimeout:

@@ -36,8 +36,8 @@ type site struct {
 	member  string
 	watcher *watcher
 
-	turns      chan struct{} // holds a value for each step of a start that is under way
-	authorized atomic.Bool   // the member was found to have all rights
+	turns   chan struct{}                  // holds a value for each step of a start that is under way
+	granted [len(neededRights)]atomic.Bool // those that the member was found to have
 }
 
 // maxStarting bounds the concurrent requests for starts, so that a burst leaves room for the API server's other clients.

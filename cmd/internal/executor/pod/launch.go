@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
@@ -44,7 +43,7 @@ func (l *launcher) prepare(ctx context.Context) *problem {
 		name string
 		try  func(context.Context) error
 	}{
-		{"check this member's rights", l.checkRights},
+		{"check this member's rights", l.site.checkRights},
 		{"stop the pods of earlier attempts", l.stopEarlier}, // before the create, which may need their quota
 		{"create the pod", l.createPod},
 		{"create the pod's Secret", l.createSecret},
@@ -87,24 +86,6 @@ func (l *launcher) inTurn(ctx context.Context, try func(context.Context) error) 
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// checkRights refuses to start a pod that could not be read or stopped.
-func (l *launcher) checkRights(ctx context.Context) error {
-	if l.site.authorized.Load() {
-		return nil
-	}
-	missing, err := l.site.missingRights(ctx)
-	if len(missing) > 0 {
-		return &problem{
-			what:  "this member lacks rights in the namespace " + l.site.Name,
-			cause: strings.Join(missing, ", "),
-			cure:  cureRights,
-			final: true,
-		}
-	}
-	l.site.authorized.Store(err == nil)
-	return err
 }
 
 // stopEarlier succeeds when no earlier attempt of the slot runs. A lost member cannot stop its pods.

@@ -100,27 +100,3 @@ func unlessGone(err error) error {
 
 // seconds rounds up, to at least 1: a grace of 0 would not wait for the node.
 func seconds(d time.Duration) int64 { return max(1, int64(math.Ceil(d.Seconds()))) }
-
-// neededRights are the verbs and subresources of pods that every attempt needs.
-var neededRights = [][2]string{{"create"}, {"get"}, {"list"}, {"watch"}, {"patch"}, {"delete"}, {"get", "log"}}
-
-// missingRights returns the needed rights that the client lacks, such as "get pods/log".
-func (n Namespace) missingRights(ctx context.Context) (missing []string, err error) {
-	for _, right := range neededRights {
-		verb, subresource := right[0], right[1]
-		attributes := object{"namespace": n.Name, "verb": verb, "resource": "pods", "subresource": subresource}
-		var review struct{ Status struct{ Allowed bool } }
-		err := n.Client.Call(ctx, kube.Request{
-			Method: "POST",
-			Path:   "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
-			Body:   object{"spec": object{"resourceAttributes": attributes}},
-		}, &review)
-		if err != nil {
-			return nil, err
-		}
-		if !review.Status.Allowed {
-			missing = append(missing, verb+" "+path.Join("pods", subresource))
-		}
-	}
-	return missing, nil
-}

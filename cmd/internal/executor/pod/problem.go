@@ -79,7 +79,7 @@ func (n Namespace) explain(step string, err error) *problem {
 // cureRefusal goes by Kubernetes' words, since one status stands for all of these.
 func (n Namespace) cureRefusal(message string) string {
 	for _, known := range [][2]string{
-		{`" cannot `, cureRights},
+		{`forbidden: User "`, cureRights},
 		{"violates PodSecurity", "set that securityContext under pod"},
 		{"must specify", "set mem_limit and cpus, or resources under pod"},
 		{"service account", "create it, or correct serviceAccountName under pod"},

@@ -332,3 +332,46 @@ func TestDetachedAttemptIsResumed(t *testing.T) {
 		})
 	}
 }
+
+// A reboot does not end an attempt on another machine, and voids the end of its lease. The next lease counts.
+func TestRemoteOutlivesReboot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var keeper task.Keeper
+		remote := func(*orrerypb.RunAttempt, *supervisorpb.Settings) (task.Plan, error) {
+			return task.Plan{
+				CleanUp: func() error { return nil },
+				Remote:  func(k task.Keeper) { keeper = k },
+				Start: func(_ *task.Output, ended func(task.Exit)) (task.Task, error) {
+					return &fakeProcess{exitsOnTerm: true, ended: ended}, nil
+				},
+			}, nil
+		}
+		b := newBubble(t)
+		b.executors["remote"] = remote
+		b.order(func() { b.setLease(b.boot() + time.Minute) })
+		b.run(1, "remote", 0, time.Second)
+		b.order(func() { b.setLeased(1, true) })
+		if err := keeper.Save(task.Checkpoint{MayRun: true}); err != nil {
+			t.Fatal(err)
+		}
+		for _, rebooted := range []bool{true, false} {
+			b.order(func() { b.processes[1].step = ended }) // as if it had died
+			j := reopen(t, b.journal.path)
+			t.Cleanup(j.close)
+			s := newSupervisor("r1", b.log, nil, j, b.spool, time.Hour)
+			s.boot = b.boot
+			s.resume(remote, rebooted)
+			b = &bubble{Supervisor: s}
+			time.Sleep(2 * time.Minute)
+			if got := b.reason(1); got != "runs" || !keeper.Saved().MayRun {
+				t.Errorf("rebooted %v: %q, checkpoint %v", rebooted, got, keeper.Saved())
+			}
+		}
+		b.order(func() { b.setLease(b.boot() + time.Minute) })
+		time.Sleep(2 * time.Minute)
+		if got := b.reason(1); got != orrery.ReasonCutOff {
+			t.Errorf("after the next lease: %q", got)
+		}
+		b.over()
+	})
+}

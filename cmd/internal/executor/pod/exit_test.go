@@ -1,0 +1,78 @@
+package pod
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// These statuses come from kubelets and controllers that the tests with a cluster lack.
+func TestJudgeStatus(t *testing.T) {
+	const (
+		running = `"running": {}`
+		success = `"terminated": {"exitCode": 0, "finishedAt": "NOW"}`
+		earlier = `"terminated": {"exitCode": 0, "finishedAt": "EARLIER"}`
+		drained = `"conditions": [{"type": "DisruptionTarget", "status": "True", "reason": "R", "lastTransitionTime": "NOW"}],`
+		deleted = `"deletionTimestamp": "NOW",`
+	)
+	for name, c := range map[string]struct{ metadata, status, state, want string }{
+		"the final phase is awaited": {"", `"phase": "Running",`, success, "runs"},
+		"but not for ever":           {"", `"phase": "Running",`, earlier, " 0 "},
+		"pressure on the node": {
+			"", `"phase": "Failed", "reason": "Evicted", "message": "low on disk",`, success,
+			"restarted 0 its pod p was ended by its node: Evicted: low on disk",
+		},
+		"refused by the node": {
+			"", `"phase": "Failed", "reason": "OutOfcpu",`, "", "restarted 0 its pod p was ended by its node: OutOfcpu",
+		},
+		"drained after its exit":   {deleted, drained, earlier, " 0 "},
+		"an eviction never done":   {"", `"phase": "Succeeded",` + drained, success, " 0 "},
+		"its node was deleted":     {deleted, `"phase": "Failed",` + drained, running, "restarted 0 its pod p was evicted: R"},
+		"its node is silent":       {`"deletionTimestamp": "EARLIER", "deletionGracePeriodSeconds": 1,`, "", running, "runs"},
+		"just deleted by force":    {deleted, "", running, "runs"},
+		"deleted by force earlier": {`"deletionTimestamp": "EARLIER",`, "", running, "restarted 0 its pod p was deleted in Kubernetes"},
+		"a sidecar met the deadline": {
+			"", `"phase": "Failed", "reason": "DeadlineExceeded", "startTime": "EARLIER",`, earlier, " 0 ",
+		},
+		"a made-up code": {
+			"", `"phase": "Failed",`, `"terminated": {"exitCode": 137, "reason": "ContainerStatusUnknown"}`,
+			"restarted 0 its pod p has ended without an exit code",
+		},
+		"out of memory": {
+			deleted, `"phase": "Failed",`, `"terminated": {"exitCode": 137, "reason": "OOMKilled", "finishedAt": "EARLIER"}`,
+			" 137 killed: out of memory (OOMKilled); raise mem_limit",
+		},
+	} {
+		text := fmt.Sprintf(`{
+			"metadata": {%s "name": "p", "annotations": {"orrery/container": "job"}},
+			"spec": {"nodeName": "n", "activeDeadlineSeconds": 60},
+			"status": {%s "containerStatuses": [{"name": "job", "state": {%s}}]}
+		}`, c.metadata, c.status, c.state)
+		now := time.Now()
+		times := strings.NewReplacer("NOW", now.Format(time.RFC3339), "EARLIER", now.Add(-time.Hour).Format(time.RFC3339))
+		var p Pod
+		if err := json.Unmarshal([]byte(times.Replace(text)), &p); err != nil {
+			t.Fatal(err)
+		}
+		got := "runs"
+		if p.Ended() {
+			e := exitOf(view{pod: &p})
+			got = fmt.Sprintf("%s %d %s", e.Reason, e.Code, e.Message)
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// A later release finds a running pod by this name.
+func TestPodNameIsFixed(t *testing.T) {
+	owner := Owner{Cluster: "c", Member: "m", Job: "_Pay.roll", Attempt: orrery.AttemptID{Execution: 7, N: 1}, Fence: 9}
+	if got := owner.podName(); got != "pay-roll-7-06e9a38888c4" {
+		t.Error(got)
+	}
+}

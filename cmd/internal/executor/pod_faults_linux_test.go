@@ -1,0 +1,251 @@
+package executor_test
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	wire "github.com/orrery-scheduler/orrery/proto"
+)
+
+func (m *podMember) get(path string, answer any) {
+	m.t.Helper()
+	if err := m.ns.Admin.Call(m.t.Context(), kube.Request{Path: m.ns.Path(path)}, answer); err != nil {
+		m.t.Fatal(err)
+	}
+}
+
+// awaitEnded waits until Kubernetes says that all pods have ended.
+func (m *podMember) awaitEnded() {
+	m.t.Helper()
+	eventually(m.t, "the end of all pods", func() bool {
+		return !slices.ContainsFunc(m.ns.Pods(), func(p kubetest.Pod) bool { return !p.Status.Ended() })
+	})
+}
+
+// hold keeps the next such request from the server.
+func (m *podMember) hold(verb, resource string) *kubetest.Hold {
+	h := kubetest.NewHold()
+	m.t.Cleanup(h.Release)
+	m.ns.Proxy.SetRule(kubetest.Once(verb, resource, kubetest.HoldRequest(h)))
+	return h
+}
+
+func (m *podMember) await(event <-chan struct{}) {
+	m.t.Helper()
+	select {
+	case <-event:
+	case <-time.After(within):
+		m.t.Fatal("the request did not come")
+	}
+}
+
+func (m *podMember) expectOutput(fence uint64, want string) {
+	m.t.Helper()
+	if got := m.stored(fence, spool.Stdout); got != want {
+		m.t.Errorf("attempt %d wrote %q, want %q", fence, got, want)
+	}
+}
+
+func testPodSurvives(_ *testing.T, m *podMember) {
+	m.begin(m.order(1, "echo $PW; "+awaitFile+"echo $PW again; exit 7", "env", "PW=secret://db"))
+	m.crash()
+	m.boot(withVault(io.Discard))
+	m.Close()
+	stopSupervisor(m.t, m.dir) // TERM
+	m.boot(withVault(io.Discard))
+	m.killSupervisor()
+	m.unblock()
+	m.expect(1, orrery.ReasonExit, "exit status 7")
+	m.expectOutput(1, "[redacted]\nbegun\n[redacted] again\n")
+	m.expectClean(1)
+}
+
+// A result survives the pod's deletion and the attempt's timeout, which holds without a member.
+func testPodEndsUnwatched(t *testing.T, m *podMember) {
+	m.begin(m.order(1, awaitFile+"echo n=1 >$ORRERY_RESULTS", "timeout", "25s"))
+	m.begin(m.order(2, awaitFile+"exit 5"))
+	m.begin(m.order(3, "echo begun; sleep 1000", "timeout", "25s"))
+	m.crash()
+	m.unblock()
+	m.awaitEnded()
+	deleted := m.ns.Pods()[1].Name
+	m.ns.Delete(deleted)
+	m.ns.RemoveLog(deleted)
+	m.boot()
+	if r := m.expect(1, ""); r.Results["n"] != "1" {
+		t.Errorf("results: %v", r.Results)
+	}
+	if r := m.expect(2, orrery.ReasonExit, "exit status 5", "the output may be incomplete"); !r.Truncated {
+		t.Error("the output counts as whole")
+	}
+	m.expect(3, orrery.ReasonTimeout, "timeout of 25s")
+	m.expectClean(3)
+}
+
+func testPodUnknownSecret(_ *testing.T, m *podMember) {
+	m.begin(m.order(1, awaitFile+"echo $PW", "env", "PW=secret://db"))
+	m.crash()
+	m.boot()
+	m.unblock()
+	m.expect(1, "", "no further output, since its secrets cannot be masked")
+	m.expectClean(1)
+}
+
+func testPodRotation(_ *testing.T, m *podMember) {
+	m.begin(m.order(1, awaitFile+"echo later"))
+	m.crash()
+	m.ns.RotateLog(m.ns.Pods()[0].Name)
+	m.unblock()
+	m.boot()
+	m.expect(1, "", "has rotated the log")
+	m.expectOutput(1, "begun\nlater\n")
+}
+
+func testDeathBeforeGate(_ *testing.T, m *podMember) {
+	secret := m.hold("create", "secrets")
+	m.Start(m.order(1, "true", "env", "PW=secret://db"))
+	m.await(secret.Reached())
+	m.crash()
+	m.boot()
+	m.expect(1, orrery.ReasonRestarted, "never started")
+	m.expectClean(0)
+}
+
+func testLateOpening(_ *testing.T, m *podMember) {
+	opening := m.hold("patch", "pods")
+	m.Start(m.order(1, "true"))
+	m.await(opening.Reached())
+	m.killSupervisor()
+	m.expect(1, orrery.ReasonRestarted, "never started")
+	opening.Release()
+	m.await(opening.Answered())
+	m.expectClean(0)
+}
+
+func testOpeningWins(_ *testing.T, m *podMember) {
+	opening := m.hold("patch", "pods")
+	m.Start(m.order(1, awaitFile+"exit 7"))
+	m.await(opening.Reached())
+	deletion := m.hold("delete", "pods")
+	m.killSupervisor()
+	m.await(deletion.Reached())
+	opening.Release()
+	m.await(opening.Answered())
+	deletion.Release()
+	m.waitOutput(1, "begun")
+	m.unblock()
+	m.expect(1, orrery.ReasonExit, "exit status 7")
+	m.expectClean(1)
+}
+
+func testDeathBeforeRemoval(_ *testing.T, m *podMember) {
+	m.begin(m.order(1, awaitFile+"exit 7"))
+	removal := m.hold("patch", "pods")
+	m.unblock()
+	m.await(removal.Reached())
+	m.killSupervisor()
+	m.expect(1, orrery.ReasonExit, "exit status 7")
+	m.expectClean(1)
+}
+
+// The pod itself fills the quota, so a second create would be refused.
+func testCreateUnanswered(_ *testing.T, m *podMember) {
+	m.ns.SetQuota(1)
+	m.ns.Proxy.SetRule(kubetest.Once("create", "pods", kubetest.LoseAnswer))
+	m.Start(m.order(1, "true"))
+	m.expect(1, "")
+	m.expectClean(1)
+}
+
+// Neither a create nor an opening that arrives after the attempt's end starts a pod. The agent sweeps it up.
+func testLateCreate(t *testing.T, m *podMember) {
+	create := m.hold("create", "pods")
+	m.Start(m.order(1, "true"))
+	m.await(create.Reached())
+	opening := m.hold("patch", "pods")
+	m.ns.Proxy.Away()
+	m.ns.Proxy.Back()
+	m.await(opening.Reached())
+	m.ns.Proxy.Away()
+	m.ns.Proxy.Back()
+	m.expect(1, "")
+	m.expectClean(1)
+	for _, late := range []*kubetest.Hold{create, opening} {
+		late.Release()
+		m.await(late.Answered())
+	}
+	if pods := m.ns.Pods(); len(pods) != 1 || len(pods[0].Spec.SchedulingGates) != 1 || len(pods[0].Finalizers) != 0 {
+		t.Errorf("want one gated pod without a finalizer: %+v", pods)
+	}
+}
+
+func testAPIAway(t *testing.T, m *podMember) {
+	m.begin(m.order(1, awaitFile+"echo later; exit 7"))
+	m.ns.Proxy.Away()
+	m.unblock()
+	m.awaitEnded()
+	m.expectWait("check that this member reaches the Kubernetes API")
+	if _, ended := m.result(1); ended {
+		t.Error("it has ended while the API was away")
+	}
+	m.ns.Proxy.Back()
+	m.expect(1, orrery.ReasonExit, "exit status 7")
+	m.expectOutput(1, "begun\nlater\n")
+	m.expectClean(1)
+}
+
+func testRetryStopsEarlier(t *testing.T, m *podMember) {
+	m.begin(m.order(1, "trap 'touch stopped; exit 1' TERM; "+awaitFile))
+	m.crash()
+	m.ns.Freeze()
+	other := newPodMember(t, m.ns, "m2")
+	retry := m.order(2, "test -e stopped")
+	retry.Run.Attempt = wire.FromAttempt(orrery.AttemptID{Execution: 1, N: 2}, 2)
+	other.Start(retry)
+	other.expectWait("of attempt 1 is being stopped")
+	if pods := m.ns.Pods(); len(pods) != 1 {
+		t.Errorf("%d pods while the first one runs", len(pods))
+	}
+	m.ns.Thaw()
+	other.expect(2, "")
+	m.boot()
+	m.expectClean(2)
+}
+
+// While requests, answers and supervisors are lost, an attempt either has its own exit code and output, or never ran.
+func testLossyAPI(t *testing.T, m *podMember) {
+	const waves, size = 4, 8
+	m.ns.Proxy.SetRule(kubetest.Random(1, 0.1, 50*time.Millisecond))
+	for fence := uint64(1); fence <= waves*size; fence++ {
+		script := fmt.Sprintf("echo begun; sleep 1; echo $PW; exit %d", fence)
+		m.Start(m.order(fence, script, "env", "PW=secret://db"))
+		m.waitStarted(orrery.Fence(fence))
+		if fence%size == 0 {
+			m.waitOutput(fence, "begun")
+			m.crash()
+			m.boot(withVault(io.Discard))
+		}
+	}
+	eventually(t, "the end of all attempts", func() bool { return m.Count() == 0 })
+	m.ns.Proxy.SetRule(nil)
+	m.crash()
+	m.boot()
+	ran := 0
+	for i, p := range m.found[:waves*size] {
+		if strings.Contains(string(p.Ended.Output), "never started") {
+			continue
+		}
+		ran++
+		m.expect(orrery.Fence(i+1), orrery.ReasonExit, fmt.Sprintf("exit status %d;", i+1))
+		m.expectOutput(uint64(i+1), "begun\n[redacted]\n")
+	}
+	m.expectClean(ran)
+}
