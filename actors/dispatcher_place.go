@@ -7,6 +7,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -21,17 +23,9 @@ import (
 // still, so that a burst need not wait for the ends of its first calls.
 const (
 	processCost   = queue.SlotCost
-	callCost      = 4
+	callCost      = jobs.CallCost
 	denseCallCost = 1
 )
-
-// costOf returns the cost of an attempt.
-func costOf(executor string) int {
-	if orrery.IsCall(executor) {
-		return callCost
-	}
-	return processCost
-}
 
 // charged returns what a cost counts for on a member.
 func charged(cost int, denseCalls bool) int {
@@ -148,7 +142,7 @@ func (d *Dispatcher) choose(r *round, p orrery.Placement, among []orrery.Candida
 	if d.env.Knob(KnobIgnoreScope) {
 		p.Confinement = nil
 	}
-	return d.reserve(r.Candidates, p.Choose(among, key), costOf(p.Executor))
+	return d.reserve(r.Candidates, p.Choose(among, key), jobs.CostOf(p.Executor, p.Needs&placement.Pods != 0))
 }
 
 func (d *Dispatcher) reserve(candidates []orrery.Candidate, names []string, cost int) []reservation {

@@ -1,12 +1,11 @@
 package actors
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -206,9 +205,7 @@ func (d *Dispatcher) placementWithSlots(job *orrery.Job) orrery.Placement {
 }
 
 // costOfJob returns the cost of an attempt of a job.
-func costOfJob(job *orrery.Job) int {
-	return cmp.Or(int(min(job.Uses[orrery.ResourceSlots], math.MaxInt32/processCost))*processCost, costOf(job.Executor))
-}
+func costOfJob(job *orrery.Job) int { return jobs.Cost(job) }
 
 // wouldOverload reports whether a member would have too little of something if it were sent an attempt now. That
 // only happens if an Assign was applied after the Dispatcher had given it up, or because of jobs that run

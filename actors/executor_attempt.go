@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -84,7 +85,9 @@ func (x *Executor) offers(executor string) bool {
 }
 
 func (x *Executor) costOf(h *held) int {
-	return charged(costOf(h.run.GetExecutor()), x.boot.DenseCalls)
+	executor := h.run.GetExecutor()
+	pods := executor == orrery.ExecutorKubernetes && !jobs.HasKubernetesPlugin(x.boot.Executors)
+	return charged(jobs.CostOf(executor, pods), x.boot.DenseCalls)
 }
 
 // admits reports whether a scope lets its jobs run on this member.

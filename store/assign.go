@@ -3,6 +3,7 @@ package store
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 )
@@ -218,7 +219,8 @@ func (c *transaction) beginAttempt(x *execution, i int, place *orrerypb.Place) {
 	}
 	c.saveSlot(x, i)
 	c.emitAttempt(x, i, attempt, &orrerypb.Event{
-		Kind: EventAttemptAssigned, Incarnation: slot.Incarnation, Cause: x.Cause, DueNs: x.DueNs, Call: x.isCall(),
+		Kind: EventAttemptAssigned, Incarnation: slot.Incarnation, Cause: x.Cause, DueNs: x.DueNs,
+		Call: x.def != nil && !jobs.TakesSlot(&x.def.Job),
 	})
 }
 

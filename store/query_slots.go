@@ -5,12 +5,10 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
-
-// callsPerSlot is how many calls count as one slot. Some members hold more, which only the leader knows.
-const callsPerSlot = 32
 
 // slotUse lists who holds the slots of some members, those that hold most first. Amounts are whole slots, rounded down.
 func (q query) slotUse(members []string) *orrerypb.ResourceUse {
@@ -22,12 +20,12 @@ func (q query) slotUse(members []string) *orrerypb.ResourceUse {
 	var total int64
 	q.t.Scan(records.Assigned.Prefix, "", func(key, _ string) bool {
 		x := whole(q.t, loadExecution(q.t, records.LastNumber(key)))
-		calls := q.heldInCalls(x, asked)
-		if calls == 0 {
+		cost := q.heldCost(x, asked)
+		if cost == 0 {
 			return true
 		}
-		total += calls
-		user := &orrerypb.ResourceUser{Job: foreignJob(x.Scope), Amount: calls / callsPerSlot}
+		total += cost
+		user := &orrerypb.ResourceUser{Job: foreignJob(x.Scope), Amount: cost / jobs.ProcessCost}
 		if q.sees(x.Scope) {
 			user.Job = x.JobName
 			user.Execution = x.Id
@@ -38,14 +36,15 @@ func (q query) slotUse(members []string) *orrerypb.ResourceUse {
 	slices.SortStableFunc(holders, func(a, b *orrerypb.ResourceUser) int { return cmp.Compare(b.Amount, a.Amount) })
 	return &orrerypb.ResourceUse{
 		Name:    orrery.ResourceSlots,
-		Used:    total / callsPerSlot,
+		Used:    total / jobs.ProcessCost,
 		Holders: holders[:min(len(holders), jobsShown)],
 		Holding: uint64(len(holders)),
 	}
 }
 
-// heldInCalls returns for how many calls the running attempts of an execution on some members count.
-func (q query) heldInCalls(x *orrerypb.ExecutionRecord, members map[string]bool) int64 {
+// heldCost returns the cost of the running attempts of an execution on some members. On some, calls cost less, which
+// only the leader knows.
+func (q query) heldCost(x *orrerypb.ExecutionRecord, members map[string]bool) int64 {
 	var attempts int64
 	for _, slot := range x.Slots {
 		if slot.State == uint32(orrery.StateRunning) && members[slot.Member] && !x.Elsewhere {
@@ -56,9 +55,5 @@ func (q query) heldInCalls(x *orrerypb.ExecutionRecord, members map[string]bool)
 		return 0
 	}
 	job := &q.s.definition(q.t, x.Uid, x.JobVersion).Job
-	slots := job.Uses[orrery.ResourceSlots]
-	if slots == 0 && orrery.IsCall(job.Executor) {
-		return attempts
-	}
-	return attempts * max(slots, 1) * callsPerSlot
+	return attempts * int64(jobs.Cost(job))
 }

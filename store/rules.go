@@ -66,7 +66,8 @@ func (s *State) shown(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
 
 // mayDependOnRules spares most jobs of a list their conversion.
 func mayDependOnRules(w *orrerypb.Job) bool {
-	return w.GetForDate() != 0 || len(w.GetUses()) > 0 || len(w.GetParams()) > 0 || w.GetEach() != nil
+	return w.GetForDate() != 0 || len(w.GetUses()) > 0 || len(w.GetParams()) > 0 || w.GetEach() != nil ||
+		w.GetExecutor() == orrery.ExecutorKubernetes
 }
 
 // rulesOfWrite returns the number for the record of a definition that is written now. It is 0 before version 8.

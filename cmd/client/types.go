@@ -59,7 +59,7 @@ type Job struct {
 	KillGrace        *Duration                    `json:"kill_grace,omitzero"`         // time between SIGTERM and SIGKILL; 0 kills immediately
 	StartDeadline    Duration                     `json:"start_deadline,omitzero"`     // skip an execution that could not start within this time after it was due; 0 is unlimited, or 24 hours with wait_for
 	Deadline         Duration                     `json:"deadline,omitzero"`           // end the execution, retries included, this long after its creation; 0 is unlimited
-	OnLost           string                       `json:"on_lost,omitzero"`            // when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it (retry, fail, wait)
+	OnLost           string                       `json:"on_lost,omitzero"`            // when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it. With kubernetes the default is wait, unless overlap is replace (retry, fail, wait)
 	Delivery         string                       `json:"delivery,omitzero"`           // if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive (default, exclusive, at_least_once)
 	Needs            []Need                       `json:"needs,omitzero"`              // jobs after which this one runs
 	Join             string                       `json:"join,omitzero"`               // run after all of the needed jobs or after any of them (all, any)

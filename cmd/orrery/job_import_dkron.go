@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
@@ -61,6 +62,9 @@ func readDkron(text []byte, zone string) (*imported, error) {
 	notes := remarks{}
 	for _, job := range jobs {
 		notes.convert(&job, zone)
+		if job.Executor == orrery.ExecutorKubernetes { // in Dkron, that is a plugin
+			job.Rules = int(schedule.Rules7)
+		}
 		domain, err := job.ToDomain(orrery.ClusterConfig{Compat: orrery.CompatDkron})
 		if err != nil {
 			found.note("job %q is skipped: %v", job.Name, err)
@@ -213,7 +217,8 @@ func sameArguments(command, theirs string) bool {
 
 // checkPlugins notes the plugins that a job needs.
 func (n remarks) checkPlugins(job orrery.Job) {
-	if set, ok := orrery.ExecutorOptions(job.Executor); !ok || set.Later || set.Plugin {
+	set, ok := orrery.ExecutorOptions(jobs.ExecutorUnder(job.Executor, job.Rules))
+	if !ok || set.Later || set.Plugin {
 		n.add(executorPlugin, job.Name)
 	}
 	for name := range job.Processors {

@@ -37,8 +37,11 @@ func (j Job) needs() (needs placement.Features) {
 	if j.Legacy { // it ran on the members of its time
 		return 0
 	}
-	if j.mayNameSecrets() && len(option.SecretNames(j.Executor, j.ExecutorConfig)) > 0 {
+	if j.mayNameSecrets() && len(option.SecretNames(j.meantExecutor(), j.ExecutorConfig)) > 0 {
 		needs |= placement.Secrets
+	}
+	if RunsPods(&j) {
+		needs |= placement.Pods
 	}
 	if j.HasArguments() {
 		needs |= placement.Arguments

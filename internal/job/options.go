@@ -32,9 +32,9 @@ func (j Job) optionProblems() iter.Seq[error] {
 				return
 			}
 		}
-		if set, ok := option.OfExecutor(j.Executor); ok {
+		if set, ok := option.OfExecutor(j.meantExecutor()); ok {
 			config := j.checkedOptions()
-			if j.Compat == schedule.CompatDkron {
+			if j.Compat == schedule.CompatDkron && !RunsPods(&j) { // Dkron has no pods
 				config, _ = option.EffectiveInDkron(set, config)
 			}
 			for err := range option.Problems(set, config) {
@@ -71,7 +71,7 @@ func (j Job) OptionWarnings() (all []string) {
 					" is not built in: it only works on members with a plugin of that name")
 		}
 	}
-	set, ok := option.OfExecutor(j.Executor)
+	set, ok := option.OfExecutor(j.meantExecutor())
 	if !ok {
 		return all
 	}

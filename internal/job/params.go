@@ -283,14 +283,14 @@ func (j Job) paramsInOptions() []string {
 	return option.ParamNames(j.ExecutorConfig)
 }
 
-// checkParamsInOptions rejects a reference to a parameter that the job does not declare.
+// checkParamsInOptions rejects a reference to a parameter that the job does not declare, or must not show.
 func (j Job) checkParamsInOptions() error {
 	for _, name := range j.paramsInOptions() {
 		if _, declared := j.commandParams()[name]; !declared && name != DateParam {
 			return check.Within("executor_config", j.commandParams().unknown(name))
 		}
 	}
-	return nil
+	return j.checkParamsInPod()
 }
 
 // warnParams warns of parameters that get another value than they seem to, or none.
@@ -331,24 +331,29 @@ func (j Job) warnParams() (all []string) {
 
 var pathVariable = regexp.MustCompile(`\$\{?path\b`)
 
-// warnSecondShell warns of a value that becomes part of a script, where it can run as code. Only
-// free text can.
-func (j Job) warnSecondShell() []string {
+// freeParams returns the parameters to which a caller can give any text.
+func (j Job) freeParams() []string {
 	params := j.commandParams()
-	free := slices.DeleteFunc(params.Names(), func(name string) bool {
+	return slices.DeleteFunc(params.Names(), func(name string) bool {
 		return params[name].Type != ParamText || params[name].Choices != nil ||
 			(j.Each.From == "" && j.Each.takes(name, params[name]))
 	})
-	if len(free) == 0 || (j.Executor != option.ExecutorShell && j.Executor != option.ExecutorDocker) {
+}
+
+// warnSecondShell warns of a value that becomes part of a script, where it can run as code. Only
+// free text can.
+func (j Job) warnSecondShell() []string {
+	free := j.freeParams()
+	if len(free) == 0 || (j.Executor != option.ExecutorShell && !option.IsContainer(j.meantExecutor())) {
 		return nil
 	}
-	if option.HasArguments(j.Executor, j.ExecutorConfig) {
+	if option.FillsArguments(j.Executor, j.ExecutorConfig) {
 		return option.WarnScriptArgument(j.ExecutorConfig, free)
 	}
 	return option.WarnSecondShell(j.ExecutorConfig["command"], free)
 }
 
-// HasArguments reports whether the job is a container with args or an entrypoint.
+// HasArguments reports whether the job has the executor docker, with args or an entrypoint.
 func (j Job) HasArguments() bool {
 	return !j.Legacy && option.HasArguments(j.Executor, j.ExecutorConfig)
 }
@@ -369,7 +374,7 @@ func (j Job) ConnectionOptions() (options map[string]string, key string) {
 
 // checkArguments rejects values that a container's arguments cannot have.
 func (j Job) checkArguments() error {
-	if !j.HasArguments() {
+	if j.Legacy || !option.FillsArguments(j.meantExecutor(), j.ExecutorConfig) {
 		return nil
 	}
 	isSecret := map[string]bool{}

@@ -29,6 +29,9 @@ func RuleChanges(j Job, rules schedule.Rules) []RuleChange {
 			"schedule", schedule.Rules8, "W counts the working days in the month of the date that a run is for", "",
 		})
 	}
+	if j.Executor == option.ExecutorKubernetes {
+		all = append(all, RuleChange{"executor", schedule.Rules8, "kubernetes is built in, and not a plugin", ""})
+	}
 	for _, name := range ambiguousPathParams(j) {
 		all = append(all, RuleChange{
 			"params." + name,

@@ -16,7 +16,8 @@ func (j Job) SecretNames() []string {
 		return nil
 	}
 	names := slices.Concat(
-		option.SecretNames(j.Executor, j.ExecutorConfig), j.Notify.Before.SecretNames(), j.Notify.After.SecretNames(),
+		option.SecretNames(j.meantExecutor(), j.ExecutorConfig),
+		j.Notify.Before.SecretNames(), j.Notify.After.SecretNames(),
 	)
 	for _, t := range j.Triggers {
 		names = append(names, option.SecretNames(t.Kind, t.Options)...)

@@ -129,7 +129,7 @@ func (j Job) Warnings(cfg ClusterConfig, now time.Time) (all []string) {
 	}
 	return slices.Concat(
 		all, schedule.WarnDays(j.Days), j.warnOwner(), j.warnParams(), j.warnEach(),
-		j.warnSecondShell(), j.OptionWarnings(), j.Notify.Warnings(),
+		j.warnSecondShell(), j.warnPods(), j.OptionWarnings(), j.Notify.Warnings(),
 	)
 }
 

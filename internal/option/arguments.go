@@ -77,8 +77,8 @@ func (v *Values) Arguments(name string, value func(variable string) string) []st
 	return words
 }
 
-// CheckFilledIn checks a container that [HasArguments]. It rejects a command whose shell would replace the entrypoint,
-// and a variable that is secret, or that runs do not have. isSecret has an entry for each parameter.
+// CheckFilledIn checks a container that [FillsArguments]. It rejects a command whose shell would replace the
+// entrypoint, and a variable that is secret, or that runs do not have. isSecret has an entry for each parameter.
 func CheckFilledIn(config map[string]string, isSecret map[string]bool) (err error) {
 	v := dockerSet.Read(config)
 	if words, _ := v.Words("command"); len(words) == 0 && v.Has("entrypoint") {
@@ -110,18 +110,36 @@ func WarnScriptArgument(config map[string]string, params []string) []string {
 		some, _ := parseArguments(config[name])
 		words = append(words, some...)
 	}
+	if config["entrypoint"] == "" { // a pod template may name the program
+		var program []string
+		for _, word := range readPod(config["pod"]).firstContainer().at("command").children() {
+			program = append(program, strings.ReplaceAll(word.text(), "$", "$$")) // nothing is filled in there
+		}
+		words = append(program, words...)
+	}
+	_, variable := scriptWith(words, func(word string) string {
+		return paramIn(strings.ReplaceAll(word, "$$", ""), params)
+	})
+	if variable == "" {
+		return nil
+	}
+	return []string{
+		"args: the value of " + variable +
+			" becomes part of a script, and can run as code; pass it as an argument of its own",
+	}
+}
+
+// scriptWith returns the first word of a command that is the script of an interpreter, and in which find finds
+// something. found is "" if there is none.
+func scriptWith(words []string, find func(word string) string) (at int, found string) {
 	interpreted := false
 	for i, word := range words {
-		variable := paramIn(strings.ReplaceAll(word, "$$", ""), params)
-		if variable != "" && interpreted && scriptOption.MatchString(words[i-1]) {
-			return []string{
-				"args: the value of " + variable +
-					" becomes part of a script, and can run as code; pass it as an argument of its own",
-			}
+		if found := find(word); found != "" && interpreted && scriptOption.MatchString(words[i-1]) {
+			return i, found
 		}
 		interpreted = interpreted || slices.Contains(interpreters, strings.TrimRight(path.Base(word), "0123456789."))
 	}
-	return nil
+	return 0, ""
 }
 
 // isPlain reports whether a command has no shell syntax, even if its first word is a builtin or a keyword.
@@ -158,7 +176,17 @@ func (v *Values) Words(name string) (words []string, script string) {
 
 // HasArguments reports whether the options of an executor include those that earlier releases ignore.
 func HasArguments(executor string, config map[string]string) bool {
-	return executor == ExecutorDocker &&
+	return executor == ExecutorDocker && FillsArguments(executor, config)
+}
+
+// IsContainer reports whether an executor runs an image.
+func IsContainer(executor string) bool {
+	return executor == ExecutorDocker || executor == ExecutorKubernetes
+}
+
+// FillsArguments reports whether the options are those of a container with args or an entrypoint.
+func FillsArguments(executor string, config map[string]string) bool {
+	return IsContainer(executor) &&
 		slices.ContainsFunc(argumentOptions, func(name string) bool { return config[name] != "" })
 }
 

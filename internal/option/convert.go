@@ -52,6 +52,9 @@ func kindNamed(name string) Kind { return kindsByName[name] }
 var kindsByName = func() map[string]Kind {
 	kinds := map[string]Kind{}
 	for _, s := range slices.Concat(executorSets, processorSets) {
+		if s == kubernetesSet { // plugins may have had its own names first, and docker has the others
+			continue
+		}
 		for _, o := range s.Options {
 			if kinds[o.Name] == KindText && o.Kind != KindArguments { // plugins have options of those names too
 				kinds[o.Name] = o.Kind

@@ -124,7 +124,7 @@ var dockerSet = &Set{
 var imageForm = regexp.MustCompile(`^[\w\[][\w\[\]:@-]*(?:[./][\w:@-]+)*$`)
 
 func checkContainer(v *Values) error {
-	if image := v.Text("image"); !refersToSecret(image) && !imageForm.MatchString(image) {
+	if image := v.Text("image"); image != "" && !refersToSecret(image) && !imageForm.MatchString(image) {
 		return check.Fieldf("image", "expected a name such as alpine or registry.example.com/report:3")
 	}
 	if login := v.Text("login"); login != "" && !refersToSecret(login) && !strings.Contains(login, ":") {

@@ -52,6 +52,8 @@ var (
 // RedactValue returns the value of an option without anything that looks like a secret.
 func RedactValue(name, value string) string {
 	switch kind := kindNamed(name); {
+	case isPodTemplate(name, value):
+		return redactPod(value)
 	case kind == KindVariables:
 		return redactPairs(value, parseVariables, variablesText, redactVariable)
 	case kind == KindHeaders:

@@ -19,6 +19,9 @@ func HideArguments(option, value string) string {
 	if option == "args" || option == "entrypoint" {
 		return Hide(value)
 	}
+	if isPodTemplate(option, value) {
+		return hidePodArguments(value)
+	}
 	if kindNamed(option) != KindCommand {
 		return value
 	}

@@ -178,6 +178,9 @@ func SecretNames(executor string, config map[string]string) (names []string) {
 		}
 		return "", nil
 	})
+	if executor == ExecutorKubernetes { // a member may run the plugin instead
+		names = append(names, SecretNames(PluginKubernetes, config)...)
+	}
 	return names
 }
 

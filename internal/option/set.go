@@ -23,8 +23,9 @@ type Set struct {
 	// explanation or "".
 	Ignored map[string]string
 
-	together func(*Values) error    // errors between options that are each valid
-	warnings func(*Values) []string // valid values that are probably mistakes
+	refuses  func(name, text string) error // errors of one option, known or not, before those of its kind
+	together func(*Values) error           // errors between options that are each valid
+	warnings func(*Values) []string        // valid values that are probably mistakes
 }
 
 // Option is one option of a set. Its value is always text: see [TextOf].
@@ -158,6 +159,11 @@ func Problems(s *Set, values map[string]string) iter.Seq[error] {
 }
 
 func (s *Set) checkOne(name string, values map[string]string) error {
+	if s.refuses != nil {
+		if err := s.refuses(name, values[name]); err != nil {
+			return err
+		}
+	}
 	o := s.option(name)
 	switch {
 	case o == nil:
@@ -229,10 +235,16 @@ func WarnValues(s *Set, values map[string]string) []string {
 	return s.warnings(s.Read(values))
 }
 
-// CommandLine summarizes what an executor runs, in one line: its required options and the
-// method of an HTTP request. option returns the value of an option, or "".
+// CommandLine summarizes what an executor runs, in one line: its required options, the
+// method of an HTTP request, the image of a pod. option returns the value of an option, or "".
 func CommandLine(executor string, option func(name string) string) string {
 	set, known := OfExecutor(executor)
+	if executor == ExecutorKubernetes {
+		if image := imageOfPod(option); image != "" {
+			return image
+		}
+		known = false
+	}
 	if !known { // a plugin
 		set = &Set{Options: []Option{{Name: "command", Required: true}, {Name: "url", Required: true}}}
 	}

@@ -31,6 +31,7 @@ const (
 	Slashes                               // parameters with slash: allow
 	FormerSlashes                         // the same, by the rules of 1.0.0
 	ItemsFile                             // ORRERY_ITEMS
+	Pods                                  // the executor kubernetes is built in
 )
 
 // Release is a release of Orrery. Later ones are greater.
@@ -78,6 +79,7 @@ var features = []feature{
 	{Slashes, ThisRelease, "slash", "jobs with slash: allow"},
 	{FormerSlashes, ThisRelease, "former_slash", "jobs of 1.0.0 with a / in a value"},
 	{ItemsFile, ThisRelease, "items_file", "jobs that use ORRERY_ITEMS"},
+	{Pods, ThisRelease, "pods", "jobs as pods"},
 }
 
 // preferred are the features that only some runs turn out to need. Members that lack them are chosen last, not never:

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // SlotCost is one slot of a member, in the units in which candidates and placements count slots here. A call takes a
 // fraction of it.
-const SlotCost = 128
+const SlotCost = job.ProcessCost
 
 // Moment is when a round takes place, and on which members.
 type Moment struct {

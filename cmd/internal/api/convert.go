@@ -127,6 +127,9 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 	c.enum(&w.QueueKeep, j.QueueKeep)
 	c.enum(&w.Misfire, j.Misfire)
 	c.enum(&w.OnLost, j.OnLost)
+	if j.OnLost == "" {
+		w.OnLost = jobs.DefaultOnLost(&w)
+	}
 	c.enum(&w.Delivery, j.Delivery)
 	c.enum(&w.Join, j.Join)
 	c.enum(&w.Compat, j.Compat)
@@ -426,7 +429,6 @@ func FromDomain(w orrery.Job) Job {
 		KillGrace:      DurationOrDefault(w.KillGrace),
 		StartDeadline:  Duration(w.StartDeadline),
 		Deadline:       Duration(w.Deadline),
-		OnLost:         enumName(w.OnLost),
 		Delivery:       enumName(w.Delivery),
 		Join:           enumName(w.Join),
 		Executor:       w.Executor,
@@ -438,6 +440,9 @@ func FromDomain(w orrery.Job) Job {
 		ResourceQueue:  w.ResourceQueue,
 		MemberOf:       w.MemberOf,
 		Approval:       fromApproval(w.Approval),
+	}
+	if w.OnLost != jobs.DefaultOnLost(&w) {
+		j.OnLost = w.OnLost.String()
 	}
 	if jobs.KeepsRules(w) {
 		j.Rules = int(w.Rules)

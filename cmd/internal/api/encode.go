@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // column is a struct field with its JSON name.
@@ -140,14 +141,14 @@ func (j Job) Definition() Fields {
 	v := reflect.ValueOf(j.Folded())
 	for _, c := range jobColumns {
 		if value := v.Field(c.index); !isEmpty(value) && v.Type().Field(c.index).Tag.Get("readOnly") == "" {
-			fields = append(fields, Field{c.name, asWritten(value.Interface(), j.Executor)})
+			fields = append(fields, Field{c.name, asWritten(value.Interface(), j.MeantExecutor())})
 		}
 	}
 	return fields
 }
 
-// asWritten converts the options in a field to their natural types: switches to booleans, variables and headers
-// to maps. An option that would not survive the round trip stays a string.
+// asWritten converts the options in a field to their natural types: switches to booleans, variables, headers
+// and pods to maps. An option that would not survive the round trip stays a string.
 func asWritten(value any, executor string) any {
 	switch value := value.(type) {
 	case *ApprovalRule:
@@ -189,10 +190,15 @@ func optionsAsWritten(set *orrery.OptionSet, options map[string]string) map[stri
 			written = mapOf(set.Read(options).Variables(o.Name))
 		case orrery.OptionHeaders:
 			written = mapOf(set.Read(options).Headers(o.Name))
+		case orrery.OptionJSON, orrery.OptionArguments:
+			if set.Name != orrery.ExecutorKubernetes { // programs expect strings from the older executors
+				continue
+			}
+			written = option.DecodeJSON(text)
 		default:
 			continue
 		}
-		if again, _ := orrery.OptionValue(o.Name, written); again == text {
+		if again, _ := orrery.OptionValue(o.Name, written); again == text && written != nil {
 			all[o.Name] = written
 		}
 	}

@@ -72,7 +72,7 @@ type Job struct {
 	KillGrace     DurationOrDefault `json:"kill_grace,omitempty" doc:"time between SIGTERM and SIGKILL; 0 kills immediately"`
 	StartDeadline Duration          `json:"start_deadline,omitempty" doc:"skip an execution that could not start within this time after it was due; 0 is unlimited, or 24 hours with wait_for"`
 	Deadline      Duration          `json:"deadline,omitempty" doc:"end the execution, retries included, this long after its creation; 0 is unlimited"`
-	OnLost        string            `json:"on_lost,omitempty" enum:"retry,fail,wait" doc:"when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it"`
+	OnLost        string            `json:"on_lost,omitempty" enum:"retry,fail,wait" doc:"when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it. With kubernetes the default is wait, unless overlap is replace"`
 	Delivery      string            `json:"delivery,omitempty" enum:"default,exclusive,at_least_once" doc:"if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive"`
 	Needs         []Need            `json:"needs,omitempty" doc:"jobs after which this one runs"`
 	Join          string            `json:"join,omitempty" enum:"all,any" doc:"run after all of the needed jobs or after any of them"`

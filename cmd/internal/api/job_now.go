@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -84,12 +85,13 @@ const maxCommandBytes = 300
 
 func commandLine(j *orrerypb.Job) string {
 	options := orrery.RedactOptions(j.GetExecutorConfig())
-	line := orrery.CommandLine(j.GetExecutor(), func(name string) string { return options[name] })
+	executor := jobs.ExecutorUnder(j.GetExecutor(), orrery.Rules(j.GetRules()))
+	line := orrery.CommandLine(executor, func(name string) string { return options[name] })
 	return text.Shorten(strings.Join(strings.Fields(line), " "), maxCommandBytes)
 }
 
 // WithCommandOf returns n with the command of j, which may be redacted.
 func (n JobNow) WithCommandOf(j Job) JobNow {
-	n.Command = commandLine(&orrerypb.Job{Executor: j.Executor, ExecutorConfig: j.ExecutorConfig})
+	n.Command = commandLine(&orrerypb.Job{Executor: j.MeantExecutor(), ExecutorConfig: j.ExecutorConfig})
 	return n
 }

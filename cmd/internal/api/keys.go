@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // A [Job] has Dkron's fields, since programs depend on them. People get the keys of the manual. This file writes
@@ -122,13 +123,16 @@ func withoutDefaultOutcome(needs []Need) []Need {
 	return needs
 }
 
+// MeantExecutor returns the name under which to look up the job's options: see [jobs.ExecutorUnder].
+func (j *Job) MeantExecutor() string { return jobs.ExecutorUnder(j.Executor, orrery.Rules(j.Rules)) }
+
 // takeExecutor returns the keys that say what the job runs, and clears the fields that they replace.
 func (j *Job) takeExecutor() Fields {
 	switch options := j.ExecutorConfig; {
 	case j.Command != "":
 	case j.Executor == orrery.ExecutorShell && options["command"] != "" && options["shell"] != ShellAuto:
 		return j.takeCommand()
-	case slices.Contains(ExecutorKeys(), j.Executor) && len(options) > 0:
+	case slices.Contains(ExecutorKeys(), j.MeantExecutor()) && len(options) > 0:
 		key := Field{j.Executor, j.orderedOptions()}
 		j.Executor = ""
 		j.ExecutorConfig = nil

@@ -297,7 +297,8 @@ func (o *Options) convert(values map[string]any) error {
 			return orrery.Invalidf("%s: %v", name, err)
 		}
 		_, isList := values[name].([]any)
-		if isList && name == "command" && values["image"] != nil && values["shell"] == nil {
+		_, hasPod := values["pod"].(map[string]any)
+		if isList && name == "command" && (values["image"] != nil || hasPod) && values["shell"] == nil {
 			if operator, _ := orrery.NeedsShell(text); strings.HasSuffix(operator, "=") {
 				// A container's first argument, such as if=/dev/zero, is no assignment.
 				text = strings.Replace(text, "=", `\=`, 1)

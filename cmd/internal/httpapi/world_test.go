@@ -58,6 +58,8 @@ type world struct {
 
 // member is the backend of one member.
 type member struct {
+	further []api.Member // that it knows beside the usual ones
+
 	*world
 	name   string
 	server bool
@@ -280,7 +282,7 @@ func (m *member) Members() []api.Member {
 			Tags:       map[string]string{},
 			Executors:  []string{"magic"},
 		},
-	}, m.remoteMembers()...)
+	}, append(m.remoteMembers(), m.further...)...)
 }
 func (m *member) Leader() string { return "a" }
 func (m *member) Ready() error   { return m.ready }

@@ -9,6 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/option"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
 // This file reads the keys that are not fields of [api.Job]: an executor's name, the options beside a command, and the
@@ -58,6 +60,16 @@ func takesCommandKeys(job *yaml.Value) bool {
 
 func (s spelling) has(key string) bool {
 	return slices.Contains(s.executors, key) || slices.Contains(s.options, key) || (s.longRetries && key == "retries")
+}
+
+// GuessPlugin is for readers that cannot ask a cluster whether kubernetes is a plugin there. It gives a job the rules
+// under which it is, if the job is spelled as those of plugins are, and [option.HasForeignOptions].
+func (d *Definition) GuessPlugin() {
+	j := &d.Job
+	mayBePlugin := j.Executor == orrery.ExecutorKubernetes && j.Rules == 0 && spellingOf(d.value).executors == nil
+	if mayBePlugin && option.HasForeignOptions(j.ExecutorConfig) {
+		j.Rules = int(schedule.Rules7)
+	}
 }
 
 // jobReader decodes one job, and collects what is wrong with it.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -153,7 +154,7 @@ func findValue(job *yaml.Value, path []string) (found *yaml.Value, keys string) 
 }
 
 // child returns the value of a name in a map. In a list, including joined schedules, it returns the string
-// that equals name, or the map whose job is name.
+// that equals name, the map whose job is name, or the map at an index such as [0].
 func child(v *yaml.Value, name string) *yaml.Value {
 	switch v.Kind {
 	case yaml.Map:
@@ -163,7 +164,10 @@ func child(v *yaml.Value, name string) *yaml.Value {
 			}
 		}
 	default:
-		for _, item := range v.Items() {
+		for i, item := range v.Items() {
+			if item.Kind == yaml.Map && name == "["+strconv.Itoa(i)+"]" {
+				return item
+			}
 			job := child(item, "job")
 			if (item.Kind == yaml.Scalar && item.Text == name) || (job != nil && job.Text == name) {
 				return item

@@ -204,10 +204,25 @@ func option(o orrery.Option, anchor string) *node {
 	case orrery.OptionMethod:
 		s.Examples = []any{"GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"}
 	}
+	if o.Name == "pod" {
+		addPodTemplate(s, anchor)
+	}
 	if o.Default != "" {
 		s.Default, _ = json.Marshal(fallback) // a string or a boolean
 	}
 	return describe(s, o.About, anchor)
+}
+
+// addPodTemplate adds the keys of the option pod. Those below spec are left to Kubernetes.
+func addPodTemplate(pod *node, anchor string) {
+	anyMap := func(about string) *node { return describe(&node{Types: []string{"object", "null"}}, about, anchor) }
+	metadata := anyMap("labels and annotations of the pod")
+	add(metadata, "labels", anyMap("labels of the pod, beside Orrery's own"))
+	add(metadata, "annotations", anyMap("annotations of the pod, beside Orrery's own"))
+	add(pod, "metadata", metadata)
+	add(pod, "spec", anyMap("a PodSpec of Kubernetes, with keys such as serviceAccountName, containers and volumes"))
+	pod.Types = []string{"object", "string", "null"}
+	pod.AdditionalProperties = &node{Not: &node{}}
 }
 
 func hide(s *node) *node { return annotate(s, map[string]any{"doNotSuggest": true}) }

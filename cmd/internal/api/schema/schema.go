@@ -98,7 +98,9 @@ func job() *node {
 	for _, set := range orrery.ExecutorSets() {
 		condition := hasKey("executor")
 		condition.Properties = map[string]*node{"executor": {Const: new(any(set.Name))}}
-		byExecutor(condition, set.Name)
+		if set.Name != orrery.ExecutorKubernetes { // in this spelling it may be a plugin
+			byExecutor(condition, set.Name)
+		}
 		if !set.Later { // no enum: plugins add executors
 			s.Properties["executor"].Examples = append(s.Properties["executor"].Examples, set.Name)
 		}

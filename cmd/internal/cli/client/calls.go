@@ -94,7 +94,7 @@ func (c *Client) Jobs(ctx context.Context, q JobQuery) (jobs []api.Job, err erro
 
 // containsText reports whether a job's name, display name, owner or command contains the lower-case text.
 func containsText(j api.Job, search string) bool {
-	command := orrery.CommandLine(j.Executor, func(option string) string { return j.ExecutorConfig[option] })
+	command := orrery.CommandLine(j.MeantExecutor(), func(option string) string { return j.ExecutorConfig[option] })
 	return slices.ContainsFunc([]string{j.Name, j.DisplayName, j.Owner, command}, func(text string) bool {
 		return strings.Contains(strings.ToLower(text), search)
 	})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -68,7 +69,7 @@ func (c Cluster) roomsOf(r *orrerypb.ExecutionRecord, job orrery.Job) (all []roo
 		req.Names = []string{orrery.RunsResource(r.GetScope())}
 	}
 	slots := room{perItem: job.Uses[orrery.ResourceSlots]}
-	if !orrery.IsCall(job.Executor) {
+	if jobs.TakesSlot(&job) {
 		slots.perItem = max(slots.perItem, 1)
 	}
 	where := c.placement(job)

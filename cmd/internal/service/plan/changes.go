@@ -48,6 +48,7 @@ func (l *List) decode(j *listedJob) change {
 // read returns the definition of a job, with the rules that it keeps of the existing one.
 func (l *List) read(j *listedJob) *definition.Definition {
 	read := j.source.Read()
+	l.chooseKubernetes(&read.Job)
 	if l.existing[j.name].keepsRules() {
 		job, _ := read.Job.ToDomain(l.catalog.Config) // validated by addJob
 		read.Job.Rules = cmp.Or(read.Job.Rules, int(keptRules(l.existing[j.name].view(), job, l.catalog)))

@@ -37,6 +37,10 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	j.source, j.tally = read.Source, importedTally(&read.Job)
 	var warnings []string
 	members := rosterOf(c)
+	if mayMeanPlugin(&read.Job) {
+		stored, _ := c.PeekJob(read.Job.Name) // a new job has none
+		read.Job.Rules = rulesOfKubernetes(&read.Job, stored, members, k)
+	}
 	j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
 	if err != nil {
 		current := c.Catalog

@@ -84,6 +84,7 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 		_ = json.Unmarshal(element, &named) // err describes the mistake
 		return change{name: named.Name}, err
 	}
+	r.chooseKubernetes(&j)
 	job, notes, err := validateImported(r.client, r.members, &j, r.catalog.Config)
 	if err != nil {
 		return change{name: j.Name}, err

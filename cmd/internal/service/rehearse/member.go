@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -30,9 +31,9 @@ type member struct {
 	// For the statistics; slots are counted in parts.
 	groups     []*groupStats
 	busy, peak int
-	starts     int           // started attempts
-	used       time.Duration // times parts
-	since      time.Time     // of the last update
+	starts     int       // started attempts
+	used       float64   // nanoseconds times parts
+	since      time.Time // of the last update
 }
 
 // process is the process of an attempt.
@@ -112,8 +113,9 @@ func (m *member) Start(order actors.StartProcess) {
 		result = w.script(order.Run, result)
 	}
 	took := result.Finished.Sub(result.Started)
-	p := &process{run: order.Run, started: w.clock(), leased: order.Leased, parts: partsOf(order.Run.GetExecutor())}
-	p.parts = cmp.Or(int(w.jobs[orrery.UID(order.Run.GetUid())].Uses[orrery.ResourceSlots])*slotParts, p.parts)
+	p := &process{run: order.Run, started: w.clock(), leased: order.Leased}
+	job := w.jobs[orrery.UID(order.Run.GetUid())]
+	p.parts = cmp.Or(int(job.Uses[orrery.ResourceSlots])*slotParts, partsOf(order.Run.GetExecutor(), job.Rules))
 	p.stop = w.after(took, func() { m.end(fence, result) })
 	m.processes[fence] = p
 	m.world.stats.busy(m, p.parts)
@@ -159,13 +161,15 @@ func (m *member) SetLeased(fence orrery.Fence, leased bool) {
 
 func (m *member) Forget(fence orrery.Fence) { delete(m.processes, fence) }
 
-// Slots as the Dispatcher counts them: a process takes a whole one, an HTTP call a small part.
-const slotParts = 32
+// Slots as the Dispatcher counts them: a process takes a whole one, an HTTP call or a pod a small part.
+const slotParts = jobs.ProcessCost
 
-func partsOf(executor string) int {
-	switch executor {
+func partsOf(executor string, rules orrery.Rules) int {
+	switch jobs.ExecutorUnder(executor, rules) {
 	case orrery.ExecutorHTTP:
-		return 1
+		return jobs.CallCost
+	case orrery.ExecutorKubernetes:
+		return jobs.PodCost
 	case orrery.ExecutorElsewhere:
 		return 0
 	}

@@ -174,7 +174,7 @@ func (s *stats) report() *Report {
 			continue
 		}
 		s.integrate(m)
-		used := float64(m.used) / slotParts / float64(max(r.To.Sub(r.From), 1))
+		used := m.used / slotParts / float64(max(r.To.Sub(r.From), 1))
 		r.Members = append(r.Members, MemberReport{
 			Name:  m.Name,
 			Slots: m.Slots,

@@ -403,7 +403,7 @@ func (s *stats) integrate(m *member) {
 		now = s.world.day.To
 	}
 	if now.After(m.since) {
-		m.used += time.Duration(m.busy) * now.Sub(m.since)
+		m.used += float64(m.busy) * float64(now.Sub(m.since))
 		m.since = now
 	}
 }

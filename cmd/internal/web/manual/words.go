@@ -90,7 +90,7 @@ login sso oidc authentication
 role permission rights rbac
 tls https ssl certificate
 container docker podman
-kubernetes k8s helm
+kubernetes k8s helm kubectl pod
 metric prometheus grafana monitoring
 web ui gui browser dashboard
 prevent forbid avoid

@@ -47,6 +47,17 @@ retries: 2              # further attempts after one that failed
 timeout: 30m            # of one attempt, including the pull
 `
   ],
+  pod: [
+    "A Kubernetes pod", `${head}kubernetes:             # on a member that has it enabled
+  image: registry.example.com/report:3
+  args: [--date, $ORRERY_DATE]
+  env: {LOG_LEVEL: info}  # a value may be "secret://NAME"
+  mem_limit: 512MB
+  pod:                  # any pod template
+    spec: {serviceAccountName: default}
+timeout: 30m            # of one attempt, including the pull
+`
+  ],
   after: [
     "After another job", `name: my-job
 needs:                  # it runs after all of these

@@ -1,0 +1,73 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Before rules 8, the executor kubernetes could only be a plugin. The clients that write such jobs name no rules.
+
+// mayMeanPlugin reports whether a definition leaves open which executor kubernetes it means.
+func mayMeanPlugin(j *api.Job) bool { return j.Executor == orrery.ExecutorKubernetes && j.Rules == 0 }
+
+// rulesOfKubernetes returns the rules for a definition that [mayMeanPlugin]. stored is the job that it replaces, or
+// nil. The result is never 0: an older state must refuse a job for pods, not store it under its own rules.
+func rulesOfKubernetes(j *api.Job, stored *orrerypb.JobView, members roster, k gateway.Catalog) int {
+	if former := stored.GetRecord().GetJob(); former.GetExecutor() == j.Executor {
+		return int(schedule.OrCurrent(orrery.Rules(former.GetRules())))
+	}
+	hasPlugin, hasBuiltIn := false, false
+	for _, m := range members.alive {
+		switch {
+		case !slices.Contains(m.Executors, j.Executor):
+		case jobs.HasKubernetesPlugin(m.Executors), m.Missing&placement.Pods != 0:
+			hasPlugin = true
+		default:
+			hasBuiltIn = true
+		}
+	}
+	if hasPlugin && (!hasBuiltIn || !suitsPods(j)) {
+		return rulesOfPlugin(k)
+	}
+	return int(schedule.CurrentRules)
+}
+
+func suitsPods(j *api.Job) bool {
+	set, _ := orrery.ExecutorOptions(orrery.ExecutorKubernetes)
+	return set.Check(j.ExecutorConfig) == nil
+}
+
+// rulesOfPlugin returns the latest rules that mean the plugin, and that all servers know.
+func rulesOfPlugin(k gateway.Catalog) int {
+	if k.Has(feature.Of(uint32(schedule.Rules7))) {
+		return int(schedule.Rules7)
+	}
+	return int(schedule.Rules6)
+}
+
+// chooseKubernetes gives a job of the list its [rulesOfKubernetes], if it needs them.
+func (l *List) chooseKubernetes(j *api.Job) {
+	if mayMeanPlugin(j) {
+		j.Rules = rulesOfKubernetes(j, l.existing[j.Name].view(), l.members, l.catalog)
+	}
+}
+
+// chooseKubernetes is the same for a restored job. Its plugin may be installed later, like any other.
+func (r *restorer) chooseKubernetes(j *api.Job) {
+	switch {
+	case !mayMeanPlugin(j):
+	case suitsPods(j):
+		stored, _ := r.client.PeekJob(j.Name) // a new job has none
+		j.Rules = rulesOfKubernetes(j, stored, r.members, r.catalog)
+	default:
+		j.Rules = rulesOfPlugin(r.catalog)
+	}
+}
