@@ -50,6 +50,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -114,6 +115,9 @@ func Kinds(o Options) []string {
 		if !ours || set.Later || set.Plugin || supervisor.MissingSetting(name, o.settings()) != "" {
 			// Dkron includes plugins for some of ours.
 			kinds = append(kinds, name)
+			if name == orrery.ExecutorKubernetes {
+				kinds = append(kinds, option.PluginKubernetes)
+			}
 		}
 	}
 	return kinds

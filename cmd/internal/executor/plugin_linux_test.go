@@ -66,13 +66,17 @@ func TestPluginsOfferExecutors(t *testing.T) {
 		"dkron-processor-slack":  0o755,
 		"dkron":                  0o755,
 		"dkron-executor-docker":  0o755,
+
+		"dkron-executor-kubernetes": 0o755,
 	} {
 		if err := os.WriteFile(filepath.Join(folder, name), nil, mode); err != nil {
 			t.Fatal(err)
 		}
 	}
 	o := executor.Options{Plugins: []string{filepath.Join(folder, "none"), folder}, DisableShell: true}
-	got, want := executor.Kinds(o), append(executor.Kinds(executor.Options{DisableShell: true}), "docker", "my_own")
+	got := executor.Kinds(o)
+	builtIn := executor.Kinds(executor.Options{DisableShell: true})
+	want := append(builtIn, "docker", "kubernetes", "kubernetes-plugin", "my_own")
 	if !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -150,7 +150,7 @@ func testPodOptions(t *testing.T, m *podMember) {
 		"env", `{"A": "$$ $(ORRERY_JOB)", "PW": "secret://db"}`, "login", `ci:{{secret "db"}}`,
 		"mem_limit", "512MB", "cpus", "0.5", "user", "7:8", "pull", "always", "timeout", "1h",
 		"pod", `{"metadata": {"labels": {"app": "x"}}, "spec": {"containers": [{"name": "z", "args": ["dropped"], "env": [
-			{"name": "A", "value": "replaced"}, {"name": "B", "value": "$(customer)"}, {"name": "C", "value": "{{param "customer"}}"}
+			{"name": "A", "value": "replaced"}, {"name": "B", "value": "$(customer)"}, {"name": "C", "value": "{{param \"customer\"}}"}
 		]}, {"name": "a-sidecar", "image": "idle"}]}}`)
 	p.Run.Job = "Übersicht_" + strings.Repeat("x", 100)
 	p.Run.Params = &orrerypb.Values{Plain: map[string]string{"customer": `a"b`}}
@@ -209,6 +209,7 @@ func testPodEnds(t *testing.T, m *podMember) {
 			orrery.ReasonExit, []string{"init container fetch: exit status 4; output:\nno backup"},
 		},
 		{m.order(12, "", "shell", "", "entrypoint", "echo", "args", `["$ORRERY_JOB", "$$$$"]`), "", []string{"backup $$\n"}},
+		{m.order(13, "true", "namespace", "of-a-plugin"), failed, []string{"has no such option"}},
 	}
 	for _, c := range cases {
 		m.Start(c.order)
@@ -279,7 +280,9 @@ func testPodTermination(t *testing.T, m *podMember) {
 	const patient = `{"spec": {"terminationGracePeriodSeconds": 3600}}`
 	m.SetLease(leaseIn(time.Hour))
 	leased := m.order(3, "trap '' TERM; "+awaitFile, "pod", patient)
-	leased.Leased, leased.Run.Exclusive, leased.Run.Restartable = true, true, true
+	leased.Leased = true
+	leased.Run.Exclusive = true
+	leased.Run.Restartable = true
 	m.begin(m.order(1, "trap 'echo bye; exit 0' TERM; "+awaitFile))
 	m.begin(m.order(2, awaitFile, "timeout", "15s"))
 	m.begin(leased)

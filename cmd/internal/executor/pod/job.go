@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -56,13 +58,9 @@ func parseJob(run *orrerypb.RunAttempt) (j job, err error) {
 }
 
 func (j *job) readTemplate(text string) error {
-	j.template = object{}
-	if text != "" {
-		decoder := json.NewDecoder(strings.NewReader(text))
-		decoder.UseNumber()
-		if decoder.Decode(&j.template) != nil || j.template == nil {
-			return orrery.Invalidf("pod: expected an object with metadata and spec")
-		}
+	j.template, _ = option.DecodeJSON(cmp.Or(text, "{}")).(object)
+	if j.template == nil {
+		return orrery.Invalidf("pod: expected an object with metadata and spec")
 	}
 	spec := child(j.template, "spec")
 	if len(children(spec, "containers")) == 0 {
@@ -115,21 +113,12 @@ func (j *job) setImage(o *orrery.OptionValues) error {
 		return orrery.Invalidf("login: expected user:password")
 	}
 	login := object{"auth": base64.StdEncoding.EncodeToString([]byte(o.Text("login")))}
-	registry := registryOf(fmt.Sprint(j.container["image"]))
+	registry := option.RegistryOf(fmt.Sprint(j.container["image"]))
 	if registry == "" {
 		return orrery.Invalidf("login: expected an image that names its registry, such as registry.example.com/report:3")
 	}
 	j.login, _ = json.Marshal(object{"auths": object{registry: login}}) // strings never fail
 	return nil
-}
-
-// registryOf returns the host in the name of an image, or "" if each node chooses one.
-func registryOf(image string) string {
-	host, _, found := strings.Cut(image, "/")
-	if found && (strings.ContainsAny(host, ".:") || host == "localhost") {
-		return host
-	}
-	return ""
 }
 
 func (j *job) setUser(text string) error {

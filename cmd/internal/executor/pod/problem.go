@@ -52,6 +52,14 @@ const (
 	cureImage  = "check the image's name, and login or imagePullSecrets"
 )
 
+// Kubernetes writes these.
+const (
+	forbiddenPhrase = "is forbidden: "
+	fullQuotaPhrase = "exceeded quota"
+	newQuotaPhrase  = "status unknown for quota"
+	imagePhrase     = "Image" // in the reasons for a failed pull
+)
+
 // explain returns the problem of a step that has failed with err, or nil for nil.
 func (n Namespace) explain(step string, err error) *problem {
 	if known, ok := errors.AsType[*problem](err); ok || err == nil {
@@ -64,7 +72,7 @@ func (n Namespace) explain(step string, err error) *problem {
 	case code == http.StatusUnauthorized: // also while the API server restarts, or a token is replaced
 		p.cure = "check the credentials of this member"
 	case exceedsQuota(err):
-		_, p.cause, _ = strings.Cut(p.cause, "is forbidden: ") // without the name, all pods that wait say the same
+		_, p.cause, _ = strings.Cut(p.cause, forbiddenPhrase) // without the name, all pods that wait say the same
 		p.cure = "raise the quota, or run fewer or smaller pods"
 		p.obstacle = true
 	case code == http.StatusConflict, code == http.StatusTooManyRequests, code >= http.StatusInternalServerError:
@@ -98,7 +106,7 @@ func (n Namespace) cureRefusal(message string) string {
 
 func exceedsQuota(err error) bool {
 	return kube.CodeOf(err) == http.StatusForbidden &&
-		(strings.Contains(err.Error(), "exceeded quota") || strings.Contains(err.Error(), "status unknown for quota"))
+		(strings.Contains(err.Error(), fullQuotaPhrase) || strings.Contains(err.Error(), newQuotaPhrase))
 }
 
 func alreadyExists(err error) bool {
@@ -145,7 +153,7 @@ func (n Namespace) waitOfContainer(c containerStatus) *problem {
 	switch {
 	case w.Reason == "ContainerCreating":
 		return p
-	case strings.Contains(w.Reason, "Image"):
+	case strings.Contains(w.Reason, imagePhrase):
 		p.what = "cannot pull the image"
 		p.cure = cureImage
 		p.final = w.Reason == "InvalidImageName" || w.Reason == "ErrImageNeverPull"

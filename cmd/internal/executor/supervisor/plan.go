@@ -35,7 +35,11 @@ func (s *Supervisor) plan(o *supervisorpb.Start, settings *supervisorpb.Settings
 	if _, err := processor.Parse(run.GetProcessors(), settings); err != nil {
 		return task.Plan{}, err
 	}
-	run, err := filled(run, o.GetSecrets())
+	meant, err := meantExecutor(run, settings)
+	if err != nil {
+		return task.Plan{}, err
+	}
+	run, err = filled(run, meant, o.GetSecrets())
 	if err != nil {
 		return task.Plan{}, err
 	}
@@ -53,8 +57,21 @@ func MissingSetting(executor string, s *supervisorpb.Settings) string {
 	return ""
 }
 
+// meantExecutor returns the name by which package option knows the executor of an attempt. A job that was written for a
+// plugin named kubernetes has unchecked options, which the built-in executor must neither ignore nor show in a pod.
+func meantExecutor(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (string, error) {
+	switch {
+	case run.GetExecutor() != orrery.ExecutorKubernetes:
+		return run.GetExecutor(), nil
+	case s.GetKubernetesNamespace() == "":
+		return option.PluginKubernetes, nil
+	}
+	options, _ := option.OfExecutor(orrery.ExecutorKubernetes)
+	return options.Name, options.Check(run.GetExecutorConfig())
+}
+
 // filled returns an attempt with the values of its secrets and parameters. It does not change run.
-func filled(run *orrerypb.RunAttempt, secrets map[string]string) (*orrerypb.RunAttempt, error) {
+func filled(run *orrerypb.RunAttempt, executor string, secrets map[string]string) (*orrerypb.RunAttempt, error) {
 	params := map[string]string{}
 	maps.Copy(params, run.GetParams().GetPlain())
 	for name := range run.GetParams().GetSealed() {
@@ -65,9 +82,7 @@ func filled(run *orrerypb.RunAttempt, secrets map[string]string) (*orrerypb.RunA
 	if run.GetLegacy() {
 		withDate = nil
 	}
-	config, err := option.FillAllowing(
-		run.GetExecutor(), run.GetExecutorConfig(), secrets, withDate, run.GetSlashParams(),
-	)
+	config, err := option.FillAllowing(executor, run.GetExecutorConfig(), secrets, withDate, run.GetSlashParams())
 	if err != nil {
 		return nil, err
 	}
