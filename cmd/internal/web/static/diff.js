@@ -93,6 +93,9 @@ export function fields(before, after, above = "") {
     if (blank(a) && blank(b)) return [{ field, before: a, after: b }];
     if (field.trim() === "pipelines") return fields(byName(a), byName(b), "pipelines.");
     if (field.trim() === "params" && isMap(a) && isMap(b)) return [...fields(a, b, "params."), ...reordered(a, b)];
+    if (field.includes("kubernetes.pod.") && Array.isArray(a) && Array.isArray(b) && a.length === b.length) {
+      return fields(Object.fromEntries(a.entries()), Object.fromEntries(b.entries()), `${field}.`);
+    }
     if ((isMap(a) || isMap(b)) && (isMap(a) || blank(a)) && (isMap(b) || blank(b))) {
       return fields(isMap(a) ? a : {}, isMap(b) ? b : {}, `${field}.`);
     }
@@ -101,7 +104,7 @@ export function fields(before, after, above = "") {
 }
 
 /** setWhenEmpty matches the fields that say something by being there, such as a parameter without settings. */
-const setWhenEmpty = /^(approval$|(params|env|processors|tags|members|metadata|labels|values)\.)/;
+const setWhenEmpty = /^(approval$|(params|env|kubernetes|processors|tags|members|metadata|labels|values)\.)/;
 
 /**
  * meant returns the value of a field, or undefined if it is the same as none.
