@@ -26,10 +26,11 @@ import (
 func jobImportCommand() *cobra.Command {
 	return group(
 		"import",
-		"Import jobs from cron, Dkron or Healthchecks",
+		"Import jobs from cron, Kubernetes, Dkron or Healthchecks",
 		importCrontabCommand(),
 		importDkronCommand(),
 		importHealthchecksCommand(),
+		importKubernetesCommand(),
 	)
 }
 
@@ -46,10 +47,18 @@ type imported struct {
 	says []string
 
 	apply func(cmd *cobra.Command, c *client.Client, jobs []api.Job) error // creates the jobs
+
+	next func(applied bool) []string // what the user does once the jobs are printed or applied; nil: nothing
 }
 
 func (i *imported) note(format string, args ...any) {
 	i.notes = append(i.notes, fmt.Sprintf(format, args...))
+}
+
+// skipFile notes the error of a file in a folder, whose other files can still be imported.
+func (i *imported) skipFile(err error) {
+	i.note("%v: file skipped", err)
+	i.skipped++
 }
 
 // importer returns a command that converts files with read, and then prints or applies the definitions.
@@ -67,18 +76,27 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 		if len(found.jobs)+len(found.named) == 0 {
 			return errors.New("found nothing to import")
 		}
-		if !apply {
+		if apply {
+			if err := found.keepAdditions(cmd, c); err != nil {
+				return err
+			}
+			err = found.apply(cmd, c, found.jobs)
+		} else {
 			hintAtKeys(cmd)
-			return export(cmd.OutOrStdout(), format, shownKeys(cmd), found.jobs, found.named...)
+			err = export(cmd.OutOrStdout(), format, shownKeys(cmd), found.jobs, found.named...)
 		}
-		if err := found.keepAdditions(cmd, c); err != nil {
+		if err != nil {
 			return err
 		}
-		err = found.apply(cmd, c, found.jobs)
-		if err == nil && found.skipped > 0 {
-			err = exitError{exitFailed, fmt.Errorf("%d skipped (see above), all others applied", found.skipped)}
+		if found.next != nil {
+			for _, line := range found.next(apply) {
+				fmt.Fprintln(cmd.ErrOrStderr(), line)
+			}
 		}
-		return err
+		if apply && found.skipped > 0 {
+			return exitError{exitFailed, fmt.Errorf("%d skipped (see above), all others applied", found.skipped)}
+		}
+		return nil
 	})
 	cmd.Flags().BoolVar(
 		&apply,
@@ -89,6 +107,12 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 	addKeysFlag(cmd)
 	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
 	return cmd
+}
+
+func addTagFlag(cmd *cobra.Command, tags *map[string]string) {
+	cmd.Flags().StringToStringVar(
+		tags, "tag", nil, "tag=value of the members that run the jobs; repeatable (default: any member)",
+	)
 }
 
 // applyAll creates all jobs or, if one is rejected, none.
@@ -133,9 +157,7 @@ func importCrontabCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.system, "user-column", "", "whether lines have a user column: yes or no (default: detected)")
 	f.StringVar(&o.zone, "timezone", "", "time zone of the crontab (default: this machine's)")
-	f.StringToStringVar(
-		&o.tags, "tag", nil, "tag=value of the members that run the jobs; repeatable (default: any member)",
-	)
+	addTagFlag(cmd, &o.tags)
 	f.StringVar(
 		&o.prefix, "prefix", "", "start of new job names, such as db1-, to tell the jobs of several machines apart",
 	)
@@ -169,9 +191,8 @@ func readCrontabs(stdin io.Reader, paths []string, o crontabOptions) (*imported,
 			if err != nil && file == path {
 				return nil, err
 			}
-			if err != nil { // other files of the folder can still be imported
-				found.note("%v: file skipped", err)
-				found.skipped++
+			if err != nil {
+				found.skipFile(err)
 				continue
 			}
 			if entries := found.addCrontab(file, string(text), o, taken); o.watch != "" && len(entries) > 0 {

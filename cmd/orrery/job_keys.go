@@ -26,11 +26,21 @@ func (k *keysFlag) Set(text string) error {
 	return nil
 }
 
+const keysUsage = "keys to print: orrery as in the manual, or dkron as in the API"
+
 // addKeysFlag lets the user choose the result of [shownKeys].
 func addKeysFlag(cmd *cobra.Command) {
-	cmd.Flags().Var(new(keysFlag), "keys",
-		"keys to print: orrery as in the manual, or dkron as in the API (default: orrery on a terminal, else dkron)")
+	cmd.Flags().Var(new(keysFlag), "keys", keysUsage+" (default: orrery on a terminal, else dkron)")
 	completeFlag(cmd, "keys", string(api.KeysOrrery), string(api.KeysDkron))
+}
+
+// defaultToKeys gives --keys a default that holds for pipes too.
+func defaultToKeys(cmd *cobra.Command, keys api.Keys) {
+	value := keysFlag(keys)
+	flag := cmd.Flag("keys")
+	flag.Value = &value
+	flag.DefValue = string(keys)
+	flag.Usage = keysUsage
 }
 
 // hintAtKeys mentions --keys to a person who redirects definitions. A script's stderr is no terminal.
@@ -43,7 +53,7 @@ func hintAtKeys(cmd *cobra.Command) {
 
 // shownKeys returns the keys in which a command prints definitions. Programs that read its output expect Dkron's.
 func shownKeys(cmd *cobra.Command) api.Keys {
-	if flag := cmd.Flag("keys"); flag != nil && flag.Changed {
+	if flag := cmd.Flag("keys"); flag != nil && flag.Value.String() != "" {
 		return api.Keys(flag.Value.String())
 	}
 	if printer.Terminal(cmd.OutOrStdout()) != nil {

@@ -1,5 +1,5 @@
-// Package definition reads jobs, calendars, pauses, resources and scopes from YAML and JSON; package crontab below it
-// converts crontabs. It reports every error with its line and column. It does no I/O.
+// Package definition reads jobs, calendars, pauses, resources and scopes from YAML and JSON; the packages below it
+// convert other formats. It reports every error with its line and column. It does no I/O.
 //
 // Both formats go through one decoder, that of package yaml, whose values know their positions. Valid JSON
 // without unknown fields takes a shortcut through encoding/json. The fields and their validation are defined by
@@ -318,6 +318,10 @@ func fromYAML(v *yaml.Value) *Definition {
 		return namedFromYAML(v, api.Named{})
 	}
 	d := &Definition{Source: Source{value: v}}
+	if hasCronJob(v) {
+		d.Errors = []error{errorAt(v.Position, importCronJob)}
+		return d
+	}
 	joinSchedules(v, false)
 	d.setErrors(readJob(v, &d.Job, (*yaml.Value).DecodeAll))
 	return d

@@ -1,0 +1,43 @@
+package cronjob
+
+import (
+	"testing"
+
+	"github.com/robfig/cron/v3"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// Kubernetes computes due times with robfig/cron.
+func TestDueTimesAreThoseOfKubernetes(t *testing.T) {
+	schedules := append([]string{"? 2 ? ? 0", "0, 1,,2 * jan-Nov SUN", "*/90 1-3 * * *"}, descriptors...)
+	for _, clock := range []string{"30 2", "15 1,2", "5/40 */2"} {
+		for _, days := range []string{"*", "?", "*/1", "*/2", "?/3", "25-31", "5,*", "*/10,4"} {
+			for _, weekdays := range []string{"*", "*/1", "*/2", "0", "1/2", "mon-fri"} {
+				schedules = append(schedules, clock+" "+days+" * "+weekdays)
+			}
+		}
+	}
+	for _, zone := range []string{"UTC", "Europe/Berlin", "America/New_York"} {
+		for _, text := range schedules {
+			theirs, err := cron.ParseStandard("TZ=" + zone + " " + text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			result, err := convert(t, example{schedule: text, cron: "timeZone: " + zone}.manifest())
+			if err != nil {
+				t.Fatalf("%s: %v", text, err)
+			}
+			job, _ := result.Job.ToDomain(orrery.ClusterConfig{})
+			ours, err := orrery.ParseSchedule(job.ScheduleSpec(orrery.ClusterConfig{}, target.Now))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for at := target.Now; at.Year() == target.Now.Year(); at = ours.Next(at) {
+				if got, want := ours.Next(at), theirs.Next(at); !got.Equal(want) {
+					t.Fatalf("%q in %s, as %q: due at %v, want %v", text, zone, job.Schedule, got, want)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,238 @@
+//go:build !wasip1
+
+package main
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/cronjob"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+)
+
+// cronJobSays lists what a CronJob can say.
+var cronJobSays = strings.Fields(`schedule timezone dst disabled overlap queue_keep misfire_window start_deadline
+	delivery deadline timeout retries retry each parallel stop_after executor executor_config.pod`)
+
+// namespaceTag keeps the jobs of several namespaces on the members that serve them.
+const namespaceTag = "namespace"
+
+// cronJobImport is one use of import kubernetes.
+type cronJobImport struct {
+	zone   string
+	tags   map[string]string
+	prefix string
+
+	imported
+	sources []cronJobSource
+	active  map[string][]string // by namespace, the CronJobs that were converted and are not suspended
+	moving  []string            // their jobs
+}
+
+type cronJobSource struct {
+	cronjob.Manifest
+	file string
+}
+
+func importKubernetesCommand() *cobra.Command {
+	i := &cronJobImport{imported: imported{apply: applyAll, says: cronJobSays}, active: map[string][]string{}}
+	cmd := importer(&cobra.Command{
+		Use:   "kubernetes FILE…",
+		Short: "Convert Kubernetes CronJobs to jobs that run as pods",
+		Long: "Convert CronJobs to jobs with the executor kubernetes. FILE has manifests in YAML or JSON, and can be a\n" +
+			"folder, or - for stdin. Definitions go to stdout. What differs goes to stderr, followed by the commands\n" +
+			"that suspend the CronJobs. The import itself does not contact Kubernetes.",
+		Example: "  kubectl get cronjobs -n jobs -o yaml | orrery job import kubernetes - > jobs.yml\n" +
+			"  orrery job import kubernetes manifests/ --prefix shop- > jobs.yml",
+		Args: checkArgs(cobra.MinimumNArgs(1)),
+	}, func(cmd *cobra.Command, paths []string) (*imported, error) {
+		if _, err := orrery.ParseSchedule(orrery.ScheduleSpec{Zone: i.zone}); err != nil {
+			return nil, usagef("--timezone %q: expected an IANA name such as Europe/Berlin", i.zone)
+		}
+		if err := i.read(cmd.InOrStdin(), paths); err != nil {
+			return nil, err
+		}
+		i.convert()
+		i.next = i.switchSteps
+		return &i.imported, nil
+	})
+	defaultToKeys(cmd, api.KeysOrrery) // no program expects Dkron's from this command
+	f := cmd.Flags()
+	f.StringVar(&i.zone, "timezone", "", "time zone of CronJobs that name none (default: UTC)")
+	addTagFlag(cmd, &i.tags)
+	f.StringVar(&i.prefix, "prefix", "", "start of the job names, such as shop-")
+	return cmd
+}
+
+// read finds the CronJobs in files and folders.
+func (i *cronJobImport) read(stdin io.Reader, paths []string) error {
+	var others []string
+	for _, path := range paths {
+		files, err := filesOf(path)
+		if err != nil {
+			return err
+		}
+		for _, file := range files {
+			found, err := readManifests(stdin, file)
+			if err != nil && file == path {
+				return err
+			}
+			if err != nil {
+				i.skipFile(err)
+			}
+			if found.Doubt != nil {
+				i.note("%v (it is read as kubectl reads it)", text.In(displayName(file), found.Doubt))
+			}
+			for _, m := range found.CronJobs {
+				i.sources = append(i.sources, cronJobSource{m, displayName(file)})
+			}
+			others = append(others, found.Others...)
+		}
+	}
+	if len(others) > 0 {
+		i.note("skipped what is not a CronJob of batch/v1: %s", joinFirst(distinct(others)))
+	}
+	return nil
+}
+
+func readManifests(stdin io.Reader, file string) (cronjob.File, error) {
+	data, err := readAll(stdin, file, maxDefinitions)
+	if err != nil {
+		return cronjob.File{}, err
+	}
+	found, err := cronjob.Read(data)
+	return found, text.In(displayName(file), err)
+}
+
+// convert adds the jobs. A note that several of them share is added once.
+func (i *cronJobImport) convert() {
+	var notes []string
+	noted := map[string][]string{} // the jobs of each note
+	origins := map[string]string{} // the file of each job
+	for n, target := range i.targets() {
+		source := i.sources[n]
+		result, err := source.Convert(target)
+		if other, taken := origins[target.Name]; taken && err == nil {
+			result.Notes = nil
+			err = fmt.Errorf("%s already defines the job %s: import it separately, with --prefix", other, target.Name)
+		}
+		for _, note := range result.Notes {
+			if noted[note] == nil {
+				notes = append(notes, note)
+			}
+			noted[note] = append(noted[note], target.Name)
+		}
+		if err != nil {
+			i.note("%s: CronJob %q is skipped: %v", source.file, path.Join(source.Namespace, source.Name), err)
+			i.skipped++
+			continue
+		}
+		origins[target.Name] = source.file
+		i.jobs = append(i.jobs, result.Job)
+		if !result.Suspended && !result.Job.Disabled {
+			i.active[source.Namespace] = append(i.active[source.Namespace], source.Name)
+			i.moving = append(i.moving, target.Name)
+		}
+	}
+	for _, note := range notes {
+		i.note("%s: %s", strings.Join(noted[note], ", "), note)
+	}
+	if len(i.jobs) > 0 {
+		i.note("a pod that cannot start fails after start_timeout, whereas Kubernetes kept waiting")
+		i.noteNamespaces()
+	}
+}
+
+// namespaces returns those that the CronJobs name.
+func (i *cronJobImport) namespaces() (all []string) {
+	for _, source := range i.sources {
+		all = append(all, source.Namespace)
+	}
+	return distinct(all)
+}
+
+// targets chooses the name and the tags of each source's job.
+func (i *cronJobImport) targets() (all []cronjob.Target) {
+	homes := map[string][]string{} // the namespaces that have a name
+	for _, source := range i.sources {
+		if !slices.Contains(homes[source.Name], source.Namespace) {
+			homes[source.Name] = append(homes[source.Name], source.Namespace)
+		}
+	}
+	var homeless []string
+	several := len(i.namespaces()) > 1
+	for _, source := range i.sources {
+		target := cronjob.Target{Name: i.prefix + source.Name, Tags: i.tags, Zone: i.zone, Now: time.Now()}
+		if len(homes[source.Name]) > 1 && source.Namespace != "" {
+			target.Name = i.prefix + source.Namespace + "-" + source.Name
+			i.note("%s/%s becomes %s: another namespace has that name too", source.Namespace, source.Name, target.Name)
+		}
+		if several && source.Namespace != "" {
+			target.Tags = map[string]string{}
+			maps.Copy(target.Tags, i.tags)
+			target.Tags[namespaceTag] = source.Namespace
+		} else if several {
+			homeless = append(homeless, target.Name)
+		}
+		all = append(all, target)
+	}
+	if len(homeless) > 0 && i.tags[namespaceTag] == "" {
+		i.note("%s: no namespace, so the pod may start in any: add --tag %s=NAME", joinFirst(homeless), namespaceTag)
+	}
+	return all
+}
+
+func (i *cronJobImport) noteNamespaces() {
+	const rule = "pods run in the kubernetes-namespace of their member"
+	switch all := i.namespaces(); len(all) {
+	case 0:
+		i.note("%s, which must be that of the CronJobs: if members differ, choose with --tag", rule)
+	case 1:
+		i.note("%s, which must be %s: if members differ, choose with --tag", rule, all[0])
+	default:
+		i.note("%s, so each of %s needs a member with the tag %s=NAME", rule, joinFirst(all), namespaceTag)
+	}
+}
+
+// switchSteps returns the commands that hand the due times over. The jobs exist before their CronJobs are suspended, so
+// nothing is dropped even if a step fails. Nothing is due within a minute, and the pause prevents an overlap with Jobs
+// that still run.
+func (i *cronJobImport) switchSteps(applied bool) []string {
+	if len(i.moving) == 0 {
+		return nil
+	}
+	const patch = `{"spec":{"suspend":true},"metadata":{"annotations":{"` + cronjob.MovedAnnotation + `":"true"}}}`
+	var suspend, show []string
+	for _, namespace := range slices.Sorted(maps.Keys(i.active)) {
+		which := strings.Join(i.active[namespace], " ")
+		if namespace != "" {
+			which += " -n " + namespace
+		}
+		suspend = append(suspend, "  kubectl patch cronjob "+which+" -p '"+patch+"'")
+		show = append(show, "  kubectl get cronjob "+which)
+	}
+	if applied {
+		return append([]string{"", "Suspend the CronJobs now, or their next due times run twice:"}, suspend...)
+	}
+	const pause = "cronjobs"
+	return []string{
+		"",
+		"To switch, save the definitions as jobs.yml. Then run this early in a minute, so that nothing is due meanwhile:",
+		"  orrery pause set " + pause + " --for 24h --jobs " + strings.Join(i.moving, ",") + " &&",
+		"  orrery job apply -f jobs.yml &&",
+		strings.Join(suspend, " &&\n"),
+		"Wait until ACTIVE is 0:",
+		strings.Join(show, "\n"),
+		"Then start the jobs, with what became due since:",
+		"  orrery resume " + pause + " --missed all",
+	}
+}
