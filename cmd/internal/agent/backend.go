@@ -168,13 +168,11 @@ func (b backend) Leaves(member string) bool {
 	return info.Internal[drainTag] == tagLeaving
 }
 
-func (b backend) Remove(_ context.Context, name string) error {
-	if _, listed := b.gossip.Member(name); listed {
-		return b.gossip.Remove(name)
-	}
-	// Only its attempts are left. The Roster is not notified, as no gossip would make it forget the name again.
+func (b backend) Remove(_ context.Context, name string) error { return b.gossip.Remove(name) }
+
+// GiveUp bypasses the Roster, for which a member that has left cannot return.
+func (b backend) GiveUp(name string) {
 	b.host.Post(actors.DispatcherName, actors.MemberChanged{Member: actors.Member{Name: name, Status: actors.MemberLeft}})
-	return nil
 }
 
 func (b backend) Peers() ([]api.Peer, error) {

@@ -45,8 +45,11 @@ type Backend interface {
 	// Join cancels a leave or makes this member rejoin. The error is Conflict if it neither left nor was
 	// leaving.
 	Join(context.Context) error
-	// Remove removes a member that will not return. Only the leader can remove one that is no longer listed.
+	// Remove removes a member that will not return.
 	Remove(ctx context.Context, member string) error
+	// GiveUp has a member's attempts declared lost when its lease has run out, even with on_lost: wait. It only works
+	// on the leader, and ends with its term or the member's return.
+	GiveUp(member string)
 
 	// Servers only: the raft servers and, on the leader, their removal and the transfer of leadership.
 	Peers() ([]api.Peer, error)

@@ -251,37 +251,41 @@ func removeMember(c *call) error {
 	if unknown == nil && m.Status == api.MemberAlive {
 		return orrery.Errorf(orrery.Conflict, "member %q is alive: ask it to leave", name)
 	}
-	if unknown != nil || m.Server {
+	m.Name = name
+	return removeAbsent(c, m, unknown)
+}
+
+// removeAbsent removes a member of the gossip that is not alive, and ends the wait of its attempts. unknown is the
+// error for one that is not listed, and is returned if nothing else is left of it.
+func removeAbsent(c *call, m api.Member, unknown error) error {
+	awaited, err := hasOpenExecution(c, m.Name)
+	if err != nil || (awaited && c.api.backend.Leader() == "") { // a cluster without a leader must be repairable
+		awaited = false
+		c.client().Warn("", "attempts with on_lost: wait may still wait for "+m.Name+": repeat this when there is a leader")
+	}
+	mayVote := unknown != nil || m.Server
+	if mayVote || awaited {
 		if done, err := toLeader(c); done {
 			return err
 		}
-		err := c.api.backend.RemovePeer(c.r.Context(), name)
+	}
+	if mayVote {
+		err := c.api.backend.RemovePeer(c.r.Context(), m.Name)
 		if err != nil && orrery.CodeOf(err) != orrery.NotFound {
 			return err
 		}
-		if unknown != nil {
-			return removeForgotten(c, api.Member{Name: name, Server: err == nil}, unknown)
-		}
+		m.Server = m.Server || err == nil
 	}
-	if err := c.api.backend.Remove(c.r.Context(), name); err != nil {
-		return err
+	if awaited { // first, since a remote worker may get the name next
+		c.api.backend.GiveUp(m.Name)
 	}
-	return c.json(http.StatusOK, m)
-}
-
-// removeForgotten removes a member that gossip no longer lists, on the leader. Attempts with on_lost: wait may still
-// wait for it. unknown is the error if nothing is left of it.
-func removeForgotten(c *call, m api.Member, unknown error) error {
-	awaited, err := hasOpenExecution(c, m.Name)
 	switch {
-	case err != nil:
-		return err
-	case awaited:
-		err = c.api.backend.Remove(c.r.Context(), m.Name)
-	case !m.Server:
-		return withSpelling(c, m.Name, unknown)
+	case unknown == nil:
+		return c.reply(m, c.api.backend.Remove(c.r.Context(), m.Name))
+	case m.Server || awaited:
+		return c.json(http.StatusOK, removed(m, m.Name))
 	}
-	return c.reply(removed(m, m.Name), err)
+	return withSpelling(c, m.Name, unknown)
 }
 
 // hasOpenExecution reports whether an open execution has had an attempt on a member.

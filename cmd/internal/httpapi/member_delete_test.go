@@ -1,0 +1,3 @@
+package httpapi_test
+
+func (m *member) GiveUp(name string) { m.called("give up %s", name) }
