@@ -153,7 +153,7 @@ func (m *member) fail(err error) {
 }
 
 // stop stops the member in order: leadership is transferred, and attempts are left running,
-// awaited or ended, as configured.
+// awaited or ended, as configured. Pods that have started are not awaited: the next agent takes them over.
 func (m *member) stop() {
 	m.log.Info("stopping")
 	m.drain()
@@ -165,7 +165,7 @@ func (m *member) stop() {
 	switch m.cfg.Stop {
 	case "wait":
 		began := time.Now()
-		m.await("attempts to end", m.cfg.StopTimeout, func() bool { return m.executor.Count() == 0 })
+		m.await("attempts to end", m.cfg.StopTimeout, func() bool { return m.executor.Dependent() == 0 })
 		m.awaitOutput(m.cfg.StopTimeout - time.Since(began))
 	case "end":
 		m.endAttempts()

@@ -30,7 +30,7 @@ func (m *member) openIncarnation(context.Context) (err error) {
 	}
 	why, disowned := m.dir.Displaced(), false
 	if why != "" {
-		disowned, err = supervisor.Disown(m.cfg.DataDir)
+		disowned, err = supervisor.Disown(m.cfg.DataDir, m.file.get().Name)
 	}
 	switch {
 	case err != nil:
@@ -63,7 +63,7 @@ func (m *member) dropForeign() {
 	var own []actors.ProcessFound
 	foreign := map[orrery.AttemptID]orrery.Fence{}
 	for _, p := range m.found {
-		if p.Ended != nil && p.Ended.Reason == orrery.ReasonRestarted && m.dir.IsForeign(p.Run.GetIncarnation()) {
+		if isPresumedLost(p) && m.dir.IsForeign(p.Run.GetIncarnation()) {
 			id, fence := wire.ToAttempt(p.Run.GetAttempt())
 			foreign[id] = fence
 		} else {
@@ -80,6 +80,15 @@ func (m *member) dropForeign() {
 	for _, fence := range foreign {
 		m.executor.Forget(fence)
 	}
+}
+
+// isPresumedLost reports whether an attempt has ended only because its supervisor has. The loss of a pod that a
+// supervisor has followed, which gives its result a start, was reported by Kubernetes.
+func isPresumedLost(p actors.ProcessFound) bool {
+	if p.Ended == nil || p.Ended.Reason != orrery.ReasonRestarted {
+		return false
+	}
+	return p.Run.GetExecutor() != orrery.ExecutorKubernetes || p.Ended.Started.IsZero()
 }
 
 // settlingSupervisor is a Supervisor that settles the data directory with its first lease, before any attempt starts.

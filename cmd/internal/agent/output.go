@@ -2,8 +2,10 @@ package agent
 
 import (
 	"context"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -128,13 +130,26 @@ func (o *outputs) sent() bool { return o.sender.Backlog().Open == 0 }
 // well.
 const lastOutputTimeout = 3 * time.Second
 
-// awaitOutput waits until the archive has this member's output.
+// outputSettled reports whether the archive has all output, except that of the pods that run on.
+func (m *member) outputSettled() bool {
+	if m.executor.Dependent() > 0 {
+		return m.outputs.sent()
+	}
+	m.outputs.mu.Lock()
+	ids := slices.Collect(maps.Values(m.outputs.running))
+	m.outputs.mu.Unlock()
+	// The executor learns of an end before the sender does.
+	running := slices.DeleteFunc(ids, func(id orrery.AttemptID) bool { return !m.executor.Running(id) })
+	return m.outputs.sender.Backlog().Open <= len(running)
+}
+
+// awaitOutput waits until the archive has this member's output. The next agent sends that of the pods that run on.
 func (m *member) awaitOutput(timeout time.Duration) {
 	if !m.outputs.sent() {
 		m.beginOutputWait()
 	}
-	m.await("output to reach the archive", min(timeout, m.cfg.StopTimeout), m.outputs.sent)
-	if b := m.outputs.sender.Backlog(); b.Waiting > 0 {
+	m.await("output to reach the archive", min(timeout, m.cfg.StopTimeout), m.outputSettled)
+	if b := m.outputs.sender.Backlog(); b.Waiting > 0 && !m.outputSettled() {
 		m.log.Warn("some output reaches the archive only if the agent starts again with this data-dir: "+
 			"on a slow line, use stop: wait and a longer stop-timeout", "attempts", b.Waiting)
 	}

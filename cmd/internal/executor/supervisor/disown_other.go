@@ -3,4 +3,4 @@
 package supervisor
 
 // Disown returns true: on this system, a data directory has no journals.
-func Disown(string) (bool, error) { return true, nil }
+func Disown(_, _ string) (bool, error) { return true, nil }
