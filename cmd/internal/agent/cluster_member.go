@@ -50,11 +50,13 @@ type clusterMember struct {
 
 	membersChanged chan struct{} // gossip has changed
 	leaderChanged  chan struct{} // the log reports a change of leader
+	judging        chan struct{} // has a value while a question about pods is answered
 }
 
 func newClusterMember(o Options) *clusterMember {
 	m := &clusterMember{membersChanged: make(chan struct{}, 1), leaderChanged: make(chan struct{}, 1)}
 	m.member = newMember(o, m)
+	m.judging = make(chan struct{}, 1)
 	m.serverSeen = time.Now()
 	m.snapshots.wake = make(chan struct{}, 1)
 	m.storage.wake = make(chan struct{}, 1)

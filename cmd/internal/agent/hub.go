@@ -103,15 +103,16 @@ func (m *clusterMember) bestServer() string {
 
 // serveWorker handles all HTTP requests of a remote worker.
 func (m *clusterMember) serveWorker(w http.ResponseWriter, r *http.Request, from actors.Link) {
-	if r.URL.Path == resignPath && r.Method == http.MethodPost {
+	switch path := r.URL.Path; {
+	case path == resignPath && r.Method == http.MethodPost:
 		m.serveResign(w, r, from)
-		return
-	}
-	if r.URL.Path != archive.RelayPath {
+	case path == podsPath && r.Method == http.MethodPost:
+		m.servePods(w, r, from.Worker, from.Admission)
+	case path == archive.RelayPath:
+		m.serveArchive(w, r, offload.Origin{Member: from.Worker, Admission: from.Admission})
+	default:
 		http.NotFound(w, r)
-		return
 	}
-	m.serveArchive(w, r, offload.Origin{Member: from.Worker, Admission: from.Admission})
 }
 
 // violation is why the link of a worker was closed.

@@ -21,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
@@ -101,6 +102,9 @@ type kind interface {
 	checkConfig(next config.Config) error
 	settings() []setting
 	afterReload()
+
+	// askAboutPods asks the leader what happens to pods.
+	askAboutPods(ctx context.Context, q sweep.Question) ([]sweep.Verdict, error)
 
 	// handOver transfers leadership, if the member has it.
 	handOver()
@@ -308,7 +312,7 @@ func (m *member) start(ctx context.Context) error {
 	m.loops.Go(func() { m.watchDisk(loops) })
 	m.loops.Go(func() { m.outputs.sender.Run(loops) })
 	m.warnPrivateTmp()
-	return nil
+	return m.startSweeper(loops)
 }
 
 // logger returns the logger for one part.

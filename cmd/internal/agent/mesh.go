@@ -58,6 +58,9 @@ func (m *clusterMember) serveMember(w http.ResponseWriter, r *http.Request) {
 	case isServer && path == archive.RelayPath:
 		peer, _ := transport.Peer(r.Context())
 		m.serveArchive(w, r, offload.Origin{Member: peer})
+	case path == podsPath && r.Method == http.MethodPost:
+		peer, _ := transport.Peer(r.Context())
+		m.servePods(w, r, peer, 0)
 	case isServer && path == statePath:
 		if err := m.raft.SendState(r.Context(), w); err != nil {
 			// If it fails midway, the receiver finds a wrong checksum.

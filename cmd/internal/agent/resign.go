@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
@@ -96,23 +94,11 @@ func (m *remoteWorker) askForRelease(ctx context.Context) error {
 	if held := m.executor.Held(); held > 0 { // they would be lost, although their work is done
 		return fmt.Errorf("results that the leader has not confirmed: %d", held)
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://member"+resignPath, nil)
-	if err != nil {
-		return err
+	answer, err := m.postToLeader(ctx, resignPath, nil, "connect-ephemeral")
+	if err == nil {
+		_ = answer.Close() // it is empty
 	}
-	response, err := m.links.RoundTripper(cmp.Or(m.leader.get(), "a leader")).RoundTrip(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	switch response.StatusCode {
-	case http.StatusOK:
-		return nil
-	case http.StatusNotFound:
-		return errors.New("the leader runs a release without connect-ephemeral")
-	}
-	why, _ := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // a part is better than nothing
-	return errors.New(strings.TrimSpace(string(why)))
+	return err
 }
 
 // startOver prepares a released worker for a new admission. It returns [link.ErrReleased] unless that fails.

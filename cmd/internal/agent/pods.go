@@ -1,0 +1,68 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+)
+
+// questionTimeout bounds a question about pods: a hundred reads, behind those of other members.
+const questionTimeout = 20 * time.Second
+
+// startSweeper looks after abandoned pods until ctx ends, if the member has the executor.
+func (m *member) startSweeper(ctx context.Context) error {
+	if m.cfg.KubernetesNamespace == "" {
+		return nil
+	}
+	client, err := kube.Connect(m.cfg.Kubeconfig)
+	if err != nil {
+		return err
+	}
+	m.onClose(func() error { client.Close(); return nil })
+	sweeper := &sweep.Sweeper{
+		Pods:    pod.Namespace{Client: client, Name: m.cfg.KubernetesNamespace},
+		Member:  m.name,
+		Cluster: func() string { return m.file.get().Cluster },
+		Holds:   m.executor.Holds,
+		Ask:     m.kind.askAboutPods,
+		Log:     m.logger("executor"),
+	}
+	m.loops.Go(func() { sweeper.Run(ctx) })
+	return nil
+}
+
+func (m *clusterMember) askAboutPods(ctx context.Context, q sweep.Question) ([]sweep.Verdict, error) {
+	if err := m.rejection(); err != nil { // the pods with its name may be another machine's
+		return nil, err
+	}
+	if m.leader.get() == m.name {
+		return m.judgePods(ctx, m.name, 0, q)
+	}
+	return m.sendQuestion(ctx, q)
+}
+
+func (m *remoteWorker) askAboutPods(ctx context.Context, q sweep.Question) ([]sweep.Verdict, error) {
+	return m.sendQuestion(ctx, q)
+}
+
+func (m *member) sendQuestion(ctx context.Context, q sweep.Question) (verdicts []sweep.Verdict, err error) {
+	ctx, cancel := context.WithTimeout(ctx, questionTimeout)
+	defer cancel()
+	question, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := m.postToLeader(ctx, podsPath, bytes.NewReader(question), "the executor kubernetes")
+	if err != nil {
+		return nil, err
+	}
+	defer answer.Close()
+	err = json.NewDecoder(io.LimitReader(answer, sweep.MaxMessage)).Decode(&verdicts)
+	return verdicts, err
+}

@@ -1,0 +1,117 @@
+// Package sweep removes the pods that no supervisor will remove, and stops those that a silent member cannot stop.
+//
+// A [Sweeper] on each member lists the pods, and sends a [Question] about them to the leader, whose [Judge] has the
+// state but may have no access to Kubernetes. Without an answer, no pod is touched. [Purge] works without a cluster.
+package sweep
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Action is what happens to a pod. One of a later release counts as [Keep].
+type Action string
+
+const (
+	Keep   Action = ""
+	Stop   Action = "stop"   // end it, but leave its finalizer, so that its member can still read its result
+	Remove Action = "remove" // delete it with its finalizer
+)
+
+// Verdict is the decision about a pod.
+type Verdict struct {
+	Action Action `json:"action,omitzero"`
+	Why    string `json:"why,omitzero"` // for the log
+}
+
+// Presence is what the leader knows about the member of a pod.
+type Presence uint8
+
+const (
+	Present Presence = iota // it sweeps its own pods
+	Silent                  // it may return, even if it is no longer listed
+	Removed                 // it has left, or was deleted
+	asking                  // it asks itself, so none of its supervisors holds the pod
+)
+
+// progress is what the state knows about the attempt of a pod.
+type progress uint8
+
+const (
+	open       progress = iota
+	cancelling          // it is open until its member confirms the cancellation
+	lost                // without a result, which its member may still report
+	givenUp             // likewise, and its execution or item is cancelled
+	reported            // the state has its result
+	deserted            // it was lost when its member left, which may no longer be listed
+	forgotten           // it has left the history, or is a test
+	unassigned          // its execution does not have it: it was withdrawn before its start, or is from another state
+)
+
+// progressOf finds the attempt of a pod in its execution, which is nil if the state does not have it.
+func progressOf(c Case, x *orrerypb.ExecutionRecord) progress {
+	if x == nil {
+		return forgotten
+	}
+	if c.Slot < 0 || c.Slot >= len(x.Slots) {
+		return unassigned
+	}
+	slot := x.Slots[c.Slot]
+	cancelled := x.Cancelling != "" || slot.Cancelling
+	for _, a := range slot.Attempts {
+		if orrery.Fence(a.Fence) == c.Fence && a.Member == c.Member {
+			return progressOfAttempt(a, cancelled)
+		}
+	}
+	if len(slot.Attempts) > 0 && c.N < int(slot.Attempts[0].N) { // a slot keeps only its latest attempts
+		return forgotten
+	}
+	return unassigned
+}
+
+func progressOfAttempt(a *orrerypb.AttemptRecord, cancelled bool) progress {
+	switch outcome := orrery.Outcome(a.Outcome); {
+	case outcome == orrery.OutcomeNone && cancelled:
+		return cancelling
+	case outcome == orrery.OutcomeNone:
+		return open
+	case a.Result != nil:
+		return reported
+	case a.Reason == string(orrery.ReasonShutdown):
+		return deserted
+	case cancelled:
+		return givenUp
+	}
+	return lost
+}
+
+// decide returns what happens to a pod. x is its execution, or nil if the state does not have it. Both x and member
+// must have been read after the pod was listed.
+func decide(c Case, x *orrerypb.ExecutionRecord, member Presence) Verdict {
+	switch attempt := progressOf(c, x); {
+	case member == Present, attempt == open:
+		return Verdict{}
+	case attempt == unassigned && !c.Gated, attempt == forgotten && c.Elsewhere && member != Removed:
+		return Verdict{} // this cluster may be a copy of the disks of the one that runs it
+	case attempt == cancelling:
+		return stop(c, "its attempt is cancelled, and no supervisor can be reached to stop it")
+	case member == Removed, attempt == deserted:
+		return Verdict{Remove, "its member was removed"}
+	case member == asking:
+		return Verdict{Remove, "its attempt is over, and no supervisor holds it"}
+	case attempt == givenUp:
+		return stop(c, "its attempt is cancelled, and its member is silent")
+	case attempt == lost && c.Leased:
+		return stop(c, "its attempt is lost, and must not overlap with another")
+	case attempt == lost:
+		return Verdict{}
+	}
+	return Verdict{Remove, "no result of its attempt is expected, and its member is silent"}
+}
+
+func stop(c Case, why string) Verdict {
+	if c.Stopped { // deleting a pod that has ended would only lose its log
+		return Verdict{}
+	}
+	return Verdict{Stop, why}
+}

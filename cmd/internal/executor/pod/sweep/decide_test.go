@@ -1,0 +1,107 @@
+package sweep
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+type record = orrerypb.ExecutionRecord
+
+// execution returns one whose first attempt has the fence 7 on m1.
+func execution(outcome orrery.Outcome, edits ...func(*record)) *record {
+	attempt := &orrerypb.AttemptRecord{N: 1, Fence: 7, Member: "m1", Outcome: uint32(outcome)}
+	x := &record{Scope: "shop", Slots: []*orrerypb.SlotRecord{{Attempts: []*orrerypb.AttemptRecord{attempt}}}}
+	for _, edit := range edits {
+		edit(x)
+	}
+	return x
+}
+
+func TestDecide(t *testing.T) {
+	const runs, isLost = orrery.OutcomeNone, orrery.OutcomeLost
+	cancel := func(x *record) { x.Cancelling = string(orrery.ReasonUser) }
+	cancelItem := func(x *record) { x.Slots[0].Cancelling = true }
+	report := func(x *record) { x.Slots[0].Attempts[0].Result = &orrerypb.Result{} }
+	desert := func(x *record) { x.Slots[0].Attempts[0].Reason = string(orrery.ReasonShutdown) }
+	refence := func(x *record) { x.Slots[0].Attempts[0].Fence = 8 }
+	move := func(x *record) { x.Slots[0].Attempts[0].Member = "m2" }
+	trim := func(x *record) { x.Slots[0].Attempts[0].N = 2 }
+	for name, c := range map[string]struct {
+		pod                  Case
+		x                    *record
+		silent, removed, own Action
+	}{
+		"open":                    {Case{Leased: true}, execution(runs), Keep, Keep, Keep},
+		"open and gated":          {Case{Gated: true}, execution(runs), Keep, Keep, Keep},
+		"open and ended":          {Case{Stopped: true}, execution(runs), Keep, Keep, Keep},
+		"cancelled":               {Case{}, execution(runs, cancel), Stop, Stop, Stop},
+		"its item is cancelled":   {Case{}, execution(runs, cancelItem), Stop, Stop, Stop},
+		"cancelled and stopped":   {Case{Stopped: true}, execution(runs, cancel), Keep, Keep, Keep},
+		"lost, and may finish":    {Case{}, execution(isLost), Keep, Remove, Remove},
+		"lost, must not overlap":  {Case{Leased: true}, execution(isLost), Stop, Remove, Remove},
+		"lost, with an exit code": {Case{Leased: true, Stopped: true}, execution(isLost), Keep, Remove, Remove},
+		"lost and cancelled":      {Case{}, execution(isLost, cancel), Stop, Remove, Remove},
+		"lost as its member left": {Case{}, execution(isLost, desert), Remove, Remove, Remove},
+		"a late create":           {Case{Gated: true}, execution(isLost, report), Remove, Remove, Remove},
+		"a failed clean-up":       {Case{}, execution(orrery.OutcomeFailed, report), Remove, Remove, Remove},
+		"not in the history":      {Case{}, nil, Remove, Remove, Remove},
+		"unknown, from elsewhere": {Case{Elsewhere: true}, nil, Keep, Remove, Keep},
+		"many retries ago":        {Case{}, execution(runs, refence, trim), Remove, Remove, Remove},
+		"withdrawn":               {Case{Gated: true}, execution(runs, refence), Remove, Remove, Remove},
+		"another state's fence":   {Case{}, execution(isLost, refence, report), Keep, Keep, Keep},
+		"another state's member":  {Case{}, execution(isLost, move, report), Keep, Keep, Keep},
+		"another state's slot":    {Case{Slot: 1}, execution(isLost, report), Keep, Keep, Keep},
+		"a negative slot":         {Case{Slot: -1}, execution(isLost, report), Keep, Keep, Keep},
+	} {
+		c.pod.Member = "m1"
+		c.pod.N = 1
+		c.pod.Fence = 7
+		for member, want := range []Action{Present: Keep, Silent: c.silent, Removed: c.removed, asking: c.own} {
+			if got := decide(c.pod, c.x, Presence(member)); got.Action != want {
+				t.Errorf("%s, presence %d: %+v, want %q", name, member, got, want)
+			}
+		}
+	}
+}
+
+func TestAnswer(t *testing.T) {
+	two := slices.Repeat([]Case{{Member: "m1", N: 1, Fence: 7}}, 2)
+	other := Asker{"m2", orrery.AllScopes}
+	for name, c := range map[string]struct {
+		from    Asker
+		q       Question
+		m1      Presence
+		failure error
+		want    []Action // none: an error
+		reads   int
+	}{
+		"an execution is read once": {other, Question{"c", two}, Removed, nil, []Action{Remove, Remove}, 1},
+		"a present member":          {other, Question{"c", two}, Present, nil, []Action{Keep, Keep}, 0},
+		"its own":                   {Asker{"m1", "shop"}, Question{"c", two[:1]}, Present, nil, []Action{Remove}, 1},
+		"another scope":             {Asker{"w", "hr"}, Question{"c", two[:1]}, Removed, nil, []Action{Keep}, 1},
+		"a failed read":             {other, Question{"c", two}, Removed, errors.New("no quorum"), nil, 1},
+		"a recovered copy":          {other, Question{"c-2", two}, Removed, nil, nil, 0},
+		"too many":                  {other, Question{"c", slices.Repeat(two, maxCases)}, Removed, nil, nil, 0},
+	} {
+		reads := 0
+		j := Judge{
+			Cluster:  "c",
+			Presence: func(string) Presence { return c.m1 },
+			Execution: func(context.Context, orrery.ExecutionID) (*record, error) {
+				reads++
+				return execution(orrery.OutcomeLost), c.failure
+			},
+		}
+		got, err := j.Answer(t.Context(), c.from, c.q)
+		same := slices.EqualFunc(got, c.want, func(v Verdict, a Action) bool { return v.Action == a })
+		if !same || (err != nil) != (c.want == nil) || reads != c.reads {
+			t.Errorf("%s: %v, %v after %d reads, want %q after %d", name, got, err, reads, c.want, c.reads)
+		}
+	}
+}
