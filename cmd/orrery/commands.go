@@ -26,7 +26,7 @@ func addCommands(root *cobra.Command) {
 		"Access", scopeCommand(), tokenCommand(), secretCommand(), auditCommand(),
 		loginCommand(), logoutCommand(), whoamiCommand(),
 	)
-	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(),
+	under("Operation", agentCommand(), reloadCommand(), healthCommand(), memberCommand(), podCommand(),
 		raftCommand(), snapshotCommand(), archiveCommand(), recordingCommand(), notifyCommand(),
 		settingCommand(), keygenCommand(), tlsCommand())
 	under("Tools", manualCommand(), demoCommand(), mcpCommand(), benchCommand(), docCommand(), versionCommand())
