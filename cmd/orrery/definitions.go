@@ -182,7 +182,7 @@ func validate(all definitions, cfg orrery.ClusterConfig) ([]orrery.Job, error) {
 	var problems []string
 	cfg = api.WithNamed(cfg, all.named())
 	for _, d := range all.each() {
-		d.GuessPlugin()
+		d.GuessPlugin(cfg)
 		var mistakes []api.Mistake
 		for _, err := range d.Problems(cfg) {
 			mistakes = append(mistakes, d.Mistake(d.Name(), err))

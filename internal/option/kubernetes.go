@@ -148,13 +148,12 @@ func CheckPodParams(config map[string]string, secretParams []string) error {
 	return nil
 }
 
-// HasForeignOptions reports whether the options of the executor kubernetes suggest a plugin of that name: one of them
-// is not even similar to an option of a container.
-func HasForeignOptions(config map[string]string) bool {
-	var known []string
-	for _, o := range slices.Concat(kubernetesSet.Options, dockerSet.Options) {
-		known = append(append(known, o.Name), o.Also...)
+// checkValuesInPod rejects a value that would not stay text in a template, and could read the pod's variables.
+func checkValuesInPod(pod string, params map[string]string) error {
+	for _, name := range ParamNames(map[string]string{"pod": pod}) {
+		if strings.Contains(params[name], "$(") || strings.Contains(params[name], "$$") {
+			return check.Fieldf("pod", "Kubernetes would expand the $ in the value of %s; refer to it as $(%[1]s)", name)
+		}
 	}
-	isForeign := func(name string) bool { return check.Nearest(name, known) == "" }
-	return slices.ContainsFunc(check.SortedKeys(config), isForeign)
+	return nil
 }

@@ -232,6 +232,11 @@ func FillAllowing(
 	if err != nil {
 		return nil, err
 	}
+	if executor == ExecutorKubernetes {
+		if err := checkValuesInPod(config["pod"], params); err != nil {
+			return nil, err
+		}
+	}
 	if len(params) > 0 && parentSegments(filled["url"]) > parentSegments(config["url"]) {
 		return nil, check.Fieldf("url", "a parameter puts .. into its path")
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
-	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
@@ -63,12 +62,16 @@ func (s spelling) has(key string) bool {
 }
 
 // GuessPlugin is for readers that cannot ask a cluster whether kubernetes is a plugin there. It gives a job the rules
-// under which it is, if the job is spelled as those of plugins are, and [option.HasForeignOptions].
-func (d *Definition) GuessPlugin() {
+// under which it is, if the job is spelled as those of plugins are, and is only valid as one.
+func (d *Definition) GuessPlugin(cfg orrery.ClusterConfig) {
 	j := &d.Job
 	mayBePlugin := j.Executor == orrery.ExecutorKubernetes && j.Rules == 0 && spellingOf(d.value).executors == nil
-	if mayBePlugin && option.HasForeignOptions(j.ExecutorConfig) {
-		j.Rules = int(schedule.Rules7)
+	if !mayBePlugin || len(j.Problems(cfg)) == 0 {
+		return
+	}
+	j.Rules = int(schedule.Rules7)
+	if len(j.Problems(cfg)) > 0 {
+		j.Rules = 0
 	}
 }
 

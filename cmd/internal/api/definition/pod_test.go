@@ -230,17 +230,24 @@ func TestAValueStaysInItsStringOfThePod(t *testing.T) {
 	if want := `{"spec":{"hostname":"a\",\"b\":\""}}`; filled["pod"] != want {
 		t.Errorf("got %s, want %s: %v", filled["pod"], want, err)
 	}
+	for _, value := range []string{"$(PASSWORD)", "a$$b"} {
+		_, err := orrery.FillOptions(job.Executor, job.AttemptOptions(), nil, map[string]string{"free": value})
+		if orrery.CodeOf(err) != orrery.Invalid {
+			t.Errorf("%s, which Kubernetes would expand: %v", value, err)
+		}
+	}
 }
 
-func TestWithoutAClusterOnlyForeignOptionsMeanAPlugin(t *testing.T) {
+func TestWithoutAClusterTheFilesOfAPluginStayValid(t *testing.T) {
 	for keys, want := range map[string]int{
 		"executor: kubernetes\nexecutor_config: {image: x, namespace: a}":           7,
 		"executor: kubernetes\nexecutor_config: {image: x, namespace: a}\nrules: 8": 8,
-		"executor: kubernetes\nexecutor_config: {imgae: x, volumes: a}":             0,
+		"executor: kubernetes\nexecutor_config: {command: x}":                       7,
+		"executor: kubernetes\nexecutor_config: {image: x}":                         0,
 		"kubernetes: {image: x, namespace: a}":                                      0,
 	} {
 		all, _ := ParseFile("", []byte(podJobHead+keys))
-		all[0].GuessPlugin()
+		all[0].GuessPlugin(orrery.ClusterConfig{})
 		if got := all[0].Job.Rules; got != want {
 			t.Errorf("%s: rules %d, want %d", keys, got, want)
 		}
