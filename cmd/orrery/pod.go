@@ -51,7 +51,10 @@ func (f *podFlags) connect() (pod.Namespace, error) {
 		}
 	}
 	client, err := kube.Connect(f.kubeconfig)
-	return pod.Namespace{Client: client, Name: f.namespace}, err
+	if err != nil {
+		return pod.Namespace{}, fmt.Errorf("--kubeconfig: %w", err)
+	}
+	return pod.Namespace{Client: client, Name: f.namespace}, nil
 }
 
 // podRow is a pod as the command line shows it.
