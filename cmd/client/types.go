@@ -208,6 +208,7 @@ type Execution struct {
 	Warnings        []string          `json:"warnings,omitzero"`
 	LeftOut         []string          `json:"left_out,omitzero"`          // with targets: all, the first 100 matching members that were not available when it started. A roll lists them as items instead
 	LeftOutCount    int               `json:"left_out_count,omitzero"`    // number of all such members
+	Failure         string            `json:"failure,omitzero"`           // with the reasons start_failed and restarted: the cause in the words of its member, if that has reported one
 	OutputHasReason bool              `json:"output_has_reason,omitzero"` // the first line of output says why it failed, and the job's own output follows
 	JobVersion      uint64            `json:"job_version,omitzero"`       // version of the job that it runs; it follows edits until it has members
 	Wait            string            `json:"wait,omitzero"`              // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping, turn, approval)

@@ -438,8 +438,10 @@ const pollInterval = 250 * time.Millisecond
 func reportOutcome(cmd *cobra.Command, x public.Execution) error {
 	text := fmt.Sprintf("execution %s: %s", x.ID, x.State)
 	if x.Reason != "" && (x.Progress == nil || x.Progress.Failed == 0) {
-		text += ", " +
-			(&api.Execution{Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName, Problem: x.Problem}).Ending()
+		ended := api.Execution{
+			Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName, Problem: x.Problem, Failure: x.Failure,
+		}
+		text += ", " + ended.Ending()
 	}
 	if x.Progress != nil {
 		text += ": " + x.Progress.Text

@@ -38,7 +38,7 @@ func TestARemoteWorkerTakesOnlyWhatNamesIt(t *testing.T) {
 		}
 	}
 	why := (Placement{Executor: "docker"}).Shortfall([]Candidate{worker, {Member: "m1", Executors: []string{"shell"}}})
-	if !strings.HasSuffix(why, "executor docker: m1") {
+	if !strings.HasSuffix(why, "executor docker (the agent's key docker enables it): m1") {
 		t.Errorf("beside a worker that is not named: %s", why)
 	}
 }

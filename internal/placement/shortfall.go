@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // shownMembers and shownTags keep a shortfall readable at a glance, however large the cluster.
@@ -67,6 +68,20 @@ func (p Placement) Shortfall(candidates []Candidate) string {
 // "is full". It returns "" if the candidate can.
 func (p Placement) Against(c Candidate) string { return ObstacleOf(p, c).Phrase }
 
+// enablingKeys has the executors that a member offers only with a key in its configuration.
+var enablingKeys = map[string]string{
+	option.ExecutorDocker:     "docker",
+	option.ExecutorKubernetes: "kubernetes-namespace",
+}
+
+// NameExecutor names an executor that members lack, with the key that enables it, if there is one.
+func NameExecutor(name string) string {
+	if key := enablingKeys[name]; key != "" {
+		return name + " (the agent's key " + key + " enables it)"
+	}
+	return check.Shorten(name)
+}
+
 // ShortfallOf is [Placement.Shortfall] for callers that act on the reason.
 func ShortfallOf(p Placement, candidates []Candidate) Shortfall {
 	if len(candidates) == 0 {
@@ -90,7 +105,7 @@ func ShortfallOf(p Placement, candidates []Candidate) Shortfall {
 	}
 	offer := slices.DeleteFunc(slices.Clone(match), func(c Candidate) bool { return !c.offers(p.Executor) })
 	if len(offer) == 0 {
-		return on(MissingExecutor, "no matching member offers the executor "+check.Shorten(p.Executor)+": ", match)
+		return on(MissingExecutor, "no matching member offers the executor "+NameExecutor(p.Executor)+": ", match)
 	}
 	if c := p.Confinement; c != nil {
 		if offer = slices.DeleteFunc(offer, func(m Candidate) bool { return !c.hasTags(m.Tags) }); len(offer) == 0 {

@@ -52,6 +52,8 @@ type Execution struct {
 	LeftOut      []string `json:"left_out,omitempty" doc:"with targets: all, the first 100 matching members that were not available when it started. A roll lists them as items instead"`
 	LeftOutCount int      `json:"left_out_count,omitempty" doc:"number of all such members"`
 
+	Failure string `json:"failure,omitempty" doc:"with the reasons start_failed and restarted: the cause in the words of its member, if that has reported one"`
+
 	OutputHasReason bool `json:"output_has_reason,omitempty" doc:"the first line of output says why it failed, and the job's own output follows"`
 
 	JobVersion uint64    `json:"job_version,omitempty" doc:"version of the job that it runs; it follows edits until it has members"`
@@ -153,8 +155,10 @@ func (x *Execution) Ending() string {
 		return x.State
 	case orrery.ReasonExit:
 		return fmt.Sprintf("exit code %d", x.ExitCode)
+	case orrery.ReasonStartFailed:
+		return strings.TrimSuffix(DescribeReason(reason, "")+": "+x.Failure, ": ")
 	default:
-		return DescribeReason(reason, x.NodeName)
+		return cmp.Or(x.Failure, DescribeReason(reason, x.NodeName))
 	}
 }
 
@@ -336,6 +340,9 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 		x.Reason = string(orrery.ReasonUser)
 	case x.Closed() && len(r.GetSlots()) == 1 && orrery.Reason(r.GetReason()) != orrery.ReasonIncomplete:
 		x.Reason = cmp.Or(r.GetReason(), x.Reason)
+	}
+	if x.Reason == last.GetReason() && IsVague(orrery.Reason(x.Reason)) {
+		x.Failure = FailureLine(last)
 	}
 	if x.Output == "" && orrery.Outcome(last.GetOutcome()) == orrery.OutcomeLost {
 		// The member reported no output.

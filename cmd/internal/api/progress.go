@@ -122,10 +122,16 @@ func (p *Progress) OnlyAwaits() bool {
 	return p != nil && p.Awaited > 0 && p.Left == 0 && p.Succeeded == p.Total
 }
 
+// maxRepeated is the longest ending that a list of failures repeats, in bytes: a line of a terminal.
+const maxRepeated = 80
+
 // NameFailures names up to n failures, such as "acme (exit code 3), zenith (it exceeded its timeout) and 4 more".
 func (p *Progress) NameFailures(n int) string {
 	var names []string
-	for _, f := range p.Failures[:min(n, len(p.Failures))] {
+	for i, f := range p.Failures[:min(n, len(p.Failures))] {
+		if i > 0 && len(f.Ending) > maxRepeated && f.Ending == p.Failures[i-1].Ending {
+			f.Ending = "the same"
+		}
 		names = append(names, f.Name+" ("+f.Ending+")")
 	}
 	if more := p.Failed - len(names); more > 0 && names != nil {

@@ -44,6 +44,10 @@ func (a *API) Members() http.Handler {
 			_ = json.NewEncoder(w).Encode(a.oldClients.list()) // fails only if the other member disconnected
 			return
 		}
+		if strings.HasPrefix(r.URL.Path, podWaitsPath) {
+			servePodWaits(a.backend, w, r)
+			return
+		}
 		if r.URL.Path == withheldPath {
 			w.Header().Set("Content-Type", "application/json")
 			_ = json.NewEncoder(w).Encode(a.opts.Withheld) // fails only if the other member disconnected

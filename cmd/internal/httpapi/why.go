@@ -5,7 +5,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 var whyRoutes = []operation{{
@@ -68,5 +70,10 @@ func clusterOf(c *call) (explain.Cluster, error) {
 	if err != nil {
 		return explain.Cluster{}, err
 	}
-	return explain.Of(client, k, gateway.CandidatesOf(peers{c.api.backend}.members(client))), nil
+	others := peers{c.api.backend}
+	cluster := explain.Of(client, k, gateway.CandidatesOf(others.members(client)))
+	cluster.AskPods = func(r *orrerypb.ExecutionRecord) ([]*podwait.Cause, []string) {
+		return podwait.Of(client, others, r)
+	}
+	return cluster, nil
 }

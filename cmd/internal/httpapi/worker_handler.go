@@ -19,6 +19,7 @@ const workerOutputPath = "/output"
 var workerRoutes = map[string]func(*workerAPI, *call) error{
 	"GET " + workerOutputPath:         (*workerAPI).serveOutput,
 	"GET " + withheldPath:             (*workerAPI).serveWithheld,
+	"GET " + podWaitsPath + "{id}":    (*workerAPI).servePodWaits,
 	"POST " + flushOutputPath:         (*workerAPI).serveFlushOutput,
 	"GET /health/live":                (*workerAPI).serveHealth,
 	"POST /v1/members/{name}/drain":   (*workerAPI).serveDrain,

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 )
 
 // headerAdmission says which holder of a name a request for output is meant for.
@@ -63,6 +64,8 @@ func (s WorkerScreen) RoundTrip(r *http.Request) (*http.Response, error) {
 		out.URL.RawQuery = r.URL.RawQuery
 		out.Header["Range"] = r.Header["Range"]
 		limit = maxWorkerOutput
+	} else if strings.HasPrefix(r.URL.Path, podWaitsPath) {
+		limit = podwait.MaxBytes
 	}
 	response, err := s.Link.RoundTrip(out)
 	if err != nil {

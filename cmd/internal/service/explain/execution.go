@@ -115,7 +115,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 			w.Text += " Its next attempt has to wait: " + lacks + "."
 		}
 	}
-	w.Text += aboutLeftOut(r, job)
+	w.Text += c.pods.describe(r) + c.aboutUnattended(job, r.GetSlots()...) + aboutLeftOut(r, job)
 	w.Rule = decided.text
 	w.RuleIsDefault = decided.isDefault
 	if r.GetPause() != "" && orrery.Outcome(r.GetOutcome()) != orrery.OutcomeSkipped {
@@ -469,7 +469,7 @@ func (c Cluster) whySlots(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 		}
 	}
 	if len(r.GetSlots()) == 1 {
-		parts = append(parts, whyRetried(slots[0])...)
+		parts = append(parts, whyRetried(slots[0], job)...)
 	}
 	return strings.Join(parts, " "), decided
 }
@@ -484,7 +484,7 @@ func (c Cluster) whySlot(
 	last := s.GetAttempts()[len(s.GetAttempts())-1]
 	// The job may have been deleted, or have fewer retries by now.
 	attempt := attemptCount{n: int(s.GetN()), of: max(int(s.GetN()), job.Retry.Max+1)}
-	ended := attempt.format("Attempt", "It") + " " + describeFailure(last)
+	ended := attempt.format("Attempt", "It") + " " + describeFailure(last, job)
 	cancelReason := orrery.Reason(r.GetCancelling())
 	switch orrery.State(s.GetState()) {
 	case orrery.StateRunning:
@@ -496,6 +496,10 @@ func (c Cluster) whySlot(
 		if cancelReason != "" {
 			return fmt.Sprintf("It is being stopped on %s%s.",
 				s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
+		}
+		if len(c.pods.of(r, s).causes) > 0 {
+			return fmt.Sprintf("It counts as running on %s%s, since %s, but is waiting for Kubernetes.",
+				s.GetMember(), attempt.format(", attempt", ""), formatNanos(last.GetAssignedNs())), rule{}
 		}
 		if c.silent(s) {
 			sentence, decided = c.whySilent(s, job)
@@ -598,7 +602,7 @@ func endOfOrphan(r *orrerypb.ExecutionRecord, policy orrery.OnLost) string {
 }
 
 // whyRetried explains why a running or successful attempt is a retry.
-func whyRetried(s *orrerypb.SlotRecord) []string {
+func whyRetried(s *orrerypb.SlotRecord, job orrery.Job) []string {
 	all := s.GetAttempts()
 	if len(all) < 2 ||
 		(orrery.State(s.GetState()) != orrery.StateRunning &&
@@ -610,13 +614,16 @@ func whyRetried(s *orrerypb.SlotRecord) []string {
 	if waited := wire.Time(last.GetAssignedNs()).Sub(wire.Time(before.GetEndedNs())); waited >= minDelay {
 		because = waited.Round(time.Second/10).String() + " after"
 	}
-	return []string{fmt.Sprintf("It was retried %s attempt %d %s.", because, before.GetN(), describeFailure(before))}
+	return []string{fmt.Sprintf("It was retried %s attempt %d %s.", because, before.GetN(), describeFailure(before, job))}
 }
 
 func capitalize(sentence string) string { return strings.ToUpper(sentence[:1]) + sentence[1:] }
 
 // describeFailure describes how and where an unsuccessful attempt ended.
-func describeFailure(a *orrerypb.AttemptRecord) string {
+func describeFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
+	if text := describePodFailure(a, job); text != "" {
+		return text
+	}
 	switch {
 	case orrery.Outcome(a.GetOutcome()) == orrery.OutcomeLost:
 		return "was lost" + because(a.GetReason(), a.GetMember())

@@ -362,7 +362,7 @@ func TestLastLinesOfAFailure(t *testing.T) {
 		"exit status 4": {part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 4")},
 		"2\n3\n4\n5\n6": {part(orrery.OutcomeLost, orrery.ReasonSilent, "1\n2\n3\n4\n5\n6\n")},
 	} {
-		if got := LastLines(&orrerypb.ExecutionRecord{Slots: parts}); got != want {
+		if got := LastLines(&orrerypb.ExecutionRecord{Slots: parts}, orrery.Job{}); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

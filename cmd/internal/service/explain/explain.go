@@ -17,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -64,6 +65,10 @@ type Cluster struct {
 	// Confine returns where and as whom a job may run, or nil. It may be nil itself.
 	Confine func(*orrery.Job) *orrery.Confinement
 
+	// AskPods is [podwait.Of]. nil: no member is asked.
+	AskPods func(*orrerypb.ExecutionRecord) (causes []*podwait.Cause, silent []string)
+
+	pods      podWaits                  // of the execution that is being explained
 	execution *orrerypb.ExecutionRecord // that is being explained; nil: any of its job
 }
 
@@ -86,7 +91,7 @@ func (c Cluster) markedExecution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 		}
 	}
 	job := JobThen(view, r)
-	why := c.describe(r, job)
+	why := c.withPods(r, job).describe(r, job)
 	why.Text += c.aboutRoom(r, job)
 	why.Text += c.aboutDate(r, job, wire.Time(view.GetRecord().GetCreatedNs())) +
 		c.aboutAwaited(r, job) + c.aboutEarly(r, view.GetState()) + aboutOrigin(r) + c.aboutValues(r)
@@ -105,7 +110,7 @@ func (c Cluster) markedExecution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 		why.Text += aboutPause(c.Pauses, job, wire.Time(r.GetDueNs()))
 	}
 	why.Text += c.aboutStuck(r)
-	why.Output = LastLines(r)
+	why.Output = LastLines(r, job)
 	return why, nil
 }
 
@@ -236,22 +241,25 @@ func (c Cluster) cancelledBy(x *orrerypb.ExecutionRecord) string {
 const maxOutputLines = 5
 
 // LastLines returns the end of the output of the first unsuccessful slot, or "" if there is none. It uses the output
-// kept in the state, which any caller with the role read may see.
-func LastLines(x *orrerypb.ExecutionRecord) string {
+// kept in the state, which any caller with the role read may see. job is zero if it is unknown.
+func LastLines(x *orrerypb.ExecutionRecord, job orrery.Job) string {
 	for _, part := range x.GetSlots() {
-		if text := lastLines(part); text != "" {
+		if text := lastLines(part, job); text != "" {
 			return text
 		}
 	}
 	return ""
 }
 
-func lastLines(part *orrerypb.SlotRecord) string {
+func lastLines(part *orrerypb.SlotRecord, job orrery.Job) string {
 	if len(part.GetAttempts()) == 0 {
 		return "" // it never started
 	}
 	last := part.GetAttempts()[len(part.GetAttempts())-1]
 	if !slices.Contains([]orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost}, orrery.Outcome(last.GetOutcome())) {
+		return ""
+	}
+	if isAllSaid(last, job) {
 		return ""
 	}
 	text := strings.TrimSpace(strings.ToValidUTF8(string(spool.Written(last.GetResult().GetOutput())), "?"))

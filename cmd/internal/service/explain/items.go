@@ -27,6 +27,9 @@ func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 	if names := p.NameFailures(maxFailuresNamed); names != "" {
 		parts, decided = append(parts, "Failed: "+names+"."), retriesRule(job)
 	}
+	if line := FirstPodFailure(r, job); line != "" {
+		parts = append(parts, "The first that failed: "+line+".")
+	}
 	reason := orrery.Reason(cmp.Or(r.GetCancelling(), r.GetReason()))
 	switch {
 	case r.GetCancelling() != "" || reason == orrery.ReasonDeadline || reason == orrery.ReasonDeleted:
@@ -132,7 +135,7 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 		s = r.GetSlots()[slot]
 	}
 	job := JobThen(view, r)
-	w := api.Why{Execution: x.ID, JobName: x.JobName, State: x.State, Wait: x.Wait, Output: lastLines(s)}
+	w := api.Why{Execution: x.ID, JobName: x.JobName, State: x.State, Wait: x.Wait, Output: lastLines(s, job)}
 	var decided rule
 	switch outcome := orrery.Outcome(s.GetOutcome()); {
 	case s == nil:
@@ -142,8 +145,10 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 	case s.GetCancelling() && outcome == orrery.OutcomeCancelled:
 		w.Text = "A user cancelled it alone." + toRetryItem(r, row, "To run it")
 	case len(s.GetAttempts()) > 0:
+		c = c.withPods(r, job)
 		w.Text, decided = c.whySlot(r, s, job)
-		w.Text = strings.Join(append([]string{w.Text}, whyRetried(s)...), " ")
+		w.Text = strings.Join(append([]string{w.Text}, whyRetried(s, job)...), " ")
+		w.Text += c.pods.of(r, s).describe(r) + c.aboutUnattended(job, s)
 	case outcome == orrery.OutcomeSkipped && r.GetProgress().GetCanary():
 		w.Text, decided = "It never started: the canary did not succeed.", parallelRule(job)
 	case outcome == orrery.OutcomeSkipped:

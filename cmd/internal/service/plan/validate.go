@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -74,7 +75,8 @@ func checkInCluster(
 		return job, nil, err
 	}
 	if !offered && !job.Elsewhere() {
-		warnings = append(warnings, "no alive member offers executor "+job.Executor+": the job will wait for one")
+		warnings = append(warnings,
+			"no alive member offers executor "+placement.NameExecutor(job.Executor)+": the job will wait for one")
 	}
 	if why := shortfall(members, job, cfg); why != "" {
 		warnings = append(warnings, "waits: "+why)

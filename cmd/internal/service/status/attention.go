@@ -18,7 +18,7 @@ import (
 )
 
 // Every view of what needs attention comes from [Reporter.survey]: the state's concerns, checked against the members,
-// and what the leader knows of triggers and notifications.
+// and what the leader knows of pods, triggers and notifications.
 
 const (
 	// maxDescribed is how many entries of a list get their cause from the executions. The others get that
@@ -34,6 +34,7 @@ const (
 type concern struct {
 	*orrerypb.Concern
 	why          string   // what only the leader knows: the wait, or the error
+	advice       string   // for a wait; "": the usual
 	open         bool     // its execution has not ended
 	noMember     bool     // it is about a due time that found no member
 	receivers    []string // that do not take its notifications, if the caller may know them
@@ -123,6 +124,7 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 		s.concerns = append(s.concerns, next)
 	}
 	s.addUnplaceable(r, job)
+	s.addPods(r, job)
 	standing := r.member.Standing()
 	s.addTriggers(standing, job)
 	s.cut = cut

@@ -91,7 +91,7 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 	a.Owner = job.Owner
 	a.Cause = cmp.Or(whyItemsAreLeft(k, x), whyForgotten(k), s.causeOf(k, job, x), wordings[k.Kind].cause)
 	addWork(&a, k)
-	a.LastLine = lastLine(x)
+	a.LastLine = lastLine(x, job)
 	return a
 }
 
@@ -112,6 +112,8 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return fmt.Sprintf("a lost attempt has succeeded: if that was all, run orrery execution done %d; or else retry", x.GetId())
 	case orrery.Reason(x.GetReason()) == orrery.ReasonRestored:
 		return "it may have run before the restore; only if it has not, retry"
+	case cautionForPods(job, x) != "":
+		return cautionForPods(job, x)
 	case orrery.Reason(x.GetReason()) == orrery.ReasonSilent:
 		return "its member went silent, and may have done the work; only if it has not, retry"
 	case slices.ContainsFunc(x.GetSlots(), lostWithItsWorker):
@@ -197,6 +199,9 @@ func (s *survey) causeOf(k *concern, job orrery.Job, x *orrerypb.ExecutionRecord
 	case attention.Failed, attention.Paused:
 		if x == nil && k.Bookings > 0 {
 			return fmt.Sprintf("bookings that have failed: %d", k.Bookings)
+		}
+		if line := explain.FirstPodFailure(x, job); line != "" {
+			return endingOf(x) + "; " + line
 		}
 		return endingOf(x)
 	case attention.Missed:
@@ -308,7 +313,7 @@ func cureOf(k *concern) api.Cure {
 	case k.Kind == attention.Unplaced:
 		return edit("start a member that can run it, or edit the job")
 	case k.Kind == attention.Waiting:
-		return inspect(k.Job, "see what holds it up, and cancel that or add capacity")
+		return inspect(k.Job, cmp.Or(k.advice, "see what holds it up, and cancel that or add capacity"))
 	case k.Repairing != 0:
 		return cure(
 			api.CureInspect, k.Culprit, k.Repairing, "a retry is under way",

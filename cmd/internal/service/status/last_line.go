@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -19,9 +20,9 @@ var controls = regexp.MustCompile(
 )
 
 // lastLine returns the last non-blank line of a failed execution's output, without colors.
-func lastLine(x *orrerypb.ExecutionRecord) string {
+func lastLine(x *orrerypb.ExecutionRecord, job orrery.Job) string {
 	line := ""
-	for _, wrote := range slices.Backward(strings.Split(explain.LastLines(x), "\n")) {
+	for _, wrote := range slices.Backward(strings.Split(explain.LastLines(x, job), "\n")) {
 		wrote = strings.TrimRight(wrote, "\r")
 		wrote = wrote[strings.LastIndexByte(wrote, '\r')+1:] // progress bars overwrite themselves
 		if line = strings.TrimSpace(controls.ReplaceAllString(wrote, "")); line != "" {

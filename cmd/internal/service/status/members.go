@@ -52,7 +52,7 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 				"%s %s was the leader and does not answer: no job starts until a new leader is elected",
 				role, m.Name)
 		case silent[i]:
-			silentMember.report(s, about, "%s %s does not answer", role, m.Name)
+			silentMember.report(s, about, "%s %s does not answer%s", role, m.Name, aboutPods(m))
 		case m.Draining && r.member.Leaves(m.Name):
 			leavingMember.report(s, about,
 				"%s %s will leave the cluster when its jobs have ended: to keep it, run orrery member join on it",

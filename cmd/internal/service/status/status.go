@@ -1,8 +1,8 @@
 // Package status finds the problems of a cluster: of its members (members.go, states.go, workers.go), of its jobs
-// (attention.go, worded by cure.go and summary.go; jobs.go), of its pauses, calendars and resources (definitions.go),
-// of its limits and quotas (fills.go), and what only deserves a warning (scopes.go, suspects.go). An overview adds
-// counts for the first page of the web interface. findings.go dates and acknowledges the problems that are not in
-// a job's attention, and monitor.go looks for problems while nobody asks.
+// (attention.go, worded by cure.go and summary.go; jobs.go, pods.go), of its pauses, calendars and resources
+// (definitions.go), of its limits and quotas (fills.go), and what only deserves a warning (scopes.go, suspects.go). An
+// overview adds counts for the first page of the web interface. findings.go dates and acknowledges the problems that
+// are not in a job's attention, and monitor.go looks for problems while nobody asks.
 package status
 
 import (
@@ -15,6 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/withheld"
 )
 
@@ -41,6 +42,8 @@ const Silent = math.MaxUint64
 
 // Peers asks other members. Each call ends after a few seconds.
 type Peers interface {
+	podwait.Peers
+
 	// Status, Overview and Attention ask on behalf of a caller. The error is [ErrNotServed] if the member has
 	// no such report.
 	Status(c *gateway.Client, member string) (api.Status, error)
@@ -68,6 +71,7 @@ type Reporter struct {
 	overviews  overviews
 	scan       sharedScan[suspect]
 	complaints sharedScan[complaint]
+	podWaits   sharedScan[podwait.Claim]
 	starts     starts
 	monitored  atomic.Pointer[[]api.Finding] // of the latest check; nil: this member does not lead
 }

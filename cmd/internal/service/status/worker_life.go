@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -36,6 +37,9 @@ func reportAbsence(s *api.Status, m api.Member, now time.Time) {
 	}
 	if !w.CertificateExpires.IsZero() && w.CertificateExpires.Before(now) {
 		facts += "; the certificate that it trusted expired on " + w.CertificateExpires.UTC().Format(time.DateOnly)
+	}
+	if podwait.Offers(m) {
+		facts += "; its pods continue"
 	}
 	if w.ForgetAfter != 0 {
 		facts += "; it is not forgotten while it has an open attempt"

@@ -97,7 +97,7 @@ const reasons = /** @type {Record<string, string>} */ ({
   deleted: "the job was deleted",
   cut_off: "its member lost the leader",
   silent: "its member stopped responding",
-  restarted: "its member was restarted",
+  restarted: "its member restarted, or its pod was lost",
   refused: "its member refused it",
   shutdown: "its member was stopped",
   start_failed: "it could not be started",
@@ -117,13 +117,14 @@ const reasons = /** @type {Record<string, string>} */ ({
 
 /**
  * reasonText says why an execution ended as it did, or returns "".
- * @param {{reason?: string, waits_for?: string, exit_code?: number, progress?: {text: string} | null}} execution
+ * @param {{reason?: string, waits_for?: string, exit_code?: number, progress?: {text: string} | null,
+ *   failure?: string}} execution
  */
-export function reasonText({reason, waits_for, exit_code, progress}) {
+export function reasonText({reason, waits_for, exit_code, progress, failure}) {
   if (progress) return progress.text;
   if (!reason) return "";
   if (reason === "exit") return exit_code === undefined ? "an exit code" : `exit code ${exit_code}`;
-  return reasons[reason] ?? waits_for ?? reason; // the reason of one that waits for a member is no code
+  return failure ?? reasons[reason] ?? waits_for ?? reason; // the reason of one that waits for a member is no code
 }
 
 /**

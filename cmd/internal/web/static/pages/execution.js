@@ -41,10 +41,13 @@ import {instant, plural, span} from "../time.js";
 /** @typedef {import("../executions/approval.js").Question} Question */
 /** @typedef {import("../job/runs.js").Run} Run */
 /**
- * @typedef {{before: Run[], next: Run[], zone?: string, params?: string[]}} Around runs of the job beside this one,
- * the nearest first, the job's zone, and its parameters in order
+ * @typedef {{before: Run[], next: Run[], zone?: string, params?: string[], pods?: boolean}} Around runs of the job
+ * beside this one, the nearest first, the job's zone, its parameters in order, and whether it runs pods
  */
 /** @typedef {{parts: Part[], why: Why | null, part: Part, question?: Question}} Loaded */
+
+/** podsEvery is how often the page asks what pods wait for, in seconds: no event announces that. */
+const podsEvery = 5;
 
 /** causes has a label for each cause, and for each kind of trigger. */
 const causes = /** @type {Record<string, string>} */ ({
@@ -167,6 +170,7 @@ export function open(page) {
   /** @param {Part} x */
   async function loadNeighbours(x) {
     around = { before: [], next: [] };
+    const fields = "timezone,params,executor";
     const ran = { output_size_limit: 1, skipped: "false", waiting: "false" };
     const [before, next, job] =
       await Promise
@@ -174,21 +178,25 @@ export function open(page) {
           get("v1/executions", { job: x.job_name, before: id, limit: 20, ...ran }, page.signal),
           get(jobPath(x.job_name, "/executions"),
             { _sort: "id", _order: "ASC", _start: 0, _end: 8, from: x.created_at, ...ran }, page.signal),
-          get(jobPath(x.job_name), { fields: "timezone,params" }, page.signal).catch(() => null), // it may be deleted
+          get(jobPath(x.job_name), { fields }, page.signal).catch(() => null), // it may be deleted
         ])
         .catch(() => [[], [], null]);
     around = {
       before: runsOf(before),
       next: runsOf(next).filter((other) => Number(other.id) > Number(id)),
       zone: job?.timezone,
+      pods: job?.executor === "kubernetes",
       params: Object.keys(job?.params ?? {})
     };
     about.redraw();
   }
 
+  let seconds = 0;
   const second = setInterval(() => {
     if (!document.hidden && loaded?.parts.some(isOpen)) {
       for (const one of [about, items]) one?.redraw();
+      seconds++;
+      if (around?.pods && seconds % podsEvery === 0) about.refresh();
     }
   }, 1000);
   page.signal.addEventListener("abort", () => clearInterval(second));
@@ -207,9 +215,10 @@ export function open(page) {
 /**
  * sentence describes the execution's state.
  * @param {Loaded} loaded
+ * @param {boolean} [pods]
  * @returns {[Child, Child]}
  */
-function sentence({ parts, why, part }) {
+function sentence({ parts, why, part }, pods) {
   if (parts.length > 1) {
     const count = (/** @type {string[]} */...states) => parts.filter((x) => states.includes(x.state)).length;
     const failed = count("failed", "lost");
@@ -223,7 +232,7 @@ function sentence({ parts, why, part }) {
         : cancelled
         ? `Cancelled on ${cancelled} ${of}.`
         : `Succeeded on ${all}.`,
-      null
+      pods && why && failed + running > 0 && spaced(sentencesOf(why, true))
     ];
   }
   const [first = `It is ${part.state}.`, ...more] = why?.text ? sentencesOf(why, true) : [];
@@ -241,7 +250,7 @@ const releasable = ["wait_for", "disabled", "pause", "schedule_paused"];
 function head(loaded, id, around) {
   const { part, parts, why } = loaded;
   const job = part.job_name;
-  const [first, more] = sentence(loaded);
+  const [first, more] = sentence(loaded, around?.pods);
   const open = parts.some(isOpen);
   const answerable = loaded.question && !loaded.question.approval.cannot_reject; // the question has the buttons
   /** @param {Run | undefined} to @param {string} text @param {string} name */

@@ -1,0 +1,141 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A pod differs from a process in three ways: it may wait while its attempt counts as running, it outlives its member,
+// and only Kubernetes' own words say why it has ended.
+
+// RunsPods reports whether the attempts of a job are pods.
+func RunsPods(job orrery.Job) bool { return job.Executor == orrery.ExecutorKubernetes }
+
+// podWaits is what the members of an execution say about its pods.
+type podWaits struct {
+	causes []*podwait.Cause
+	silent []string // members that have not answered
+}
+
+// withPods returns the cluster with what the pods of an execution wait for.
+func (c Cluster) withPods(r *orrerypb.ExecutionRecord, job orrery.Job) Cluster {
+	if c.AskPods != nil && RunsPods(job) && r.GetClosedNs() == 0 {
+		c.pods.causes, c.pods.silent = c.AskPods(r)
+	}
+	return c
+}
+
+// of returns what concerns one slot of an execution.
+func (w podWaits) of(r *orrerypb.ExecutionRecord, s *orrerypb.SlotRecord) (own podWaits) {
+	slot := slices.Index(r.GetSlots(), s)
+	for _, cause := range w.causes {
+		if slices.Contains(cause.Slots, slot) {
+			own.causes = []*podwait.Cause{{Text: cause.Text, Members: []string{s.GetMember()}}}
+		}
+	}
+	if podwait.Running(s) != nil && slices.Contains(w.silent, s.GetMember()) {
+		own.silent = []string{s.GetMember()}
+	}
+	return own
+}
+
+// describe returns a sentence for each of the most frequent causes. Each begins with a space.
+func (w podWaits) describe(r *orrerypb.ExecutionRecord) (text string) {
+	others := 0
+	for i, cause := range w.causes {
+		if i < maxNamed {
+			text += " " + capitalize(PodWait(r, cause)) + "."
+		} else {
+			others += len(cause.Slots)
+		}
+	}
+	if others > 0 {
+		text += fmt.Sprintf(" Pods that wait for other causes: %d.", others)
+	}
+	if len(w.silent) > 0 {
+		text += " Whether a pod is waiting is unknown: " + firstOf(w.silent, len(w.silent)) + " did not answer."
+	}
+	return text
+}
+
+// PodWait says in a clause which pods of an execution wait, and why. It names who says so, since that may be a remote
+// worker.
+func PodWait(r *orrerypb.ExecutionRecord, cause *podwait.Cause) string {
+	which := ""
+	if n := len(cause.Slots); n > 0 && r.GetProgress().GetItems() {
+		var names []string
+		for _, slot := range cause.Slots[:min(n, maxNamed)] {
+			names = append(names, api.ShortItem(api.ItemName(r, slot)))
+		}
+		which = fmt.Sprintf(" for %s (%s)", check.Plural(n, "item"), firstOf(names, n))
+	}
+	return fmt.Sprintf("reported by %s%s: %s", firstOf(cause.Members, len(cause.Members)), which, cause.Text)
+}
+
+// PodsContinue says in a clause what becomes of the pods of a member that does not respond, and what to do.
+func PodsContinue(member string) string {
+	return fmt.Sprintf("pods continue without %s, which collects their results when it returns; if it is gone for good, "+
+		"run orrery member delete %[1]s, and another member with its kubernetes-namespace deletes them", member)
+}
+
+// aboutUnattended returns a sentence, with a leading space, if a pod among some slots has a silent member.
+func (c Cluster) aboutUnattended(job orrery.Job, slots ...*orrerypb.SlotRecord) string {
+	i := slices.IndexFunc(slots, c.silent)
+	switch {
+	case !RunsPods(job) || i < 0:
+		return ""
+	case c.wasRemoved(slots[i]):
+		return " Its pod continues until another member with that kubernetes-namespace deletes it."
+	case job.OnLost != orrery.OnLostWait:
+		return " Its pod continues meanwhile. A further attempt in that namespace deletes it before it starts."
+	}
+	return " " + capitalize(PodsContinue(slots[i].GetMember())) + "."
+}
+
+// describePodFailure is [describeFailure] in the words of the member. It returns "" if these add nothing. Without its
+// job, an attempt may have been a pod.
+func describePodFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
+	line, reason := api.FailureLine(a), orrery.Reason(a.GetReason())
+	switch {
+	case line == "":
+	case reason == orrery.ReasonRestarted && (RunsPods(job) || job.Name == ""):
+		return "was lost on " + a.GetMember() + ": " + line
+	case !RunsPods(job):
+	case reason == orrery.ReasonExit:
+		return fmt.Sprintf("failed on %s with exit code %d: %s", a.GetMember(), a.GetResult().GetExitCode(), line)
+	case reason == orrery.ReasonTimeout:
+		return "timed out on " + a.GetMember() + ": " + line
+	case reason == orrery.ReasonStartFailed, reason == orrery.ReasonResults:
+		return "failed on " + a.GetMember() + ": " + line
+	}
+	return ""
+}
+
+// isAllSaid reports whether the output of an attempt is only the line that [describePodFailure] has.
+func isAllSaid(a *orrerypb.AttemptRecord, job orrery.Job) bool {
+	output := a.GetResult().GetOutput()
+	return describePodFailure(a, job) != "" && len(spool.Written(output)) == len(output)
+}
+
+// FirstPodFailure returns the member's words on the first failed pod of an execution, if [api.Execution.Ending] lacks
+// them: that exit code 137 was for lack of memory, say. Otherwise it returns "". r may be nil.
+func FirstPodFailure(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+	for _, s := range r.GetSlots() {
+		if orrery.Outcome(s.GetOutcome()) != orrery.OutcomeFailed || len(s.GetAttempts()) == 0 {
+			continue
+		}
+		last := s.GetAttempts()[len(s.GetAttempts())-1]
+		if api.IsVague(orrery.Reason(last.GetReason())) || describePodFailure(last, job) == "" {
+			return ""
+		}
+		return api.FailureLine(last)
+	}
+	return ""
+}

@@ -1,0 +1,153 @@
+package status
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// The state has an attempt as running while its pod waits, and while the pod's member is away. After
+// [attention.LongWait], either is a wait that needs attention. A cluster without pods pays nothing for this.
+
+const (
+	maxAbsent     = 10  // so many absent members have their executions searched, a few milliseconds each
+	maxUnattended = 100 // so many executions of each are examined
+)
+
+// podMembers returns those members with a status that offer the executor kubernetes. Remote workers come last, so that
+// their claims cannot push those of other members beyond a limit.
+func podMembers(members []api.Member, status int) []api.Member {
+	var trusted, remote []api.Member
+	for _, m := range members {
+		switch {
+		case m.Status != status || !podwait.Offers(m):
+		case m.Remote == nil:
+			trusted = append(trusted, m)
+		default:
+			remote = append(remote, m)
+		}
+	}
+	return append(trusted, remote...)
+}
+
+// askPods asks the members for their long waits. It is a scan of [sharedScan].
+func (r *Reporter) askPods(ctx context.Context) (all []podwait.Claim, reuse bool, err error) {
+	members := podMembers(r.member.Members(), api.MemberAlive)
+	all, _ = podwait.Ask(ctx, r.peers, members, 0) // a member that does not answer is a problem by itself
+	all = slices.DeleteFunc(all, func(c podwait.Claim) bool { return c.Waited < attention.LongWait })
+	return slices.Clone(all[:min(len(all), maxChecked)]), len(members) > fewWorkers, nil
+}
+
+// addPods adds at most one concern for each job whose pods wait, or have no member.
+func (s *survey) addPods(r *Reporter, only string) {
+	members := s.c.Members()
+	var found []*concern
+	absent := podMembers(members, api.MemberFailed)
+	for _, m := range absent[:min(len(absent), maxAbsent)] {
+		since := r.starts.see("pods of "+m.Name, time.Time{}, s.now)
+		if s.now.Sub(since) >= attention.LongWait {
+			found = append(found, s.unattendedPods(m.Name, since, only)...)
+		}
+	}
+	if len(podMembers(members, api.MemberAlive)) > 0 {
+		found = append(found, s.waitingPods(r.podWaits.get(s.c.Context(), briefScanWait, r.askPods), only)...)
+	}
+	listed := map[string]bool{}
+	for _, k := range found {
+		if !listed[k.Job] {
+			listed[k.Job] = true
+			s.concerns = append(s.concerns, k)
+		}
+	}
+}
+
+// waitingPods returns a concern for each execution with a claim that the state confirms, the oldest first.
+func (s *survey) waitingPods(claims []podwait.Claim, only string) (all []*concern) {
+	byExecution := map[uint64][]podwait.Claim{}
+	for _, c := range claims {
+		if only == "" || c.Job == only {
+			byExecution[c.Execution] = append(byExecution[c.Execution], c)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(byExecution)) {
+		x, err := s.c.PeekExecution(id) // it fails if the caller may not read it
+		if err != nil || (only != "" && x.GetJobName() != only) {
+			continue
+		}
+		causes := podwait.Causes(x, byExecution[id])
+		if len(causes) == 0 || s.now.Sub(causes[0].Since) < attention.LongWait {
+			continue
+		}
+		if k, _ := s.podConcern(x, causes[0].Since); k != nil {
+			k.why = explain.PodWait(x, causes[0])
+			k.advice = "it continues once that is fixed"
+			all = append(all, k)
+		}
+	}
+	return all
+}
+
+// unattendedPods returns a concern for each execution that waits for the absent member of its pod, the oldest first.
+func (s *survey) unattendedPods(member string, since time.Time, only string) (all []*concern) {
+	request := &orrerypb.ListExecutionsRequest{Job: only, Open: true, Member: member, Limit: maxUnattended}
+	open, _, _ := s.c.SearchExecutions(request) // without them, the member is still a problem
+	runsThere := func(slot *orrerypb.SlotRecord) bool { return podwait.Running(slot).GetMember() == member }
+	for _, x := range slices.Backward(open) {
+		if api.HasItems(x) { // lists omit them
+			x, _ = s.c.PeekExecution(x.GetId())
+		}
+		if !slices.ContainsFunc(x.GetSlots(), runsThere) {
+			continue
+		}
+		if k, job := s.podConcern(x, since); k != nil && job.OnLost == orrery.OnLostWait {
+			k.why = "its pod continues, but " + member + " does not respond, so the result is not collected"
+			k.advice = "bring " + member + " back, or delete that member if it is gone for good"
+			all = append(all, k)
+		}
+	}
+	return all
+}
+
+// podConcern returns the concern about a waiting execution, and the version of its job. The concern is nil unless that
+// runs pods, and the caller sees it.
+func (s *survey) podConcern(x *orrerypb.ExecutionRecord, since time.Time) (*concern, orrery.Job) {
+	view, err := s.c.JobWithFormer(x.GetJobName())
+	job := explain.JobThen(view, x)
+	if err != nil || !explain.RunsPods(job) {
+		return nil, job
+	}
+	k := &concern{Concern: store.ConcernOf(view.GetState(), attention.Waiting, s.now), open: true}
+	k.Execution = x.GetId()
+	k.SinceNs = wire.Nanos(since)
+	return k, job
+}
+
+// aboutPods returns what to add to the problem of a member that does not answer, or "".
+func aboutPods(m api.Member) string {
+	if !podwait.Offers(m) {
+		return ""
+	}
+	return "; " + explain.PodsContinue(m.Name)
+}
+
+// cautionForPods returns what to consider before an execution is retried whose pod nobody has seen end, or "".
+func cautionForPods(job orrery.Job, x *orrerypb.ExecutionRecord) string {
+	unseen := func(s *orrerypb.SlotRecord) bool {
+		all := s.GetAttempts()
+		return orrery.Outcome(s.GetOutcome()) == orrery.OutcomeLost && len(all) > 0 && all[len(all)-1].GetResult() == nil
+	}
+	if !explain.RunsPods(job) || job.Name != x.GetJobName() || !slices.ContainsFunc(x.GetSlots(), unseen) {
+		return ""
+	}
+	return "its pod may have done the work, or still run: see kubectl get pods; only if neither, retry"
+}
