@@ -727,6 +727,8 @@ export interface Execution {
   left_out?: Array<string>;
   /** number of all such members */
   left_out_count?: number;
+  /** with the reasons start_failed and restarted: the cause in the words of its member, if that has reported one */
+  failure?: string;
   /** the first line of output says why it failed, and the job's own output follows */
   output_has_reason?: boolean;
   /** version of the job that it runs; it follows edits until it has members */

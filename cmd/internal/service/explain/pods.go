@@ -57,7 +57,7 @@ func (w podWaits) describe(r *orrerypb.ExecutionRecord) (text string) {
 		}
 	}
 	if others > 0 {
-		text += fmt.Sprintf(" Pods that wait for other causes: %d.", others)
+		text += fmt.Sprintf(" Other pods that wait: %d.", others)
 	}
 	if len(w.silent) > 0 {
 		text += " Whether a pod is waiting is unknown: " + firstOf(w.silent, len(w.silent)) + " did not answer."

@@ -100,7 +100,7 @@ func TestManyWaitingPodsTakeAFewSentences(t *testing.T) {
 	}
 	const want = " Reported by m1 for 500 items (i0, i1, i2 and 497 more): cause 0." +
 		" Reported by m1 for 1 item (i500): cause 500. Reported by m1 for 1 item (i501): cause 501." +
-		" Pods that wait for other causes: 2. Whether a pod is waiting is unknown: m2 did not answer."
+		" Other pods that wait: 2. Whether a pod is waiting is unknown: m2 did not answer."
 	if text := c.describe(r, podJob).Text; !strings.HasSuffix(text, want) {
 		t.Errorf("%s\nwant …%s", text, want)
 	}
