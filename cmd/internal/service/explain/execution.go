@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -304,6 +305,10 @@ func misfireRule(job orrery.Job) rule {
 	return ruleOf("misfire", job.Misfire, job.Misfire == orrery.MisfireOnce)
 }
 
+func onLostRule(job orrery.Job) rule {
+	return ruleOf("on_lost", job.OnLost, job.OnLost == jobs.DefaultOnLost(&job))
+}
+
 func retriesRule(job orrery.Job) rule { return ruleOf("retries", job.Retry.Max, job.Retry.Max == 0) }
 
 // concurrencyRule returns the field that limits concurrent executions of a job.
@@ -489,9 +494,7 @@ func (c Cluster) whySlot(
 	switch orrery.State(s.GetState()) {
 	case orrery.StateRunning:
 		if store.IsOrphaned(s) {
-			return fmt.Sprintf("It may still run on the machine that had the name %s before: %s.",
-					s.GetMember(), endOfOrphan(r, job.OnLost)),
-				ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+			return "It " + describeOrphan(r, s.GetMember(), job) + ".", onLostRule(job)
 		}
 		if cancelReason != "" {
 			return fmt.Sprintf("It is being stopped on %s%s.",
@@ -580,25 +583,31 @@ func (c Cluster) whySilent(s *orrerypb.SlotRecord, job orrery.Job) (sentence str
 	}
 	sentence = fmt.Sprintf(", but %s does not respond", s.GetMember())
 	if job.OnLost == orrery.OnLostWait {
-		return sentence + ", and the job waits for it to return", ruleOf("on_lost", job.OnLost, false)
+		return sentence + ", and the job waits for it to return", onLostRule(job)
 	}
 	return sentence + fmt.Sprintf(": the attempt will be declared lost after %s without contact",
-		lostAfter), ruleOf("on_lost", job.OnLost, job.OnLost == orrery.OnLostRetry)
+		lostAfter), onLostRule(job)
 }
 
-// EndOfOrphan says how an execution with an orphaned attempt ends. job is nil if it was deleted.
-func EndOfOrphan(r *orrerypb.ExecutionRecord, job *orrerypb.JobView) string {
+// Orphan says where the orphaned attempt of a member may run, and how its execution ends. The phrase follows the
+// execution's name. job is nil if it was deleted.
+func Orphan(r *orrerypb.ExecutionRecord, member string, job *orrerypb.JobView) string {
 	if job == nil {
-		return endOfOrphan(r, orrery.OnLostWait) // a cancel is right for any job
+		return describeOrphan(r, member, orrery.Job{OnLost: orrery.OnLostWait}) // a cancel is right for any job
 	}
-	return endOfOrphan(r, JobThen(job, r).OnLost)
+	return describeOrphan(r, member, JobThen(job, r))
 }
 
-func endOfOrphan(r *orrerypb.ExecutionRecord, policy orrery.OnLost) string {
-	if policy != orrery.OnLostWait {
-		return "it counts as lost when that machine's lease has run out"
+func describeOrphan(r *orrerypb.ExecutionRecord, member string, job orrery.Job) string {
+	where, first := "on", "make sure that machine is off"
+	if RunsPods(job) {
+		where, first = "as a pod of", "see how it ends with kubectl get pods"
 	}
-	return fmt.Sprintf("make sure that machine is off, then run orrery execution cancel %d", r.GetId())
+	phrase := fmt.Sprintf("may still run %s the machine that had the name %s before: ", where, member)
+	if job.OnLost != orrery.OnLostWait {
+		return phrase + "it counts as lost when that machine's lease has run out"
+	}
+	return phrase + fmt.Sprintf("%s, then run orrery execution cancel %d", first, r.GetId())
 }
 
 // whyRetried explains why a running or successful attempt is a retry.

@@ -94,7 +94,7 @@ func (c Cluster) aboutUnattended(job orrery.Job, slots ...*orrerypb.SlotRecord) 
 	case c.wasRemoved(slots[i]):
 		return " Its pod continues until another member with that kubernetes-namespace deletes it."
 	case job.OnLost != orrery.OnLostWait:
-		return " Its pod continues meanwhile. A further attempt in that namespace deletes it before it starts."
+		return " Its pod may continue. A further attempt in that namespace deletes it before it starts."
 	}
 	return " " + capitalize(PodsContinue(slots[i].GetMember())) + "."
 }

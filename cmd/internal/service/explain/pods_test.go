@@ -122,3 +122,10 @@ func TestAPodOutlivesItsSilentMember(t *testing.T) {
 		}
 	}
 }
+
+func TestNoMachineIsSwitchedOffForAPod(t *testing.T) {
+	const want = "see how it ends with kubectl get pods, then run orrery execution cancel 7"
+	if text := describeOrphan(runningPods(1), "m1", podJob); !strings.HasSuffix(text, want) {
+		t.Errorf("%s\nwant …%s", text, want)
+	}
+}

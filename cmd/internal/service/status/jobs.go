@@ -59,8 +59,7 @@ func addOrphans(c *gateway.Client, s *api.Status) error {
 		}
 		view, _ := c.PeekJob(x.GetJobName()) // the job may be gone
 		orphanedRun.report(s, subject{name: api.FormatID(id), scope: x.GetScope()},
-			"execution %d of %s may still run on the machine that had the name %s before: %s",
-			id, x.GetJobName(), x.GetSlots()[i].GetMember(), explain.EndOfOrphan(x, view))
+			"execution %d of %s %s", id, x.GetJobName(), explain.Orphan(x, x.GetSlots()[i].GetMember(), view))
 	}
 	if more := len(all) - maxItems; more > 0 {
 		orphanedRun.report(s, subject{},
