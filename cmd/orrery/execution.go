@@ -438,8 +438,9 @@ const pollInterval = 250 * time.Millisecond
 func reportOutcome(cmd *cobra.Command, x public.Execution) error {
 	text := fmt.Sprintf("execution %s: %s", x.ID, x.State)
 	if x.Reason != "" && (x.Progress == nil || x.Progress.Failed == 0) {
-		ended := api.Execution{
-			Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName, Problem: x.Problem, Failure: x.Failure,
+		ended := api.Execution{Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName, Problem: x.Problem}
+		if x.State == "lost" { // the reason alone would blame the member of an evicted pod
+			ended.Failure = x.Failure
 		}
 		text += ", " + ended.Ending()
 	}

@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -58,7 +59,7 @@ func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	front.must("PUT", "/v1/scopes/data", map[string]string{"run_as": "any"})
 	owner, stranger := front.withRole("read", "shop"), front.withRole("run", "data")
 
-	list := front.runInShop("list", "m1", "idle", `"each": ["a", "b", "c", "d", "e"]`)
+	list := front.runInShop("list", "m1", "idle", `"each": {"shop": ["a", "b", "c", "d", "e"]}`)
 	pull := front.runInShop("pull", "berlin", "missing", "")
 	for _, r := range append(all, owner) {
 		r.gets(list+"/why", "Reported by m1 for 5 items (a, b, c and 2 more): cannot create")
@@ -121,10 +122,12 @@ func TestAJobWhoseExecutorIsOffIsToldTheKey(t *testing.T) {
 	r := start(t, devConfig(t))
 	for executor, key := range map[string]string{"kubernetes": "kubernetes-namespace", "docker": "docker"} {
 		want := "key " + key + " enables it"
-		written := r.must("POST", "/v1/jobs", map[string]any{
-			"name": executor, "schedule": "@manually", "executor": executor,
-			"executor_config": map[string]string{"image": "report:3"},
-		})
+		job := fmt.Sprintf(`{"name": %q, "schedule": "@manually", "executor": %[1]q, "executor_config": {"image": "a:3"}}`,
+			executor)
+		r.must("POST", "/v1/jobs", json.RawMessage(job)) // it waits for a leader
+		response := succeed(client.Post(r.api+"/v1/jobs", "application/json", strings.NewReader(job)))
+		_ = response.Body.Close()
+		written := fmt.Sprint(response.Header["Warning"])
 		if !strings.Contains(written, want) {
 			t.Errorf("no warning with %q: %s", want, written)
 		}

@@ -103,25 +103,30 @@ func (c Cluster) aboutUnattended(job orrery.Job, slots ...*orrerypb.SlotRecord) 
 // job, an attempt may have been a pod.
 func describePodFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
 	line, reason := api.FailureLine(a), orrery.Reason(a.GetReason())
+	cause := ". The cause: " + line // it may be long, and the first sentence is a page's heading
 	switch {
 	case line == "":
 	case reason == orrery.ReasonRestarted && (RunsPods(job) || job.Name == ""):
-		return "was lost on " + a.GetMember() + ": " + line
+		return "was lost on " + a.GetMember() + cause
 	case !RunsPods(job):
 	case reason == orrery.ReasonExit:
-		return fmt.Sprintf("failed on %s with exit code %d: %s", a.GetMember(), a.GetResult().GetExitCode(), line)
+		return fmt.Sprintf("failed on %s with exit code %d%s", a.GetMember(), a.GetResult().GetExitCode(), cause)
 	case reason == orrery.ReasonTimeout:
-		return "timed out on " + a.GetMember() + ": " + line
-	case reason == orrery.ReasonStartFailed, reason == orrery.ReasonResults:
-		return "failed on " + a.GetMember() + ": " + line
+		return "timed out on " + a.GetMember() + cause
+	case reason == orrery.ReasonStartFailed:
+		return "could not start its pod on " + a.GetMember() + cause
+	case reason == orrery.ReasonResults:
+		return "failed on " + a.GetMember() + cause
 	}
 	return ""
 }
 
-// isAllSaid reports whether the output of an attempt is only the line that [describePodFailure] has.
+// isAllSaid reports whether the output of an attempt adds nothing to [describePodFailure]. That of a pod that has not
+// started is a list of its waits.
 func isAllSaid(a *orrerypb.AttemptRecord, job orrery.Job) bool {
 	output := a.GetResult().GetOutput()
-	return describePodFailure(a, job) != "" && len(spool.Written(output)) == len(output)
+	hasOwn := len(spool.Written(output)) < len(output) && orrery.Reason(a.GetReason()) != orrery.ReasonStartFailed
+	return describePodFailure(a, job) != "" && !hasOwn
 }
 
 // FirstPodFailure returns the member's words on the first failed pod of an execution, if [api.Execution.Ending] lacks

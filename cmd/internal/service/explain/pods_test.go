@@ -51,11 +51,11 @@ func TestAnEndedPodIsExplainedInItsMembersWords(t *testing.T) {
 		reason              orrery.Reason
 		output, want, lines string
 	}{
-		{orrery.ReasonStartFailed, "no such image.\n", "failed on m1: no such image.", ""},
-		{orrery.ReasonRestarted, "evicted; output:\nrow 1\n", "was lost on m1: evicted. No retries were left.", "row 1"},
-		{orrery.ReasonExit, "OOMKilled; output:\nrow 1\n", "with exit code 137: OOMKilled.", "row 1"},
+		{orrery.ReasonStartFailed, "no such image.; output:\nwaiting\n", "its pod on m1. The cause: no such image.", ""},
+		{orrery.ReasonRestarted, "evicted; output:\nrow 1\n", "m1. The cause: evicted. No retries were left.", "row 1"},
+		{orrery.ReasonExit, "OOMKilled; output:\nrow 1\n", "with exit code 137. The cause: OOMKilled.", "row 1"},
 		{orrery.ReasonExit, "exit status 137; output:\nrow 1\n", "with exit code 137.", "row 1"},
-		{orrery.ReasonResults, "they were cut; output:\nrow 1\n", "failed on m1: they were cut.", "row 1"},
+		{orrery.ReasonResults, "they were cut; output:\nrow 1\n", "failed on m1. The cause: they were cut.", "row 1"},
 	} {
 		r := endedPods(1, c.reason, c.output)
 		text, lines := FromRecord(r, podJob).Text, LastLines(r, podJob)

@@ -90,7 +90,7 @@ func (s *survey) waitingPods(claims []podwait.Claim, only string) (all []*concer
 		}
 		if k, _ := s.podConcern(x, causes[0].Since); k != nil {
 			k.why = explain.PodWait(x, causes[0])
-			k.advice = "it continues once that is fixed"
+			k.advice = "fix that in Kubernetes; or edit the job, then cancel and retry"
 			all = append(all, k)
 		}
 	}
