@@ -42,7 +42,8 @@ func (r *running) lacks(path, text string) {
 func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	t.Parallel()
 	cluster, cfgs := kubetest.Start(t), trio(t)
-	full, home, remote := cluster.Namespace(t), cluster.Namespace(t), cluster.Namespace(t)
+	full := cluster.Namespace(t)
+	home, remote := cluster.Namespace(t), cluster.Namespace(t)
 	full.SetQuota(0)
 	for i := range cfgs {
 		cfgs[i] = guarded(t, cfgs[i])

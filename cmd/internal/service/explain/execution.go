@@ -600,7 +600,7 @@ func Orphan(r *orrerypb.ExecutionRecord, member string, job *orrerypb.JobView) s
 
 func describeOrphan(r *orrerypb.ExecutionRecord, member string, job orrery.Job) string {
 	where, first := "on", "make sure that machine is off"
-	if RunsPods(job) {
+	if jobs.RunsPods(&job) {
 		where, first = "as a pod of", "see how it ends with kubectl get pods"
 	}
 	phrase := fmt.Sprintf("may still run %s the machine that had the name %s before: ", where, member)

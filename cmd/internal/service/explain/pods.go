@@ -9,14 +9,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // A pod differs from a process in three ways: it may wait while its attempt counts as running, it outlives its member,
 // and only Kubernetes' own words say why it has ended.
-
-// RunsPods reports whether the attempts of a job are pods.
-func RunsPods(job orrery.Job) bool { return job.Executor == orrery.ExecutorKubernetes }
 
 // podWaits is what the members of an execution say about its pods.
 type podWaits struct {
@@ -26,7 +24,7 @@ type podWaits struct {
 
 // withPods returns the cluster with what the pods of an execution wait for.
 func (c Cluster) withPods(r *orrerypb.ExecutionRecord, job orrery.Job) Cluster {
-	if c.AskPods != nil && RunsPods(job) && r.GetClosedNs() == 0 {
+	if c.AskPods != nil && jobs.RunsPods(&job) && r.GetClosedNs() == 0 {
 		c.pods.causes, c.pods.silent = c.AskPods(r)
 	}
 	return c
@@ -89,7 +87,7 @@ func PodsContinue(member string) string {
 func (c Cluster) aboutUnattended(job orrery.Job, slots ...*orrerypb.SlotRecord) string {
 	i := slices.IndexFunc(slots, c.silent)
 	switch {
-	case !RunsPods(job) || i < 0:
+	case !jobs.RunsPods(&job) || i < 0:
 		return ""
 	case c.wasRemoved(slots[i]):
 		return " Its pod continues until another member with that kubernetes-namespace deletes it."
@@ -106,9 +104,9 @@ func describePodFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
 	cause := ". The cause: " + line // it may be long, and the first sentence is a page's heading
 	switch {
 	case line == "":
-	case reason == orrery.ReasonRestarted && (RunsPods(job) || job.Name == ""):
+	case reason == orrery.ReasonRestarted && (jobs.RunsPods(&job) || job.Name == ""):
 		return "was lost on " + a.GetMember() + cause
-	case !RunsPods(job):
+	case !jobs.RunsPods(&job):
 	case reason == orrery.ReasonExit:
 		return fmt.Sprintf("failed on %s with exit code %d%s", a.GetMember(), a.GetResult().GetExitCode(), cause)
 	case reason == orrery.ReasonTimeout:

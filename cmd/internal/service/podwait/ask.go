@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -31,7 +32,9 @@ type Claim struct {
 }
 
 // Offers reports whether a member offers the executor kubernetes, or did when it was last heard.
-func Offers(m api.Member) bool { return slices.Contains(m.Executors, orrery.ExecutorKubernetes) }
+func Offers(m api.Member) bool {
+	return slices.Contains(m.Executors, orrery.ExecutorKubernetes) && !jobs.HasKubernetesPlugin(m.Executors)
+}
 
 // Ask asks members for their [Entries], and returns them in the order of the members. silent has those without a valid
 // answer.

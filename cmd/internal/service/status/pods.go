@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -123,7 +124,7 @@ func (s *survey) unattendedPods(member string, since time.Time, only string) (al
 func (s *survey) podConcern(x *orrerypb.ExecutionRecord, since time.Time) (*concern, orrery.Job) {
 	view, err := s.c.JobWithFormer(x.GetJobName())
 	job := explain.JobThen(view, x)
-	if err != nil || !explain.RunsPods(job) {
+	if err != nil || !jobs.RunsPods(&job) {
 		return nil, job
 	}
 	k := &concern{Concern: store.ConcernOf(view.GetState(), attention.Waiting, s.now), open: true}
@@ -146,7 +147,7 @@ func cautionForPods(job orrery.Job, x *orrerypb.ExecutionRecord) string {
 		all := s.GetAttempts()
 		return orrery.Outcome(s.GetOutcome()) == orrery.OutcomeLost && len(all) > 0 && all[len(all)-1].GetResult() == nil
 	}
-	if !explain.RunsPods(job) || job.Name != x.GetJobName() || !slices.ContainsFunc(x.GetSlots(), unseen) {
+	if !jobs.RunsPods(&job) || job.Name != x.GetJobName() || !slices.ContainsFunc(x.GetSlots(), unseen) {
 		return ""
 	}
 	return "its pod may have done the work, or still run: see kubectl get pods; only if neither, retry"
