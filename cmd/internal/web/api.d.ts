@@ -1051,7 +1051,7 @@ export interface Job {
   start_deadline?: string;
   /** end the execution, retries included, this long after its creation; 0 is unlimited */
   deadline?: string;
-  /** when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it */
+  /** when the member that runs an attempt is unreachable for too long: try again, fail, or wait for it. With kubernetes the default is wait, unless overlap is replace */
   on_lost?: "retry" | "fail" | "wait";
   /** if it is unknown whether an attempt is still running: exclusive never runs two concurrently, at_least_once never kills one early. Default: at_least_once for http, otherwise exclusive */
   delivery?: "default" | "exclusive" | "at_least_once";
