@@ -76,7 +76,7 @@ func podRowOf(p *pod.Pod) podRow {
 	}
 	switch {
 	case p.Ended():
-		row.State = "ended"
+		row.State = p.Outcome()
 	case p.Deleted():
 		row.State = "stopping"
 	case p.Gated():

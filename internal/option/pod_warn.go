@@ -24,7 +24,7 @@ func warnPod(v *Values) []string {
 // overridden lists, by option, the fields of the first container that it replaces.
 var overridden = map[string][]string{
 	"image":      {"image"},
-	"command":    {"args"},
+	"command":    {"command", "args"},
 	"args":       {"args"},
 	"entrypoint": {"command", "args"},
 	"cwd":        {"workingDir"},
@@ -44,10 +44,6 @@ func warnOverrides(v *Values, container *podPart) (all []string) {
 		for _, path := range overridden[name] {
 			warn(name, container.at(path))
 		}
-	}
-	_, needsShell := NeedsShell(v.Text("command"))
-	if v.Shell("shell") != "" || (needsShell && !v.Has("shell")) {
-		warn("command", container.at("command"))
 	}
 	isGiven := map[string]bool{}
 	for _, p := range v.Variables("env") {

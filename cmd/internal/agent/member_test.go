@@ -156,6 +156,9 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 	runs := m.executorConfig()
 	runs.Options.RunAs = m.executorOptions(config.Config{RunAs: "nobody"}).RunAs // opening it this way would need root
 	runs.Options.Docker = m.executorOptions(config.Config{Docker: "unix:///none"}).Docker
+	pods := m.executorOptions(config.Config{KubernetesNamespace: "jobs", Kubeconfig: "/none"})
+	runs.Options.KubernetesNamespace = pods.KubernetesNamespace
+	runs.Options.Kubeconfig = pods.Kubeconfig
 	ports := m.ports()
 	ports.Executor.RunAs = runs.Options.RunAs
 	m.cfg.RunAs = "nobody"

@@ -202,6 +202,25 @@ func testAPIAway(t *testing.T, m *podMember) {
 	m.expectClean(1)
 }
 
+// The pod has done its work before the cancel can reach it, and the watcher is the last to learn that.
+func testCancelTooLate(t *testing.T, m *podMember) {
+	m.begin(m.order(1, awaitFile))
+	m.ns.Proxy.Away()
+	m.End(1, orrery.ReasonUser)
+	m.unblock()
+	m.awaitEnded()
+	ended := time.Now()
+	list := m.hold("list", "pods")
+	reads := m.ns.Proxy.Count("get", "pods")
+	m.ns.Proxy.Back()
+	eventually(t, "many tries to stop it", func() bool { return m.ns.Proxy.Count("get", "pods") > reads+7 })
+	list.Release()
+	if r := m.expect(1, ""); r.Finished.After(ended) {
+		t.Errorf("it had ended by %v, and is recorded with %v", ended, r.Finished)
+	}
+	m.expectClean(1)
+}
+
 func testRetryStopsEarlier(t *testing.T, m *podMember) {
 	m.begin(m.order(1, "trap 'touch stopped; exit 1' TERM; "+awaitFile))
 	m.crash()

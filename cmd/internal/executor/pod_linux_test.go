@@ -40,6 +40,7 @@ func TestPods_kubernetes(t *testing.T) {
 		"create unanswered":         testCreateUnanswered,
 		"late create":               testLateCreate,
 		"API away":                  testAPIAway,
+		"cancel too late":           testCancelTooLate,
 		"retry":                     testRetryStopsEarlier,
 		"lossy":                     testLossyAPI,
 	} {
@@ -169,7 +170,7 @@ func testPodOptions(t *testing.T, m *podMember) {
 		t.Errorf("the pod shows the secret: %s", pod)
 	}
 	m.unblock()
-	if r := m.expect(1, "", `$$ $(ORRERY_JOB) a"b a"b [redacted]`); r.Results["n"] != "3" {
+	if r := m.expect(1, "", `$$ $(ORRERY_JOB) a"b a"b [redacted]`, "a-sidecar was still running"); r.Results["n"] != "3" {
 		t.Errorf("results: %v", r.Results)
 	}
 	m.expectClean(1)
@@ -210,6 +211,11 @@ func testPodEnds(t *testing.T, m *podMember) {
 		},
 		{m.order(12, "", "shell", "", "entrypoint", "echo", "args", `["$ORRERY_JOB", "$$$$"]`), "", []string{"backup $$\n"}},
 		{m.order(13, "true", "namespace", "of-a-plugin"), failed, []string{"has no such option"}},
+		{m.order(14, "echo new", "shell", "", "pod", spec(`"containers": [{"command": ["sh", "-c"]}]`)), "", []string{"new"}},
+		{
+			m.order(15, "true", "pod", spec(`"containers": [{}, {"name": "b", "image": "missing"}]`)),
+			"", []string{"the container b has not started"},
+		},
 	}
 	for _, c := range cases {
 		m.Start(c.order)

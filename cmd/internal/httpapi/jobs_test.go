@@ -175,7 +175,7 @@ func TestInvalidJobs(t *testing.T) {
 		"an executor": {
 			`{"name":"a","schedule":"@daily","executor":"magic"}`,
 			400,
-			`Job validation failed: executor "magic": no member offers it: expected docker, elsewhere, gcppubsub, grpc, http, kafka, nats, rabbitmq, shell`,
+			`Job validation failed: executor "magic": no member offers it: expected docker, elsewhere, gcppubsub, grpc, http, kafka, kubernetes, nats, rabbitmq, shell`,
 		},
 		"an executor, nearly": {
 			`{"name":"a","schedule":"@daily","executor":"shel"}`,

@@ -151,13 +151,24 @@ func (a *attempt) stopIfDue(p *Pod) (err error) {
 		_, err = a.site.delete(context.Background(), a.name, object{"gracePeriodSeconds": 1})
 	case p.Deleted():
 	case a.termed.Err() != nil, a.givenUp != nil:
-		_, err = a.site.delete(context.Background(), a.name, object{})
+		err = a.stopUnlessExited()
 	case a.inherited && p.Gated(): // the leader may have given the attempt up since
 		err = a.site.Stop(context.Background(), p)
-		if kube.CodeOf(err) == http.StatusConflict { // the earlier supervisor's opening came first
-			return nil
-		}
 	}
+	if kube.CodeOf(err) == http.StatusConflict { // it has changed, as by an earlier supervisor's opening: look again
+		return nil
+	}
+	return err
+}
+
+// stopUnlessExited reads the pod, since the watcher may lag. A deletion would hide that it has ended by itself.
+func (a *attempt) stopUnlessExited() error {
+	p, err := a.site.get(context.Background(), a.name)
+	if err != nil || p.main().exit() != nil {
+		return unlessGone(err)
+	}
+	unchanged := object{"resourceVersion": p.Metadata.ResourceVersion}
+	_, err = a.site.delete(context.Background(), a.name, object{"preconditions": unchanged})
 	return err
 }
 

@@ -27,6 +27,7 @@ func (a *attempt) finish(v view) task.Exit {
 	switch {
 	case e.Reason == "":
 		a.readMessage(p, &e)
+		a.noteOthers(p)
 	case a.givenUp != nil && !c.started():
 		return a.gaveUp()
 	case a.inherited && p.Gated():
@@ -38,6 +39,21 @@ func (a *attempt) finish(v view) task.Exit {
 	}
 	e.OutputCut = a.log.cut
 	return e
+}
+
+// noteOthers notes each container beside the job's that has not succeeded, since the result does not show that.
+func (a *attempt) noteOthers(p *Pod) {
+	for _, c := range p.Status.ContainerStatuses {
+		switch exit := c.exit(); {
+		case c.Name == p.main().Name, !p.main().started():
+		case !c.started():
+			a.out.Note("the container " + c.Name + " has not started")
+		case exit == nil:
+			a.out.Note("the container " + c.Name + " was still running, and is stopped")
+		case exit.ExitCode != 0:
+			a.out.Note(fmt.Sprintf("the container %s has exited with %d", c.Name, exit.ExitCode))
+		}
+	}
 }
 
 // gaveUp returns the result of an attempt that has certainly not run.
@@ -99,6 +115,19 @@ func exitOf(v view) task.Exit {
 	return e
 }
 
+// Outcome says how a pod that has ended counts: succeeded, failed, timeout or interrupted.
+func (p *Pod) Outcome() string {
+	switch e := exitOf(view{pod: p}); {
+	case e.Reason == orrery.ReasonTimeout:
+		return "timeout"
+	case e.Reason == orrery.ReasonRestarted:
+		return "interrupted"
+	case e.Code != 0:
+		return "failed"
+	}
+	return "succeeded"
+}
+
 // stoppedBefore reports whether the status shows that a container was told to stop before its exit.
 func (p *Pod) stoppedBefore(t *termination) bool {
 	disruption := p.condition("DisruptionTarget", "True")
@@ -138,6 +167,8 @@ func interruption(p *Pod, t *termination) task.Exit {
 		e.Message = joinWords(pod+" was ended by its node", p.Status.Reason, p.Status.Message)
 	case p.Deleted():
 		e.Message = pod + " was deleted in Kubernetes"
+	case !p.Ended():
+		e.Message = pod + " is gone, or has lost its label " + memberKey
 	}
 	if t != nil {
 		e.Code = t.ExitCode

@@ -62,6 +62,9 @@ func TestJudgeStatus(t *testing.T) {
 		if p.Ended() {
 			e := exitOf(view{pod: &p})
 			got = fmt.Sprintf("%s %d %s", e.Reason, e.Code, e.Message)
+			if (p.Outcome() == "succeeded") != (c.want == " 0 ") {
+				t.Errorf("%s: listed as %s", name, p.Outcome())
+			}
 		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -86,6 +86,10 @@ func (j *job) setProgram(run *orrerypb.RunAttempt, o *orrery.OptionValues) error
 		known.Set(v.Name, v.Value)
 	}
 	program, err := task.ReadProgram(run, o, known.Get)
+	if o.Has("command") && program.Entrypoint == nil && j.container["command"] != nil {
+		// As arguments of the template's sh -c, most of it would silently not run.
+		program = standalone(program)
+	}
 	if program.Entrypoint != nil {
 		j.container["command"] = literals(program.Entrypoint)
 		delete(j.container, "args")
@@ -97,6 +101,14 @@ func (j *job) setProgram(run *orrerypb.RunAttempt, o *orrery.OptionValues) error
 		j.container["workingDir"] = o.Text("cwd")
 	}
 	return err
+}
+
+// standalone makes a program of a command that has no entrypoint.
+func standalone(p task.Program) task.Program {
+	if p.Script != "" {
+		return task.Program{Entrypoint: []string{orrery.DefaultShell}, Args: []string{"-c", p.Script}}
+	}
+	return task.Program{Entrypoint: p.Args}
 }
 
 func (j *job) setImage(o *orrery.OptionValues) error {

@@ -88,7 +88,7 @@ func (n Namespace) explain(step string, err error) *problem {
 func (n Namespace) cureRefusal(message string) string {
 	for _, known := range [][2]string{
 		{`forbidden: User "`, cureRights},
-		{"violates PodSecurity", "set that securityContext under pod"},
+		{"violates PodSecurity", "set that securityContext under pod: see orrery manual restricted pod"},
 		{"must specify", "set mem_limit and cpus, or resources under pod"},
 		{"service account", "create it, or correct serviceAccountName under pod"},
 		{`namespaces "`, "create it, or correct kubernetes-namespace"},

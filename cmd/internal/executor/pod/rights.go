@@ -36,9 +36,9 @@ func (s *site) checkRights(ctx context.Context) error {
 		return nil
 	}
 	return &problem{
-		what:  "this member lacks rights in the namespace " + s.Name,
+		what:  s.member + " lacks rights in the namespace " + s.Name,
 		cause: strings.Join(missing, ", "),
-		cure:  cureRights,
+		cure:  cureRights + ", or correct its kubernetes-namespace",
 		final: true,
 	}
 }

@@ -17,6 +17,9 @@ import (
 // work.
 const exitForced = 128 + 15
 
+// noticedLate is how old an end must be before the clock of another machine dates it better than this one.
+const noticedLate = 5 * time.Second
+
 // exited handles the exit of a started process. If the process was terminated, the reason for the
 // termination counts, regardless of its exit code, unless it turns out to have ended before.
 func (s *Supervisor) exited(p *process, e task.Exit) {
@@ -53,6 +56,8 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	p.outputCut = e.OutputCut
 	p.result.Succeeded = reason == orrery.ReasonNone
 	switch {
+	case p.remote != nil && !e.At.IsZero() && s.now().Sub(e.At) > noticedLate:
+		p.result.Finished = p.result.Started.Add(max(0, e.At.Sub(p.result.Started)))
 	case p.startedAt != 0: // the wall clock may have jumped since
 		p.result.Finished = p.result.Started.Add(s.boot() - p.startedAt)
 	case e.At.After(p.result.Started):

@@ -125,7 +125,7 @@ func podsBesideARestoredCopy(s podSite) {
 	s.must(other.Member("m1").PowerLoss())
 	other.finish("copy")
 	where := " --namespace " + s.ns.Name + " --kubeconfig " + s.ns.Kubeconfig
-	other.shows("pod list"+where, `copy\s.*ended\s+7\s+m1`)
+	other.shows("pod list"+where, `copy\s.*failed\s+7\s+m1`)
 	other.orrery("pod delete --statefulset ops/orrery" + where)
 	id := s.ns.Pods()[0].Annotations["orrery/cluster"]
 	if out := other.orrery("pod delete --settle 1s --cluster " + id + where); !strings.HasSuffix(out, "exit code 7)") {
