@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/crontab"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 )
@@ -45,6 +47,9 @@ type imported struct {
 	// says lists the fields that the format has, and those keys of a field, such as metadata.tags. An import sets or
 	// removes these. It sets others only if it has a value for them: see keepAdditions.
 	says []string
+
+	// replace returns the job that takes the place of a stored one, or refuses that; nil: the job as it is.
+	replace func(job, stored api.Job) (api.Job, error)
 
 	apply func(cmd *cobra.Command, c *client.Client, jobs []api.Job) error // creates the jobs
 
@@ -96,6 +101,9 @@ func importer(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) 
 		if apply && found.skipped > 0 {
 			return exitError{exitFailed, fmt.Errorf("%d skipped (see above), all others applied", found.skipped)}
 		}
+		if found.skipped > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "%d skipped (see above), all others converted\n", found.skipped)
+		}
 		return nil
 	})
 	cmd.Flags().BoolVar(
@@ -115,9 +123,17 @@ func addTagFlag(cmd *cobra.Command, tags *map[string]string) {
 	)
 }
 
-// applyAll creates all jobs or, if one is rejected, none.
+// applyAll creates all jobs or, if one is rejected, none. Warnings name the keys that the import would print.
 func applyAll(cmd *cobra.Command, c *client.Client, jobs []api.Job) error {
-	return applyJobs(cmd, c, outputFlags{format: "table"}, api.Declaration{Jobs: jobs})
+	var written []definition.Definition
+	if shownKeys(cmd) == api.KeysOrrery {
+		var printed bytes.Buffer
+		if err := export(&printed, "json", api.KeysOrrery, jobs); err != nil {
+			return err
+		}
+		written, _ = definition.ParseFile("jobs.json", printed.Bytes()) // only for wording: the cluster judges the jobs
+	}
+	return applyJobs(cmd, c, outputFlags{format: "table"}, api.Declaration{Jobs: jobs}, written...)
 }
 
 // crontabSays lists what a line of a crontab can say.

@@ -33,6 +33,12 @@ func (i *imported) keepAdditions(cmd *cobra.Command, c *client.Client) error {
 		if !exists {
 			continue
 		}
+		if i.replace != nil {
+			job, err = i.replace(job, all[at])
+			if err != nil {
+				return err
+			}
+		}
 		var notes []string
 		i.jobs[n], notes = withAdditions(job, all[at], i.says)
 		for _, text := range notes {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition/cronjob"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
@@ -22,9 +23,6 @@ import (
 // cronJobSays lists what a CronJob can say.
 var cronJobSays = strings.Fields(`schedule timezone dst disabled overlap queue_keep misfire_window start_deadline
 	delivery deadline timeout retries retry each parallel stop_after executor executor_config.pod`)
-
-// namespaceTag keeps the jobs of several namespaces on the members that serve them.
-const namespaceTag = "namespace"
 
 // cronJobImport is one use of import kubernetes.
 type cronJobImport struct {
@@ -62,6 +60,7 @@ func importKubernetesCommand() *cobra.Command {
 			return nil, err
 		}
 		i.convert()
+		i.replace = i.replaceJob
 		i.next = i.switchSteps
 		return &i.imported, nil
 	})
@@ -152,14 +151,6 @@ func (i *cronJobImport) convert() {
 	}
 }
 
-// namespaces returns those that the CronJobs name.
-func (i *cronJobImport) namespaces() (all []string) {
-	for _, source := range i.sources {
-		all = append(all, source.Namespace)
-	}
-	return distinct(all)
-}
-
 // targets chooses the name and the tags of each source's job.
 func (i *cronJobImport) targets() (all []cronjob.Target) {
 	homes := map[string][]string{} // the namespaces that have a name
@@ -168,38 +159,66 @@ func (i *cronJobImport) targets() (all []cronjob.Target) {
 			homes[source.Name] = append(homes[source.Name], source.Namespace)
 		}
 	}
-	var homeless []string
-	several := len(i.namespaces()) > 1
 	for _, source := range i.sources {
-		target := cronjob.Target{Name: i.prefix + source.Name, Tags: i.tags, Zone: i.zone, Now: time.Now()}
+		target := cronjob.Target{Name: i.prefix + source.Name, Tags: i.tagsOf(source), Zone: i.zone, Now: time.Now()}
 		if len(homes[source.Name]) > 1 && source.Namespace != "" {
 			target.Name = i.prefix + source.Namespace + "-" + source.Name
 			i.note("%s/%s becomes %s: another namespace has that name too", source.Namespace, source.Name, target.Name)
 		}
-		if several && source.Namespace != "" {
-			target.Tags = map[string]string{}
-			maps.Copy(target.Tags, i.tags)
-			target.Tags[namespaceTag] = source.Namespace
-		} else if several {
-			homeless = append(homeless, target.Name)
-		}
 		all = append(all, target)
-	}
-	if len(homeless) > 0 && i.tags[namespaceTag] == "" {
-		i.note("%s: no namespace, so the pod may start in any: add --tag %s=NAME", joinFirst(homeless), namespaceTag)
 	}
 	return all
 }
 
+// tagsOf returns the tags of --tag, and the one that keeps the pods in their namespace.
+func (i *cronJobImport) tagsOf(source cronJobSource) map[string]string {
+	if source.Namespace == "" || namespaceOf(i.tags) != "" {
+		return i.tags
+	}
+	// Without the count, servers with dkron-placement would start a pod on each matching member.
+	tags := map[string]string{config.NamespaceTag: source.Namespace + ":1"}
+	maps.Copy(tags, i.tags)
+	return tags
+}
+
+// namespaceOf returns the namespace that a job's tags ask for, or "".
+func namespaceOf(tags map[string]string) string {
+	namespace, _, _ := strings.Cut(tags[config.NamespaceTag], ":")
+	return namespace
+}
+
+// replaceJob refuses to replace the job of another namespace. Without --tag, the stored tags stay: a remote worker,
+// for one, gets no job without a tag of its token.
+func (i *cronJobImport) replaceJob(job, stored api.Job) (api.Job, error) {
+	wanted, former := namespaceOf(job.Tags), namespaceOf(stored.Tags)
+	if wanted != "" && former != "" && wanted != former {
+		return job, fmt.Errorf("nothing is applied: job %s exists for namespace %s, not %s: "+
+			"import with --prefix %[3]s-, or change the job's tag %s if it has moved",
+			job.Name, former, wanted, config.NamespaceTag)
+	}
+	if wanted != "" && i.tags == nil {
+		job.Tags = maps.Clone(job.Tags)
+		maps.Copy(job.Tags, stored.Tags)
+	}
+	return job, nil
+}
+
 func (i *cronJobImport) noteNamespaces() {
-	const rule = "pods run in the kubernetes-namespace of their member"
-	switch all := i.namespaces(); len(all) {
-	case 0:
-		i.note("%s, which must be that of the CronJobs: if members differ, choose with --tag", rule)
-	case 1:
-		i.note("%s, which must be %s: if members differ, choose with --tag", rule, all[0])
-	default:
-		i.note("%s, so each of %s needs a member with the tag %s=NAME", rule, joinFirst(all), namespaceTag)
+	var namespaces, homeless []string
+	for _, job := range i.jobs {
+		namespace := namespaceOf(job.Tags)
+		if namespace == "" {
+			homeless = append(homeless, job.Name)
+		} else {
+			namespaces = append(namespaces, namespace)
+		}
+	}
+	if len(homeless) > 0 {
+		i.note("%s: no namespace, so the pod may start in any: add --tag %s=NAME:1",
+			joinFirst(homeless), config.NamespaceTag)
+	}
+	if len(namespaces) > 0 {
+		i.note("each job needs a member with its kubernetes-namespace: %s", joinFirst(distinct(namespaces)))
 	}
 }
 
@@ -230,6 +249,7 @@ func (i *cronJobImport) switchSteps(applied bool) []string {
 		"  orrery pause set " + pause + " --for 24h --jobs " + strings.Join(i.moving, ",") + " &&",
 		"  orrery job apply -f jobs.yml &&",
 		strings.Join(suspend, " &&\n"),
+		"The first command warns that no enabled job matches. That is expected: the second creates the jobs.",
 		"Wait until ACTIVE is 0:",
 		strings.Join(show, "\n"),
 		"Then start the jobs, with what became due since:",

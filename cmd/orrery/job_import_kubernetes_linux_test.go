@@ -27,3 +27,15 @@ func TestThePrintedStepsSwitchFromCronJobs_long(t *testing.T) {
 	s.pipe(manifest, again, exitOK, "unchanged", "keeps owner\n")
 	s.pipe(cronJobManifest("shop", "report", ""), again, exitOK, "update +report +overlap,queue_keep ")
 }
+
+func TestAnImportedCronJobStaysWithItsNamespace_long(t *testing.T) {
+	s := newSession(t)
+	const apply = "job import kubernetes - --apply"
+	shop, bank := cronJobManifest("shop", "report", ""), cronJobManifest("bank", "report", "")
+	shop = strings.Replace(shop, "name: main,", "name: main, env: [{name: DB_PASSWORD, value: hunter2}],", 1)
+	s.pipe(shop, apply+" --tag site=berlin", exitOK, "create", `warning.* kubernetes[:.] ?pod.*DB_PASSWORD`)
+	s.pipe(bank, apply, exitFailed, "exists for namespace shop, not bank: import with --prefix bank-, .* kubernetes-")
+	s.pipe(bank, apply+" --prefix bank-", exitOK, "create +bank-report")
+	s.pipe(shop, apply, exitOK, "unchanged")
+	s.do("job get report -o json", `"shop:1"`, `"berlin"`)
+}

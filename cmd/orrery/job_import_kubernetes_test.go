@@ -32,13 +32,16 @@ func TestImportKubernetes(t *testing.T) {
 		t.Fatalf("exit code %d: %s", code, stderr)
 	}
 	for _, want := range []string{
-		`(?s)name: shop-report\n.*\nkubernetes:\n.*namespace: shop\n  pool: batch\n.*name: bank-report\n`,
+		`(?s)name: shop-report\n.*\nkubernetes:\n.*kubernetes-namespace: "?shop:1"?\n  pool: batch\n`,
+		"name: bank-report\n",
 		"not a CronJob of batch/v1: Role\n",
 		`"bank/report" is skipped: stdin already defines the job bank-report`,
 		`"shop/broken" is skipped: spec.suspend: expected true or false`,
 		"shop-report, bank-report, idle: no timeZone",
 		"idle: no namespace",
-		"each of bank, shop needs a member",
+		"a member with its kubernetes-namespace: bank, shop\n",
+		"no enabled job matches. That is expected",
+		`\n2 skipped \(see above\), all others converted\n$`,
 		"--jobs shop-report,bank-report &&\n.*job apply.* &&\n.*patch cronjob report -n bank .* &&\n" +
 			".*patch cronjob report -n shop .*'\n",
 	} {
@@ -48,6 +51,16 @@ func TestImportKubernetes(t *testing.T) {
 	}
 	if _, stderr, code := run(t, out, "job", "validate", "-f", "-"); code != exitOK {
 		t.Errorf("validate ends with %d: %s", code, stderr)
+	}
+}
+
+func TestTheOnlyNamespaceBecomesATagUnlessAFlagSetsIt(t *testing.T) {
+	for flag, want := range map[string]string{"--prefix=a-": "shop:1", "--tag=kubernetes-namespace=jobs": "jobs"} {
+		manifest := strings.Replace(cronJobManifest("shop", "report", ""), "{template:", "{completions: 3, template:", 1)
+		out, stderr, _ := run(t, manifest, "job", "import", "kubernetes", "-", "-o", "json", flag)
+		if !strings.Contains(out, `"kubernetes-namespace": "`+want+`"`) || strings.Contains(stderr, "skipped") {
+			t.Errorf("%s: expected the tag %s in\n%s%s", flag, want, out, stderr)
+		}
 	}
 }
 

@@ -53,7 +53,8 @@ func TestRetryJoinRunsAProgramForEachTry(t *testing.T) {
 	impatient := seekerConfig(t, "w2", 0, query)
 	impatient.RetryMax = 1
 	err := begin(t, agent.Options{Config: impatient}).awaitExit()
-	if !strings.Contains(fmt.Sprint(err), "none of exec=sh answered") {
+	const cause = `exec=sh found no address: sh: exit status 3: "no access with ***"`
+	if text := fmt.Sprint(err); !strings.Contains(text, cause) || strings.Contains(text, "encrypt") {
 		t.Errorf("after retry-max: %v", err)
 	}
 

@@ -125,7 +125,7 @@ func (m *clusterMember) gossipConfig() gossip.Config {
 		Incarnation:   m.incarnation,
 		Server:        m.cfg.Server,
 		Expect:        m.cfg.BootstrapExpect,
-		Tags:          m.cfg.Tags,
+		Tags:          m.cfg.MemberTags(),
 		Cluster:       m.file.get().Cluster,
 		Datacenter:    m.cfg.Datacenter,
 		Region:        m.cfg.Region,

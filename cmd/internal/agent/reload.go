@@ -151,7 +151,8 @@ func (m *member) prepareTelemetry(next config.Config) (func(), error) {
 }
 
 func (m *member) prepareTags(next config.Config) (func(), error) {
-	return func() { m.peers.SetTags(next.Tags) }, m.peers.CheckTags(next.Tags)
+	tags := next.MemberTags()
+	return func() { m.peers.SetTags(tags) }, m.peers.CheckTags(tags)
 }
 
 // prepareTrust makes members reconnect if this one's certificates have changed. Otherwise a

@@ -82,7 +82,7 @@ func (m *remoteWorker) openUplink(context.Context) (err error) {
 		return fmt.Errorf("connect-ca-file: %w", err)
 	}
 	cfg.ReadRoots = func() (*x509.CertPool, error) { return text.ReadWholeRoots(m.cfg.ConnectCAFile) }
-	cfg.Profile.Tags, err = m.workerTags(m.cfg.Tags)
+	cfg.Profile.Tags, err = m.workerTags(m.cfg.MemberTags())
 	if err != nil {
 		return err
 	}

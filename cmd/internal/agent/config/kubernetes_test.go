@@ -26,6 +26,8 @@ func TestKubernetesKeys(t *testing.T) {
 		"kubernetes-namespace: a,b":                    `kubernetes-namespace "a,b": expected one namespace`,
 		"kubeconfig: kube.yml":                         "set kubernetes-namespace, or remove this",
 		"kubernetes-namespace: a\nkubeconfig: missing": "missing: no such file",
+
+		"kubernetes-namespace: a\ntags: {Kubernetes-Namespace: b}": "sets this tag to a: remove the tag",
 	} {
 		if _, _, err := load(t, remote+file, nil); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %s", file, err, want)

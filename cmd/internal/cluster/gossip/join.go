@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
@@ -53,8 +52,7 @@ func (g *Gossip) joinLoop() {
 			g.join(g.cfg.RetryJoin, slog.LevelDebug)
 			wait = g.cfg.RetryInterval
 		case g.cfg.RetryMax > 0 && !joined && time.Since(started) > time.Duration(g.cfg.RetryMax)*g.cfg.RetryInterval:
-			g.cfg.Failed(fmt.Errorf("retry-join: none of %s answered in %d intervals of %v: check that one of them runs, with the same encrypt key",
-				strings.Join(targetNames(g.cfg.RetryJoin), ", "), g.cfg.RetryMax, g.cfg.RetryInterval))
+			g.cfg.Failed(g.retryMaxError())
 			return
 		default:
 			wait = min(pause, g.cfg.RetryInterval)

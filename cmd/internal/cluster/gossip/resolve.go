@@ -1,11 +1,11 @@
 package gossip
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/discover"
 )
@@ -13,8 +13,10 @@ import (
 // maxDiscovered is how many of a query's addresses one try asks. One member that answers is enough to join.
 const maxDiscovered = 64
 
-// errQueryFailed stands for the error of a query, which may quote a program: /health needs no token.
-var errQueryFailed = errors.New("it found no address, and this member's log says why")
+// queryError keeps its cause out of its text, since that may quote a program: /health needs no token.
+type queryError struct{ cause error }
+
+func (queryError) Error() string { return "it found no address, and this member's log says why" }
 
 // splitQueries separates the queries among targets from the addresses and host names.
 func splitQueries(targets []string) (hosts, queries []string) {
@@ -28,12 +30,26 @@ func splitQueries(targets []string) (hosts, queries []string) {
 	return hosts, queries
 }
 
-// targetNames returns targets without the credentials that queries may contain.
-func targetNames(targets []string) (names []string) {
-	for _, target := range targets {
-		names = append(names, discover.Name(target))
+// retryMaxError says why no target of RetryJoin has led to a member. It omits the credentials that queries may contain.
+func (g *Gossip) retryMaxError() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	var silent, causes []string
+	for _, target := range g.cfg.RetryJoin {
+		failure, failed := g.joinErrors[target].(queryError)
+		if failed {
+			causes = append(causes, fmt.Sprintf("%s found no address: %v", discover.Name(target), failure.cause))
+		} else {
+			silent = append(silent, discover.Name(target))
+		}
 	}
-	return names
+	waited := fmt.Sprintf("%d intervals of %v", g.cfg.RetryMax, g.cfg.RetryInterval)
+	if len(silent) == 0 {
+		return fmt.Errorf("retry-join: after %s, %s", waited, strings.Join(causes, "; "))
+	}
+	causes = append(causes, fmt.Sprintf("none of %s answered in %s: %s", strings.Join(silent, ", "), waited,
+		"check that one of them runs, with the same encrypt key"))
+	return fmt.Errorf("retry-join: %s", strings.Join(causes, "; "))
 }
 
 // resolve returns the addresses of a target except this member's.
@@ -93,7 +109,7 @@ func (g *Gossip) resolveQuery(target string) []netip.AddrPort {
 	}
 	if err != nil {
 		log(slog.LevelWarn, "retry-join found no address", "error", err)
-		g.recordJoin(target, errQueryFailed)
+		g.recordJoin(target, queryError{err})
 		return nil
 	}
 	g.forgetFailedQuery(target)
@@ -109,7 +125,8 @@ func (g *Gossip) resolveQuery(target string) []netip.AddrPort {
 func (g *Gossip) forgetFailedQuery(target string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.joinErrors[target] == errQueryFailed {
+	_, failed := g.joinErrors[target].(queryError)
+	if failed {
 		delete(g.joinErrors, target)
 	}
 }
