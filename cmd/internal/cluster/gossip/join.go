@@ -59,7 +59,7 @@ func (g *Gossip) joinLoop() {
 			g.join(hosts, slog.LevelDebug) // reported by Unanswered
 			g.join(known, slog.LevelDebug)
 			// A query that hangs must not delay a restart. A new server waits, or it might start a second cluster.
-			if g.alone() || g.cfg.Cluster == "" {
+			if g.alone() || (g.cfg.Server && g.cfg.Cluster == "") {
 				g.join(queries, slog.LevelDebug)
 			}
 			g.markAsked()
