@@ -195,7 +195,8 @@ func memberDeleteCommand() *cobra.Command {
 		Use:   "delete NAME",
 		Short: "Delete a failed member that will not come back, or a remote worker",
 		Long: "Delete a failed member that will not come back. Its attempts are lost, even with on_lost: wait, and may\n" +
-			"be retried, so make sure that the machine is off. Other members then delete its pods.\n\n" +
+			"be retried, so make sure that the machine is off. If it has pods, look at `orrery pod list` first:\n" +
+			"other members delete them, and finished work may run again.\n\n" +
 			"A remote worker can be deleted at any time. Its key becomes void, and the attempts that run on it are lost,\n" +
 			"so drain it first if you can. To return, it needs an empty data-dir and a valid token.",
 		Args:              checkArgs(cobra.ExactArgs(1)),

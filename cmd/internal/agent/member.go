@@ -58,6 +58,7 @@ type member struct {
 	peers     peers
 	telemetry *telemetry.Telemetry
 	executor  *executor.Client
+	sweeper   atomic.Pointer[sweep.Sweeper] // nil: it runs no pods
 	outputs   outputs
 	sources   *watch.Sources
 	found     []actors.ProcessFound

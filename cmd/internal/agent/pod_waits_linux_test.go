@@ -37,8 +37,8 @@ func (r *running) lacks(path, text string) {
 	}
 }
 
-// The server m1, the worker m4 and the remote worker w1 each have a namespace. All waits share the minute after which
-// they need attention.
+// The server m1, the worker m4 and the remote worker w1 each have a namespace. m3 and w2 have mistyped theirs. All
+// waits share the minute after which they need attention.
 func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	t.Parallel()
 	cluster, cfgs := kubetest.Start(t), trio(t)
@@ -51,6 +51,7 @@ func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	}
 	cfgs[0].KubernetesNamespace, cfgs[0].Kubeconfig = full.Name, full.Kubeconfig
 	cfgs[3].KubernetesNamespace, cfgs[3].Kubeconfig = home.Name, home.Kubeconfig
+	cfgs[2].KubernetesNamespace, cfgs[2].Kubeconfig = "mistyped", home.Kubeconfig
 	cfgs[3].Stop = "leave"
 	all := startGuarded(t, cfgs[:]...)
 	front := all[1]
@@ -73,7 +74,21 @@ func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	owner.gets(away+"/why", "Pods continue without m4")
 	owner.gets(away+"/why", `"rule":"on_lost: wait","unsaid":true`)
 	front.gets("/v1/status", "m4 does not answer; pods continue")
+	owner.gets(away+"/why", "look at orrery pod list first")
 	checkEndedPods(front, remote)
+
+	mistyped := workerConfig(t, front.api, front.workerToken("second", "1h"),
+		"--kubernetes-namespace", "mistyped", "--kubeconfig", remote.Kubeconfig)
+	mistyped.NodeName = "w2"
+	w2 := startWorker(t, mistyped) // only now, since it has the tags of w1
+	front.gets("/v1/problems", "trouble:m3:kubernetes")
+	front.gets("/v1/status", "m3 cannot list the pods of the namespace mistyped: pods is forbidden")
+	front.gets("/v1/status", "remote workers that cannot list their pods: w2;")
+	front.lacks("/v1/problems", "trouble:m1")
+	all[2].must("GET", "/health", nil) // it still serves
+	w2.stopCleanly()
+	front.gets("/v1/status", "w2 is not connected")
+	front.lacks("/v1/status", "its pods continue")
 
 	for _, r := range []*running{all[0], all[2], owner} {
 		r.gets("/v1/status", "reported by m1 for 5 items")
@@ -91,8 +106,26 @@ func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	front.until("the end of the wait", func() bool {
 		return len(full.Starts()) == 5 && len(decoded[[]api.Attention](front, "GET", "/v1/attention?job=list")) == 0
 	})
-	front.must("DELETE", "/v1/members/m4", nil)
+	for member, want := range map[string]bool{"m4": true, "w1": true, "w2": false} {
+		warnings := front.warningsOfDeleting(member)
+		if strings.Contains(warnings, "may have done their work") != want {
+			t.Errorf("deleting %s: warnings %s; want one: %v", member, warnings, want)
+		}
+	}
+	front.gets(away+"/why", "but its pod may have done the work")
 	front.gets("/v1/attention?job=away", "its pod may have done the work")
+}
+
+// warningsOfDeleting deletes a member.
+func (r *running) warningsOfDeleting(member string) string {
+	request := succeed(http.NewRequest("DELETE", r.api+"/v1/members/"+member, nil))
+	request.Header.Set("Authorization", "Bearer "+r.token)
+	response := succeed(client.Do(request))
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		r.t.Errorf("deleting %s: %s", member, response.Status)
+	}
+	return fmt.Sprint(response.Header["Warning"])
 }
 
 // checkEndedPods has a pod of w1 evicted, and another fail to start.

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 )
 
 // questionTimeout bounds a question about pods: a hundred reads, behind those of other members.
@@ -33,8 +34,20 @@ func (m *member) startSweeper(ctx context.Context) error {
 		Ask:     m.kind.askAboutPods,
 		Log:     m.logger("executor"),
 	}
+	m.sweeper.Store(sweeper)
 	m.loops.Go(func() { sweeper.Run(ctx) })
 	return nil
+}
+
+var _, _ status.PodLister = backend{}, workerBackend{}
+
+// PodsError implements [status.PodLister].
+func (m *member) PodsError() string {
+	sweeper := m.sweeper.Load()
+	if sweeper == nil {
+		return ""
+	}
+	return sweeper.ListError()
 }
 
 func (m *clusterMember) askAboutPods(ctx context.Context, q sweep.Question) ([]sweep.Verdict, error) {

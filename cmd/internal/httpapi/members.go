@@ -236,7 +236,7 @@ func removeMember(c *call) error {
 		case len(found) > 0 && m.Remote == nil && m.Status == api.MemberAlive:
 			return removeDisplaced(c, found[0])
 		case len(found) > 0:
-			return c.reply(removed(m, name), c.client().RemoveWorker(found[0]))
+			return removeRemote(c, m, found[0])
 		case m.Remote != nil && err != nil:
 			return err
 		case m.Remote != nil:
@@ -253,6 +253,21 @@ func removeMember(c *call) error {
 	}
 	m.Name = name
 	return removeAbsent(c, m, unknown)
+}
+
+// removeRemote removes a remote worker. m is empty if that is not listed.
+func removeRemote(c *call, m api.Member, w *orrerypb.WorkerRecord) error {
+	awaited, _ := hasOpenExecution(c, w.GetName()) // a key must be voided even if this fails
+	err := c.client().RemoveWorker(w)
+	if err == nil && awaited {
+		warnOfLostAttempts(c, w.GetName())
+	}
+	return c.reply(removed(m, w.GetName()), err)
+}
+
+func warnOfLostAttempts(c *call, member string) {
+	c.warn("open attempts on " + member + " are given up as lost, but may have done their work: " +
+		"a retry, automatic or yours, would repeat it")
 }
 
 // removeAbsent removes a member of the gossip that is not alive, and ends the wait of its attempts. unknown is the
@@ -278,6 +293,7 @@ func removeAbsent(c *call, m api.Member, unknown error) error {
 	}
 	if awaited { // first, since a remote worker may get the name next
 		c.api.backend.GiveUp(m.Name)
+		warnOfLostAttempts(c, m.Name)
 	}
 	switch {
 	case unknown == nil:

@@ -893,6 +893,8 @@ export interface Health {
   warning?: string;
   /** this remote worker may fail to connect after its links break or it restarts; the warning has the cause */
   link_at_risk?: boolean;
+  /** why this member keeps failing to list the pods of its kubernetes-namespace */
+  pods_error?: string;
   /** how far this member's clock is ahead of cluster time, negative if behind; absent if within tolerance */
   clock_ahead?: string;
   /** what this server has found by comparing its state with the others; absent if nothing needs attention */

@@ -635,7 +635,7 @@ func describeFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
 	}
 	switch {
 	case orrery.Outcome(a.GetOutcome()) == orrery.OutcomeLost:
-		return "was lost" + because(a.GetReason(), a.GetMember())
+		return "was lost" + because(a.GetReason(), a.GetMember()) + aboutUnseenEnd(a, job)
 	case orrery.Reason(a.GetReason()) == orrery.ReasonExit:
 		return fmt.Sprintf("failed on %s with exit code %d", a.GetMember(), a.GetResult().GetExitCode())
 	case orrery.Reason(a.GetReason()) == orrery.ReasonTimeout:

@@ -79,8 +79,21 @@ func PodWait(r *orrerypb.ExecutionRecord, cause *podwait.Cause) string {
 
 // PodsContinue says in a clause what becomes of the pods of a member that does not respond, and what to do.
 func PodsContinue(member string) string {
-	return fmt.Sprintf("pods continue without %s, which collects their results when it returns; if it is gone for good, "+
-		"run orrery member delete %[1]s, and another member with its kubernetes-namespace deletes them", member)
+	return "pods continue without " + member + ", which collects their results when it returns; " +
+		"if it is gone for good, " + DeleteWithPods(member)
+}
+
+// DeleteWithPods says in a clause how to delete a member that has pods.
+func DeleteWithPods(member string) string {
+	return "look at orrery pod list first, since finished work may run again, and then run orrery member delete " + member
+}
+
+// aboutUnseenEnd returns what to add to the loss of an attempt whose pod nobody has seen end, or "".
+func aboutUnseenEnd(a *orrerypb.AttemptRecord, job orrery.Job) string {
+	if !jobs.RunsPods(&job) || a.GetResult() != nil {
+		return ""
+	}
+	return ", but its pod may have done the work"
 }
 
 // aboutUnattended returns a sentence, with a leading space, if a pod among some slots has a silent member.

@@ -129,3 +129,19 @@ func TestNoMachineIsSwitchedOffForAPod(t *testing.T) {
 		t.Errorf("%s\nwant …%s", text, want)
 	}
 }
+
+func TestOnlyAPodWhoseEndIsUnknownMayHaveDoneTheWork(t *testing.T) {
+	r := endedPods(1, orrery.ReasonRestarted, "")
+	a := r.Slots[0].Attempts[0]
+	a.Reason = string(orrery.ReasonShutdown)
+	warns := func(job orrery.Job) bool {
+		return strings.Contains(FromRecord(r, job).Text, "pod may have done the work")
+	}
+	if warns(podJob) {
+		t.Error("a warning although the member has reported the end")
+	}
+	a.Result = nil
+	if !warns(podJob) || warns(orrery.Job{Name: "process"}) {
+		t.Error("want a warning for the pod, and none for the process")
+	}
+}

@@ -19,6 +19,7 @@ func (r *Reporter) Health() api.Health {
 		Leader:           r.member.Leader() == r.self,
 		Warning:          cmp.Or(standing.LinkWarning, standing.Certificate),
 		LinkAtRisk:       standing.LinkAtRisk,
+		PodsError:        podsErrorOf(r.member),
 		Comparison:       standing.Comparison,
 		Unsent:           standing.Unsent,
 		ArchiveAway:      standing.ArchiveError != "",

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
@@ -16,7 +17,7 @@ import (
 const lagThreshold = 5000
 
 // addMembers adds the members other than remote workers.
-func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string) {
+func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string, withPods map[string]bool) {
 	members := slices.DeleteFunc(slices.Clone(r.member.Members()), func(m api.Member) bool {
 		return m.Status == api.MemberLeft || m.Remote != nil
 	})
@@ -51,8 +52,10 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 			silentLeader.report(s, about,
 				"%s %s was the leader and does not answer: no job starts until a new leader is elected",
 				role, m.Name)
+		case silent[i] && withPods[m.Name]:
+			silentMember.report(s, about, "%s %s does not answer; %s", role, m.Name, explain.PodsContinue(m.Name))
 		case silent[i]:
-			silentMember.report(s, about, "%s %s does not answer%s", role, m.Name, aboutPods(m))
+			silentMember.report(s, about, "%s %s does not answer", role, m.Name)
 		case m.Draining && r.member.Leaves(m.Name):
 			leavingMember.report(s, about,
 				"%s %s will leave the cluster when its jobs have ended: to keep it, run orrery member join on it",
@@ -81,6 +84,7 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string)
 	checkLags(s, servers, lags)
 	checkStates(s, members, health)
 	checkOutput(s, members, health)
+	checkPodAccess(s, members, health)
 	r.checkArchiveAccess(s, members, health)
 	checkQuorum(s, servers, full, out)
 }

@@ -2,6 +2,7 @@ package status
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
@@ -91,28 +93,45 @@ func (s *survey) waitingPods(claims []podwait.Claim, only string) (all []*concer
 		}
 		if k, _ := s.podConcern(x, causes[0].Since); k != nil {
 			k.why = explain.PodWait(x, causes[0])
-			k.advice = "fix that in Kubernetes; or edit the job, then cancel and retry"
+			k.advice = adviceForWait(x)
 			all = append(all, k)
 		}
 	}
 	return all
 }
 
+// adviceForWait returns what to do about an execution that waits for Kubernetes. Its pod may be running all the same.
+func adviceForWait(x *orrerypb.ExecutionRecord) string {
+	if x.GetCancelling() != "" {
+		return "it is being cancelled, but its pod may still run: fix the cause, and wait for its end"
+	}
+	return "fix the cause, and it continues; if you cancel it instead, wait for its end, " +
+		"and retry only if its pod has not done the work"
+}
+
+// runningOn yields the executions with a running attempt on a member, the oldest first. only is a job, or "".
+func runningOn(c *gateway.Client, member, only string) iter.Seq[*orrerypb.ExecutionRecord] {
+	runsThere := func(slot *orrerypb.SlotRecord) bool { return podwait.Running(slot).GetMember() == member }
+	return func(yield func(*orrerypb.ExecutionRecord) bool) {
+		request := &orrerypb.ListExecutionsRequest{Job: only, Open: true, Member: member, Limit: maxUnattended}
+		open, _, _ := c.SearchExecutions(request) // without them, the member is still a problem
+		for _, x := range slices.Backward(open) {
+			if api.HasItems(x) { // lists omit them
+				x, _ = c.PeekExecution(x.GetId())
+			}
+			if slices.ContainsFunc(x.GetSlots(), runsThere) && !yield(x) {
+				return
+			}
+		}
+	}
+}
+
 // unattendedPods returns a concern for each execution that waits for the absent member of its pod, the oldest first.
 func (s *survey) unattendedPods(member string, since time.Time, only string) (all []*concern) {
-	request := &orrerypb.ListExecutionsRequest{Job: only, Open: true, Member: member, Limit: maxUnattended}
-	open, _, _ := s.c.SearchExecutions(request) // without them, the member is still a problem
-	runsThere := func(slot *orrerypb.SlotRecord) bool { return podwait.Running(slot).GetMember() == member }
-	for _, x := range slices.Backward(open) {
-		if api.HasItems(x) { // lists omit them
-			x, _ = s.c.PeekExecution(x.GetId())
-		}
-		if !slices.ContainsFunc(x.GetSlots(), runsThere) {
-			continue
-		}
+	for x := range runningOn(s.c, member, only) {
 		if k, job := s.podConcern(x, since); k != nil && job.OnLost == orrery.OnLostWait {
 			k.why = "its pod continues, but " + member + " does not respond, so the result is not collected"
-			k.advice = "bring " + member + " back, or delete that member if it is gone for good"
+			k.advice = "bring " + member + " back; if it is gone for good, " + explain.DeleteWithPods(member)
 			all = append(all, k)
 		}
 	}
@@ -133,12 +152,50 @@ func (s *survey) podConcern(x *orrerypb.ExecutionRecord, since time.Time) (*conc
 	return k, job
 }
 
-// aboutPods returns what to add to the problem of a member that does not answer, or "".
-func aboutPods(m api.Member) string {
-	if !podwait.Offers(m) {
+// absentWithPods returns the failed members that have a running attempt with a pod, as far as the caller sees.
+func absentWithPods(c *gateway.Client) map[string]bool {
+	found := map[string]bool{}
+	absent := podMembers(c.Members(), api.MemberFailed)
+	for _, m := range absent[:min(len(absent), maxAbsent)] {
+		for x := range runningOn(c, m.Name, "") {
+			view, _ := c.JobWithFormer(x.GetJobName()) // without it, no pod is known
+			job := explain.JobThen(view, x)
+			if jobs.RunsPods(&job) {
+				found[m.Name] = true
+				break
+			}
+		}
+	}
+	return found
+}
+
+// PodLister is a [Member] that can run pods.
+type PodLister interface {
+	// PodsError says that it keeps failing to list its pods, and why. It is "" if that works, or the executor is off.
+	PodsError() string
+}
+
+func podsErrorOf(m Member) string {
+	lister, ok := m.(PodLister)
+	if !ok {
 		return ""
 	}
-	return "; " + explain.PodsContinue(m.Name)
+	return api.PlainClause(lister.PodsError())
+}
+
+// checkPodAccess reports the members that cannot use their namespace. They still get their share of pods.
+func checkPodAccess(s *api.Status, members []api.Member, health []api.Health) {
+	for i, m := range members {
+		if health[i].PodsError != "" {
+			memberTrouble.report(s, subject{name: m.Name + ":kubernetes"},
+				"%s %s; %s", m.Name, health[i].PodsError, cureForPodAccess(m.Name))
+		}
+	}
+}
+
+func cureForPodAccess(member string) string {
+	return "check kubernetes-namespace, the Role and the connection to Kubernetes; " +
+		"orrery member drain " + member + " keeps work away meanwhile"
 }
 
 // cautionForPods returns what to consider before an execution is retried whose pod nobody has seen end, or "".
@@ -150,5 +207,6 @@ func cautionForPods(job orrery.Job, x *orrerypb.ExecutionRecord) string {
 	if !jobs.RunsPods(&job) || job.Name != x.GetJobName() || !slices.ContainsFunc(x.GetSlots(), unseen) {
 		return ""
 	}
-	return "its pod may have done the work, or still run: see kubectl get pods; only if neither, retry"
+	return "its pod may have done the work, or still run: see orrery pod list and what the job writes; " +
+		"only if neither, retry"
 }

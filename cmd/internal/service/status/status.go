@@ -151,12 +151,16 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 	if standing.Bugs != "" && c.Sees(orrery.AllScopes) { // they name jobs
 		bugs.report(&s, subject{}, "%s", standing.Bugs)
 	}
-	r.addMembers(c, &s, standing.TooOld)
+	var withPods map[string]bool
+	if s.Leader != "" { // otherwise a read may wait for one
+		withPods = absentWithPods(c)
+	}
+	r.addMembers(c, &s, standing.TooOld, withPods)
 	var heard []complaint
 	if complaints != nil {
 		heard = <-complaints
 	}
-	addWorkers(&s, c.Members(), heard)
+	addWorkers(&s, c.Members(), heard, withPods)
 	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
 	checks := []check{
 		addCatalog, addDropped, addUnreadable, addResources, addFills, r.addOutbox, addNext,

@@ -8,8 +8,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -23,7 +23,7 @@ const (
 )
 
 // reportAbsence reports a remote worker that is away, and should not be.
-func reportAbsence(s *api.Status, m api.Member, now time.Time) {
+func reportAbsence(s *api.Status, m api.Member, hasPods bool, now time.Time) {
 	w := m.Remote
 	facts := ""
 	if !w.AwaySince.IsZero() {
@@ -38,7 +38,9 @@ func reportAbsence(s *api.Status, m api.Member, now time.Time) {
 	if !w.CertificateExpires.IsZero() && w.CertificateExpires.Before(now) {
 		facts += "; the certificate that it trusted expired on " + w.CertificateExpires.UTC().Format(time.DateOnly)
 	}
-	if podwait.Offers(m) {
+	cure := "run orrery member delete " + m.Name
+	if hasPods {
+		cure = explain.DeleteWithPods(m.Name)
 		facts += "; its pods continue"
 	}
 	if w.ForgetAfter != 0 {
@@ -46,7 +48,7 @@ func reportAbsence(s *api.Status, m api.Member, now time.Time) {
 	}
 	absentWorker.report(s, subject{name: m.Name, scope: w.Scope, since: w.AwaySince},
 		"remote worker %s is not connected: check its agent, whose log has the cause%s; "+
-			"if it is gone for good, run orrery member delete %[1]s", m.Name, facts)
+			"if it is gone for good, %s", m.Name, facts, cure)
 }
 
 // reportCopy reports a remote worker whose key two machines have used. Only the cluster's admins can void a key, so

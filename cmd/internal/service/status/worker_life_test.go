@@ -37,7 +37,7 @@ func TestWhatAStatusSaysAboutTheLifeOfAWorker(t *testing.T) {
 			m.Status = api.MemberAlive
 		}
 		var s api.Status
-		addWorkers(&s, []api.Member{m}, nil)
+		addWorkers(&s, []api.Member{m}, nil, nil)
 		word(&s)
 		says := func(all []string, want string) bool {
 			return (len(all) == 0) == (want == "") && strings.Contains(fmt.Sprint(all), want)

@@ -41,6 +41,10 @@ var troubles = []struct {
 		"remote workers that have dropped output before it was archived: %s; " +
 			"raise their spool-max-bytes or spool-max-age",
 	},
+	{
+		func(h api.Health) bool { return h.PodsError != "" },
+		"remote workers that cannot list their pods: %s; their logs have the cause; " + cureForPodAccess("NAME"),
+	},
 }
 
 // complaint is a trouble that a worker has reported.
@@ -72,7 +76,7 @@ func (r *Reporter) askWorkers(ctx context.Context) (all []complaint, reuse bool,
 }
 
 // addWorkers adds the remote workers among some members, in a few sentences however many they are.
-func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
+func addWorkers(s *api.Status, members []api.Member, complaints []complaint, withPods map[string]bool) {
 	var drained []string
 	connected := map[uint64]string{} // by admission
 	for _, m := range members {
@@ -85,7 +89,7 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
 		case m.Status == api.MemberFailed:
 			s.Members++
 			s.Failed = append(s.Failed, m.Name)
-			reportAbsence(s, m, time.Now())
+			reportAbsence(s, m, withPods[m.Name], time.Now())
 		default:
 			s.Members++
 			connected[m.Remote.Admission] = m.Name
@@ -118,5 +122,6 @@ func addWorkers(s *api.Status, members []api.Member, complaints []complaint) {
 func describeAbsent(names []string) string {
 	return "remote workers " + api.ListNames(names) + " are not connected: check their agents, " +
 		"whose logs have the cause, and the address in their connect; " +
-		"orrery member list shows since when; if one is gone for good, run orrery member delete NAME"
+		"orrery member list shows since when; if one is gone for good, run orrery member delete NAME, " +
+		"but see its entry in orrery problem list first"
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -19,7 +20,7 @@ const (
 	maxPause    = time.Minute
 )
 
-// warnAfter is how many sweeps in a row must meet a problem before it is logged: more than an election lasts.
+// warnAfter is how many sweeps in a row must meet a problem before it is reported: more than an election lasts.
 const warnAfter = 3
 
 // Sweeper sweeps a namespace for one member.
@@ -32,6 +33,29 @@ type Sweeper struct {
 	Log     *slog.Logger
 
 	strangers map[stranger]int // in how many sweeps in a row each had idle pods
+
+	failedLists int // in a row
+	listError   atomic.Pointer[string]
+}
+
+// ListError says why the pods cannot be listed, once that has failed several times in a row. Otherwise it returns "".
+// It may be called during Run.
+func (s *Sweeper) ListError() string {
+	return *cmp.Or(s.listError.Load(), new(string))
+}
+
+// noteList records how a list has ended.
+func (s *Sweeper) noteList(err error) {
+	if err == nil {
+		s.failedLists = 0
+		s.listError.Store(nil)
+		return
+	}
+	s.failedLists++
+	if s.failedLists >= warnAfter {
+		why := fmt.Sprintf("cannot list the pods of the namespace %s: %v", s.Pods.Name, err)
+		s.listError.Store(&why)
+	}
 }
 
 // stranger is a member that the leader cannot speak for: one from before a recovery, or of a copy of this cluster.
@@ -65,6 +89,7 @@ func (s *Sweeper) sweep(ctx context.Context) (listed int, err error) {
 		return 0, nil
 	}
 	pods, err := s.Pods.List(ctx, pod.OfCluster(cluster))
+	s.noteList(err)
 	if err != nil {
 		return 0, fmt.Errorf("list pods: %w", err)
 	}

@@ -1,0 +1,20 @@
+package status
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+func TestAdviceForAWaitingPodRunsNoWorkTwice(t *testing.T) {
+	waiting := adviceForWait(&orrerypb.ExecutionRecord{})
+	if !strings.Contains(waiting, "wait for its end, and retry only if") {
+		t.Errorf("waiting: %s", waiting)
+	}
+	cancelled := adviceForWait(&orrerypb.ExecutionRecord{Cancelling: string(orrery.ReasonUser)})
+	if strings.Contains(cancelled, "retry") || !strings.Contains(cancelled, "may still run") {
+		t.Errorf("being cancelled: %s", cancelled)
+	}
+}
