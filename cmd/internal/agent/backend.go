@@ -246,6 +246,6 @@ func (b backend) RoundTripper(member string) http.RoundTripper {
 func (m *clusterMember) testRun(
 	ctx context.Context, run *orrerypb.RunAttempt, each func(spool.Record) error,
 ) (orrery.Result, error) {
-	run.Cluster = m.file.get().Cluster
+	run.Cluster = m.clusterID()
 	return m.executor.TestRun(ctx, run, each)
 }

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -25,6 +26,16 @@ func (m *clusterMember) syncClusterID() {
 	m.save("trace ids will change after a restart", func(n *memberState) { n.Cluster = id })
 	m.gossip.SetCluster(id)
 }
+
+// clusterID asks the log first: a leader starts attempts before syncClusterID has run.
+func (m *clusterMember) clusterID() string {
+	if m.raft == nil {
+		return m.file.get().Cluster
+	}
+	return cmp.Or(m.raft.Cluster(), m.file.get().Cluster)
+}
+
+func (m *remoteWorker) clusterID() string { return m.file.get().Cluster }
 
 // isRaftServer reports whether a member is in the raft configuration.
 func (m *clusterMember) isRaftServer(name string) bool {

@@ -92,6 +92,9 @@ type kind interface {
 	// connect contacts the other members, once the actors run. Its loops end with ctx.
 	connect(ctx context.Context)
 
+	// clusterID returns the id of the member's cluster, or "" if that is not known yet.
+	clusterID() string
+
 	// apiAddress returns the API's URL, or "" if there is no API.
 	apiAddress() string
 

@@ -174,6 +174,11 @@ func (s podSite) begin(job string, keys ...string) string {
 	s.define(job, keys...)
 	id := fmt.Sprint(s.run(job))
 	s.gets("/v1/jobs/"+job+"/executions/"+id+"/output", "^began")
+	for _, p := range s.ns.Pods() {
+		if p.Annotations["orrery/cluster"] == "" { // even in a cluster's first second
+			s.t.Fatalf("%s names no cluster, so no sweep would find it", p.Name)
+		}
+	}
 	return id
 }
 
