@@ -340,6 +340,7 @@ func TestAttemptsNameTheirCluster(t *testing.T) {
 		file:      &memberFile{state: memberState{Cluster: "c1"}},
 		telemetry: telemetry.New(telemetry.Config{}),
 	}
+	m.kind = &clusterMember{member: m}
 	run := &orrerypb.RunAttempt{Job: "a"}
 	sent, is := m.traced(run).(*orrerypb.RunAttempt)
 	if !is || sent.Cluster != "c1" || sent.Job != "a" || run.Cluster != "" {
