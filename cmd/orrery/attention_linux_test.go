@@ -235,8 +235,8 @@ func TestALaterChainEndsTheStranding_long(t *testing.T) {
 	s.until("status", "all is well")
 }
 
-func TestAJobWithoutAMemberIsReportedBeforeItIsDue_long(t *testing.T) {
-	s := newSession(t)
+func TestAJobWithoutAMemberIsReportedBeforeItIsDue(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(`
 - {name: by-hand, schedule: "@manually", tags: {gpu: "yes"}, command: "true"}
 - {name: rare, schedule: "@every 100h", tags: {gpu: "yes"}, command: "true"}

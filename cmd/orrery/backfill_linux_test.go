@@ -21,9 +21,9 @@ func TestABackfillPassesItsDatesAlongTheChain_long(t *testing.T) {
 	s.pipe("", "job backfill ledger --from 2020-01-01 --to 2024-03-06", exitUsage, "512")
 }
 
-func TestACancelledBackfillStrandsNothing_long(t *testing.T) {
-	s := newSession(t)
-	s.apply(`{name: slow, schedule: "0 0 0 1 1 * 2020-2024,2100", command: "sleep 600"}`)
+func TestACancelledBackfillStrandsNothing(t *testing.T) {
+	s := newMemorySession(t)
+	s.apply(`{name: slow, schedule: "0 0 0 1 1 * 2020-2024,2100", command: hang}`)
 	s.do("job backfill slow --from 2020-01-01 --to 2024-12-31 --parallel 2")
 	s.until("job backfill slow -o json", `"running": 2`, `"waiting": 3`)
 	s.do("job backfill slow --cancel")

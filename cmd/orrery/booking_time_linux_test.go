@@ -34,8 +34,8 @@ func TestTheTimeOfABooking(t *testing.T) {
 	}
 }
 
-func TestBookingsTakeTheTimesThatPeopleType_long(t *testing.T) {
-	s := newSession(t)
+func TestBookingsTakeTheTimesThatPeopleType(t *testing.T) {
+	s := newMemorySession(t)
 	s.do("setting set timezone Europe/Berlin")
 	s.apply(`{name: a, schedule: "@manually", command: "true"}`)
 	s.do("job run a --at 'tomorrow 08:00'", `is due at \S+ 0[67]:00:00Z`)

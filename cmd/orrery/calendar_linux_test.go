@@ -22,8 +22,8 @@ func noonZone() (name string, date func(days int) string) {
 	}
 }
 
-func TestACalendarIsImportedEditedAndRestored_long(t *testing.T) {
-	s := newSession(t)
+func TestACalendarIsImportedEditedAndRestored(t *testing.T) {
+	s := newMemorySession(t)
 	zone, date := noonZone()
 	ics := "BEGIN:VCALENDAR\r\nBEGIN:VEVENT\r\nDTSTART;VALUE=DATE:%s\r\nDTEND;VALUE=DATE:%s\r\nSUMMARY:Founders Day\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"
 	compact := strings.NewReplacer("-", "").Replace
@@ -66,8 +66,8 @@ func TestACalendarIsImportedEditedAndRestored_long(t *testing.T) {
 	)
 }
 
-func TestStatusWarnsOfACalendarThatRanOut_long(t *testing.T) {
-	s := newSession(t)
+func TestStatusWarnsOfACalendarThatRanOut(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(`[{calendar: old, dates: [2020-01-01]}, {name: daily, schedule: "@daily", days: {except: [old]}, command: "true"}]`)
 	s.poll(func() error { _, err := s.try("", "status", exitFailed, `calendar "?old`); return err })
 	s.do("job next daily", `warning: .*old`)

@@ -86,8 +86,8 @@ func TestWaitForIsAskedAgain_long(t *testing.T) {
 	}
 }
 
-func TestAReleaseWaivesOnlyWhatHeldTheRun_long(t *testing.T) {
-	s := newSession(t)
+func TestAReleaseWaivesOnlyWhatHeldTheRun(t *testing.T) {
+	s := newMemorySession(t)
 	s.applyAtNoon(`
 - {resource: door, capacity: 1}
 - {name: first, timezone: NOON, schedule: "@manually", command: "true"}

@@ -83,8 +83,8 @@ func TestTheCureForBookingsNamesAnOlderOneThatWasLost_long(t *testing.T) {
 	s.until("job attention bill", "the execution of first.* was lost, and may have done the work")
 }
 
-func TestUndoneWorkIsCountedBeforeItIsLost_long(t *testing.T) {
-	s := newSession(t)
+func TestUndoneWorkIsCountedBeforeItIsLost(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(`{name: bill, params: {who: {}}, command: "false"}`)
 	s.pipe("", "job run bill --wait -p who=a", exitFailed)
 	s.pipe("", "job run bill --wait -p who=b", exitFailed)

@@ -2,9 +2,9 @@ package main
 
 import "testing"
 
-func TestCancelTakesAJobWithOneOpenExecution_long(t *testing.T) {
-	s := newSession(t)
-	s.apply(`{name: nap, schedule: "@manually", overlap: allow, command: "sleep 600"}`)
+func TestCancelTakesAJobWithOneOpenExecution(t *testing.T) {
+	s := newMemorySession(t)
+	s.apply(`{name: nap, schedule: "@manually", overlap: allow, command: hang}`)
 	s.pipe("", "execution cancel nap", exitNotFound, "has no execution waiting or running")
 	first := s.id("job run nap")
 	second := s.id("job run nap")
@@ -14,8 +14,8 @@ func TestCancelTakesAJobWithOneOpenExecution_long(t *testing.T) {
 	s.do("execution cancel nap", "execution "+first+" is being cancelled")
 }
 
-func TestDoneTakesAJobWithOneUndoneExecution_long(t *testing.T) {
-	s := newSession(t)
+func TestDoneTakesAJobWithOneUndoneExecution(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(`{name: load, schedule: "@manually", params: {shop: {}}, command: "false"}`)
 	s.pipe("", "job run load -p shop=a --wait", exitFailed)
 	first := s.latest("load", "failed")

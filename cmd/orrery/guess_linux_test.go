@@ -51,8 +51,8 @@ func TestScopeNarrowsListsAndChoices_long(t *testing.T) {
 	s.do("logs --ids shop-mail", `(?m)^shop-mail 1 \| from shop-mail$`)
 }
 
-func TestCompletionKnowsParametersScopesAndStates_long(t *testing.T) {
-	s := newSession(t)
+func TestCompletionKnowsParametersScopesAndStates(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(twoTeams)
 	id := s.id("job run shop-mail")
 	for typed, want := range map[string]string{
@@ -76,8 +76,8 @@ func TestCompletionKnowsParametersScopesAndStates_long(t *testing.T) {
 	}
 }
 
-func TestATypoInANameIsSaid_long(t *testing.T) {
-	s := newSession(t)
+func TestATypoInANameIsSaid(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(
 		`[{resource: shop-db, capacity: 1}, {name: vacuum, schedule: "@daily", uses: {shop-db: 1}, command: "true"}]`,
 	)
@@ -89,8 +89,8 @@ func TestATypoInANameIsSaid_long(t *testing.T) {
 	s.pipe("another value", "secret set db-password", exitOK, `is set\n$`)
 }
 
-func TestApplyCountsWhatStaysTheSame_long(t *testing.T) {
-	s := newSession(t)
+func TestApplyCountsWhatStaysTheSame(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(twoTeams)
 	s.apply(twoTeams, `^unchanged: 3 definitions\n$`)
 	edited := strings.Replace(twoTeams, "0 5 *", "0 6 *", 1)
@@ -99,8 +99,8 @@ func TestApplyCountsWhatStaysTheSame_long(t *testing.T) {
 }
 
 // What a terminal shows of a job is what its author wrote, and means the same. A pipe gets all fields, as released.
-func TestJobGetShowsWhatWasWritten_long(t *testing.T) {
-	s := newSession(t)
+func TestJobGetShowsWhatWasWritten(t *testing.T) {
+	s := newMemorySession(t)
 	const written = "name: load\ndescription: Loads the orders\nneeds:\n- job: export\ncommand: echo loaded\noverlap: skip\n"
 	s.apply(`{name: export, schedule: "@daily", executor: shell, executor_config: {command: "true", cwd: /tmp}}`)
 	s.apply(written)
@@ -117,15 +117,15 @@ func TestJobGetShowsWhatWasWritten_long(t *testing.T) {
 	}
 }
 
-func TestSkipNamesTheRunsThatItSkips_long(t *testing.T) {
-	s := newSession(t)
+func TestSkipNamesTheRunsThatItSkips(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(`{name: leap, schedule: "0 7 29 2 *", command: "true"}`)
 	s.do("job skip leap", `^leap skips its run of \d+-02-29 07:00:00Z: run orrery resume skip-leap to undo that`)
 	s.do("job skip leap", `^leap skips its runs from \d+-02-29 07:00:00Z to \d+-02-29 07:00:00Z: `)
 }
 
-func TestResumeNamesThePauseThatStillHolds_long(t *testing.T) {
-	s := newSession(t)
+func TestResumeNamesThePauseThatStillHolds(t *testing.T) {
+	s := newMemorySession(t)
 	s.do("pause set deploy --for 1h --missed all")
 	s.do("pause set freeze --for 2h --jobs tick")
 	s.apply(`{name: tick, schedule: "* * * * * *", command: "true"}`)

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-func TestAPlanMarksHiddenChanges_long(t *testing.T) {
-	s := newSession(t)
+func TestAPlanMarksHiddenChanges(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(`{name: a, schedule: "@manually", command: date, env: {TARGET: staging, REGION: north, N: 1}}`)
 	const edited = `{name: a, schedule: "@manually", command: ls, env: {TARGET: production, REGION: north, N: 2}}`
 	shown := s.pipe(edited, "job plan -f - --diff --keys orrery", exitFailed,

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-func TestAnImportKeepsWhatItsFileCannotSay_long(t *testing.T) {
-	s := newSession(t)
+func TestAnImportKeepsWhatItsFileCannotSay(t *testing.T) {
+	s := newMemorySession(t)
 	edit := func(job, old, new string) { s.apply(strings.Replace(s.do("job export "+job), old, new, 1), "update") }
 	const added = "notify: {when: [failure]}\ndays: {except: [12-25]}\nowner: ann\nexecutor:"
 

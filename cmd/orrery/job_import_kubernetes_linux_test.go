@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-func TestThePrintedStepsSwitchFromCronJobs_long(t *testing.T) {
-	s := newSession(t)
+func TestThePrintedStepsSwitchFromCronJobs(t *testing.T) {
+	s := newMemorySession(t)
 	manifest := cronJobManifest("shop", "report", "concurrencyPolicy: Forbid")
 	jobs, stderr, _ := run(t, manifest, "job", "import", "kubernetes", "-")
 	steps := regexp.MustCompile(`(?m)^  orrery (.*?)(?: &&)?$`).FindAllStringSubmatch(stderr, -1)
@@ -28,8 +28,8 @@ func TestThePrintedStepsSwitchFromCronJobs_long(t *testing.T) {
 	s.pipe(cronJobManifest("shop", "report", ""), again, exitOK, "update +report +overlap,queue_keep ")
 }
 
-func TestAnImportedCronJobStaysWithItsNamespace_long(t *testing.T) {
-	s := newSession(t)
+func TestAnImportedCronJobStaysWithItsNamespace(t *testing.T) {
+	s := newMemorySession(t)
 	const apply = "job import kubernetes - --apply"
 	shop, bank := cronJobManifest("shop", "report", ""), cronJobManifest("bank", "report", "")
 	shop = strings.Replace(shop, "name: main,", "name: main, env: [{name: DB_PASSWORD, value: hunter2}],", 1)

@@ -10,11 +10,11 @@ import (
 )
 
 // Lifting a pause runs everything only if the user chooses so.
-func TestResumeRunsWhatTheUserChooses_long(t *testing.T) {
+func TestResumeRunsWhatTheUserChooses(t *testing.T) {
 	for name, pause := range map[string]string{"named": "deploy", "global": ""} {
 		for _, missed := range []string{"skip", "all"} {
 			t.Run(name+"/"+missed, func(t *testing.T) {
-				s := newSession(t)
+				s := newMemorySession(t)
 				if pause == "" {
 					s.do("pause")
 				} else {
@@ -47,8 +47,8 @@ func TestResumeRunsWhatTheUserChooses_long(t *testing.T) {
 	}
 }
 
-func TestSkipAndDisableUntilAreUndoneByResume_long(t *testing.T) {
-	s := newSession(t)
+func TestSkipAndDisableUntilAreUndoneByResume(t *testing.T) {
+	s := newMemorySession(t)
 	zone, date := noonZone()
 	s.apply(`{name: daily, schedule: "0 8 * * *", timezone: ` + zone + `, command: "true"}`)
 	undo := regexp.MustCompile(`orrery (resume \S+)`)

@@ -38,8 +38,8 @@ func TestAPauseWithoutAnEndCanBeAcknowledged_long(t *testing.T) {
 	s.pipe("", "status", exitFailed, "2 things need attention")
 }
 
-func TestEveryCommandCountsTheSameProblems_long(t *testing.T) {
-	s := newSession(t)
+func TestEveryCommandCountsTheSameProblems(t *testing.T) {
+	s := newMemorySession(t)
 	for _, job := range strings.Fields("a b c d e f g") { // more than have a sentence
 		s.apply(`{name: ` + job + `, schedule: "@manually", command: "false"}`)
 		s.do("job run " + job)
@@ -76,8 +76,8 @@ func TestCancelCuresAStuckRun_long(t *testing.T) {
 		"summary is stuck: its execution waits for rare, which is not going to run for ")
 }
 
-func TestADeletedSecretIsListedBeforeItsJobFails_long(t *testing.T) {
-	s := newSession(t)
+func TestADeletedSecretIsListedBeforeItsJobFails(t *testing.T) {
+	s := newMemorySession(t)
 	s.pipe("hunter2hunter2", "secret set db", 0)
 	s.apply(`{name: dump, schedule: "@manually", executor: shell, executor_config: {command: "true", env: {KEY: "secret://db"}}}`)
 	s.do("status")

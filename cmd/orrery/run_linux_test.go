@@ -93,11 +93,11 @@ func TestASuccessByHandEndsPauseAfter_long(t *testing.T) {
 	s.until("execution list flaky --cause scheduled", "succeeded")
 }
 
-func TestALockIsHeldByOneRunAtATime_long(t *testing.T) {
-	s := newSession(t)
+func TestALockIsHeldByOneRunAtATime(t *testing.T) {
+	s := newMemorySession(t)
 	s.apply(`
 - {resource: db1, capacity: 1, description: the shop's database}
-- {name: dump, schedule: "@manually", uses: {db1: 1}, command: "sleep 600"}
+- {name: dump, schedule: "@manually", uses: {db1: 1}, command: hang}
 - {name: reindex, schedule: "@manually", uses: {db1: 1}, command: "true"}`)
 	holder := s.id("job run dump")
 	s.latest("dump", "running")

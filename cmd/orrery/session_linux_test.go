@@ -14,9 +14,10 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
 )
 
-// session types commands against a real agent.
+// session types commands against a server.
 type session struct {
 	*testing.T
 	addr string
@@ -104,7 +105,14 @@ func (s session) poll(try func() error) {
 	}
 }
 
-// newSession begins a long test with a cluster of one server.
+// newMemorySession begins a test with a server in memory, whose commands behave as in [memserver.Machine].
+func newMemorySession(t *testing.T) session {
+	t.Parallel()
+	return session{t, memserver.Serve(t), t.TempDir()}
+}
+
+// newSession begins a long test with one real agent. Prefer [newMemorySession], unless the test needs what a process
+// does, or the agent's notifications, triggers, snapshots, archive or metrics.
 func newSession(t *testing.T) session {
 	longtest.Only(t)
 	t.Parallel()

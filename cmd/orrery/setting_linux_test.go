@@ -47,8 +47,8 @@ func TestWrongSettingsAreExplained(t *testing.T) {
 	}
 }
 
-func TestSettingsThatChangeAtOnceAreAllKept_long(t *testing.T) {
-	s := newSession(t)
+func TestSettingsThatChangeAtOnceAreAllKept(t *testing.T) {
+	s := newMemorySession(t)
 	defaults := s.do("setting list", `history_max_bytes +256MiB +256MiB`)
 	var admins sync.WaitGroup
 	for name, value := range otherSettings {

@@ -70,15 +70,15 @@ func TestWhatIsShownAsPausedIsPaused_long(t *testing.T) {
 	s.do(`pause set none --for 1h --jobs "" --dry-run`, "--jobs is empty")
 }
 
-func TestAnEditSaysWhatItDoesToBookings_long(t *testing.T) {
-	s := newSession(t)
-	s.apply(`{name: remind, params: {who: {default: nobody}}, command: "echo $who >> DIR/who"}`)
+func TestAnEditSaysWhatItDoesToBookings(t *testing.T) {
+	s := newMemorySession(t)
+	s.apply(`{name: remind, params: {who: {default: nobody}}, command: "true"}`)
 	s.do("job disable remind")
 	s.do("job run remind -p who=ann --key a")
 	s.do("job run remind -p who=bob --key b")
 	s.do("job run remind -p who=bob --key b --at 2100-01-01T00:00", "due at 2100-01-01")
 	s.apply(
-		`{name: remind, params: {whom: {default: nobody}}, command: "echo $whom >> DIR/who"}`,
+		`{name: remind, params: {whom: {default: nobody}}, command: "true"}`,
 		"params.who: is removed, so any of 2 bookings",
 	)
 	s.do("execution why "+s.latest("remind", "failed"), "a parameter was missing or wrong")
@@ -91,8 +91,8 @@ func TestAnEditSaysWhatItDoesToBookings_long(t *testing.T) {
 	s.do("job delete remind --yes", "deleting it cancels 1 booking")
 }
 
-func TestWhatCanNeverWorkIsSaid_long(t *testing.T) {
-	s := newSession(t)
+func TestWhatCanNeverWorkIsSaid(t *testing.T) {
+	s := newMemorySession(t)
 	const never = `
 - {resource: db, capacity: 1}
 - {name: all, schedule: "@daily", targets: all, uses: {db: 1}, command: "true"}
@@ -125,8 +125,8 @@ func TestWhatCanNeverWorkIsSaid_long(t *testing.T) {
 	s.apply(monthly, "the pause weekend will hold the run of Sat")
 }
 
-func TestRemovingAHolidayWarnsOfASecondRun_long(t *testing.T) {
-	s := newSession(t)
+func TestRemovingAHolidayWarnsOfASecondRun(t *testing.T) {
+	s := newMemorySession(t)
 	now := time.Now().UTC()
 	day := func(n int) time.Time { return now.AddDate(0, 0, n) }
 	s.apply(fmt.Sprintf(`

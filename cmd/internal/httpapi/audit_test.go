@@ -183,8 +183,8 @@ func TestWriteIsLoggedAfterDisconnect(t *testing.T) {
 func TestRepairActionsNeedNoLeader(t *testing.T) {
 	t.Parallel() // it waits for a leader
 	w := newWorld(t)
-	w.host.Post(actors.StoreName, store.LeadershipLost{Term: 1})
-	w.host.Post(actors.StoreName, store.LeaderChanged{Term: 2})
+	w.Host.Post(actors.StoreName, store.LeadershipLost{Term: 1})
+	w.Host.Post(actors.StoreName, store.LeaderChanged{Term: 2})
 	var all sync.WaitGroup
 	for request, want := range map[string]int{
 		"GET /v1/snapshot":        200,

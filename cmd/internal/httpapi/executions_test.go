@@ -466,7 +466,7 @@ func TestAStreamOfEventsContinues(t *testing.T) {
 		}
 	}
 	w.a.next(w.a.listen("/v1/events", "Last-Event-ID: 999999"), "begin", `"missed":true`) // of another cluster
-	w.seen.Emit(actors.StoreName, actors.StateHash{Restored: true})
+	w.Observer.Emit(actors.StoreName, actors.StateHash{Restored: true})
 	w.a.next(w.a.listen("/v1/events", "Last-Event-ID: "+seen[0].id), "begin", `"missed":true`)
 }
 
@@ -510,7 +510,7 @@ func TestSlowReaderGetsLostEvent(t *testing.T) {
 	w := newWorld(t)
 	events := w.a.listen("/v1/events?kind=none")
 	w.a.next(events, "begin", "")
-	w.seen.Emit(actors.StoreName, actors.StateHash{Restored: true}) // ends streams in the same way as a slow reader
+	w.Observer.Emit(actors.StoreName, actors.StateHash{Restored: true}) // ends streams in the same way as a slow reader
 	w.a.next(events, "lost", "too slow")
 }
 

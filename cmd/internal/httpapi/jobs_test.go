@@ -796,7 +796,7 @@ func TestAJobOfAnEarlierReleaseCanBeEdited(t *testing.T) {
 				ExecutorConfig: map[string]string{"command": "true"},
 			}
 			spoil(&old)
-			w.machine.Commit(&orrerypb.Command{
+			w.Machine.Commit(&orrerypb.Command{
 				AtNs: 1,
 				Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(old)}},
 			})

@@ -69,7 +69,7 @@ func TestAStoredJobKeepsItsPluginNamedKubernetes(t *testing.T) {
 		}
 		file := kubernetesJob("a", options, "")
 		w.wantStored("a", file, 6, orrery.OnLostRetry)
-		w.raise(store.Version)
+		w.Raise(store.Version)
 		w.wantStored("a", file, 6, orrery.OnLostRetry)
 
 		w.a.ask("POST", "/v1/jobs", edited(file)).want(201, "")

@@ -57,7 +57,7 @@ func (m *member) probeStore(ctx context.Context) (stop func() (longest time.Dura
 		for ctx.Err() == nil {
 			due := time.Now().Add(every)
 			time.Sleep(every)
-			_, _ = m.host.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
+			_, _ = m.Host.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}})
 			longest = max(longest, time.Since(due))
 		}
 		result <- longest

@@ -295,8 +295,8 @@ func TestWebInterfaceOutsideACluster(t *testing.T) {
 	w.a.ask("GET", "/v1/jobs", "").want(500, "turned away")
 	w.a.api.SetPages(false)
 	w.a.ask("GET", "/", "").want(500, "turned away")
-	w.host.Post(actors.StoreName, store.LeadershipLost{Term: 1})
-	w.host.Post(actors.StoreName, store.LeaderChanged{Term: 2})
+	w.Host.Post(actors.StoreName, store.LeadershipLost{Term: 1})
+	w.Host.Post(actors.StoreName, store.LeaderChanged{Term: 2})
 	if r := w.a.ask("POST", "/v1/join", "").want(200, "a is joining"); r.header.Get("Warning") != "" {
 		t.Errorf("it asked a cluster that it is not part of: %v", r.header)
 	}

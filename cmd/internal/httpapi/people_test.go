@@ -114,7 +114,7 @@ func TestStatusNamesWhatGivesStrangersARole(t *testing.T) {
 	})
 	w.a.ask("PUT", "/v1/scopes/shop", `{"scope": "shop", "run_as": ["shop"], "admin": ["boss@example.com"]}`, byAdmin).
 		want(200, "")
-	w.raise(store.Version)
+	w.Raise(store.Version)
 	w.b.api.Auth.SetProvider(sso.New(sso.Config{Issuer: "https://gitlab.com"}, networktest.NewMemory()), external, 0)
 	w.b.ask("GET", "/v1/status", "", byAdmin).
 		want(

@@ -140,7 +140,7 @@ func TestAnotherScopesFailureDoesNotStopABackfill(t *testing.T) {
 			w.shop,
 		).want(200, ""),
 	)[0].ID
-	w.machine.Finish(w.running(id).GetAttempt().GetExecution(), orrery.Result{Succeeded: true})
+	w.Machine.Finish(w.running(id).GetAttempt().GetExecution(), orrery.Result{Succeeded: true})
 	w.await("/v1/jobs/zebra-load/backfill", `"failed":1`)
 	w.a.ask("GET", "/v1/jobs/export/backfill", "", w.shop).want(200, `"cancelled":0`)
 }

@@ -154,9 +154,9 @@ func TestBinaryOutput(t *testing.T) {
 		id := w.a.run(name)
 		run := w.running(id)
 		if name == "spooled" {
-			w.say(run, string(written))
+			w.Say(run, string(written))
 		}
-		w.machine.Finish(run.GetAttempt().GetExecution(), orrery.Result{Succeeded: true, Output: written})
+		w.Machine.Finish(run.GetAttempt().GetExecution(), orrery.Result{Succeeded: true, Output: written})
 		for _, m := range []*member{w.a, w.b} {
 			path := "/v1/jobs/" + name + "/executions/" + id + "/output"
 			events, followed := m.listen(path+"?follow"), []byte(nil)

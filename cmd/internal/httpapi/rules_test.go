@@ -30,7 +30,7 @@ func upgradedThrough(t *testing.T, versions ...uint32) *world {
 	}
 	w.a.ask("PUT", "/v1/pauses/freeze", freeze).want(200, "")
 	for _, version := range versions[1:] {
-		w.raise(version)
+		w.Raise(version)
 	}
 	return w
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -18,17 +17,14 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/memserver"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -41,11 +37,8 @@ const patience = 2 * time.Minute
 // world is a cluster of one server, "a", with all its actors, and an agent, "b", that has no state and asks a. Jobs
 // behave as in [memserver.Machine].
 type world struct {
-	t       testing.TB
-	host    *host.Host
-	machine *memserver.Machine
-	out     *spool.Dir
-	seen    *observe.Observer // has the events
+	*memserver.Server
+	t testing.TB
 
 	mu      sync.Mutex
 	started []*orrerypb.RunAttempt // only those with parameters
@@ -108,34 +101,8 @@ func newWorldOf(t testing.TB, version uint32, options ...func(*httpapi.Options))
 func newWorldOn(t testing.TB, state *store.State, version uint32, options ...func(*httpapi.Options)) *world {
 	// The end of a date, and the due times of the tests' usual schedules.
 	longtest.Avoid(t, "0,30 * * * *", 10*time.Second)
-	w := &world{t: t, seen: observe.New(slog.New(slog.DiscardHandler))}
-	w.seen.Serve(observe.Server{
-		StartIndex: func() (uint64, bool) { return 0, true },
-		Jobs:       func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false },
-	})
-	var err error
-	w.out, err = spool.Create(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.host = host.New(host.Config{
-		Self: "a", Incarnation: 1, Send: func(actors.Address, proto.Message) {},
-		Emit: w.seen.Emit, Failed: func(err error) { t.Error(err) },
-	})
-	w.machine = memserver.New(memserver.Host{Post: w.host.Post, Now: time.Now, Started: w.start}, state.Index())
-	w.machine.Output = []byte("brief")
-	ports, _ := w.machine.Boot(state, actors.ExecutorBoot{
-		ApplyVersion: version,
-		Slots:        100,
-		Executors:    []string{"http", "shell"},
-	})
-	err = w.host.Start(ports)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { w.host.Stop(); state.Close() })
-	w.machine.Elect()
-	w.raise(version)
+	w := &world{t: t}
+	w.Server = memserver.Start(t, state, version, w.start)
 	w.a, w.b = w.member("a", true, options), w.member("b", false, options)
 	return w
 }
@@ -160,15 +127,12 @@ func (w *world) member(name string, server bool, options []func(*httpapi.Options
 	return m
 }
 
-// start notes a process, and writes the output of say and hang to the spool.
+// start notes a process that has parameters.
 func (w *world) start(run *orrerypb.RunAttempt) {
 	if run.GetParams() != nil {
 		w.mu.Lock()
 		w.started = append(w.started, run)
 		w.mu.Unlock()
-	}
-	if verb, text, _ := strings.Cut(run.GetExecutorConfig()["command"], " "); verb == "say" || verb == "hang" {
-		w.say(run, text)
 	}
 }
 
@@ -176,7 +140,7 @@ func (w *world) start(run *orrerypb.RunAttempt) {
 func (w *world) running(id string) (run *orrerypb.RunAttempt) {
 	w.t.Helper()
 	eventually(w.t, "execution "+id+" runs", func() bool {
-		all := w.machine.Running()
+		all := w.Machine.Running()
 		i := slices.IndexFunc(all, func(r *orrerypb.RunAttempt) bool {
 			return api.FormatID(r.GetAttempt().GetExecution()) == id
 		})
@@ -186,18 +150,6 @@ func (w *world) running(id string) (run *orrerypb.RunAttempt) {
 		return run != nil
 	})
 	return run
-}
-
-func (w *world) raise(version uint32) { w.machine.RaiseVersion(version, time.Unix(0, 1)) }
-
-func (w *world) say(run *orrerypb.RunAttempt, text string) {
-	a := run.GetAttempt()
-	out := w.out.Writer(orrery.AttemptID{
-		Execution: orrery.ExecutionID(a.GetExecution()),
-		Slot:      int(a.GetSlot()),
-		N:         int(a.GetN()),
-	})
-	out.Write(spool.Stdout, []byte(text))
 }
 
 // The backend.
@@ -233,7 +185,7 @@ func (m *member) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respon
 		m.before = nil
 		before()
 	}
-	response, err := m.host.AskInOrder(ctx, r, func() { gateway.Sent(ctx) })
+	response, err := m.Host.AskInOrder(ctx, r, func() { gateway.Sent(ctx) })
 	if status := r.GetStatus(); status != nil && m.behind && !status.GetConsistent() && err == nil {
 		response.Revision = 0 // no calendar yet
 	}
@@ -289,7 +241,7 @@ func (m *member) Ready() error   { return m.ready }
 func (m *member) Standing() gateway.Standing {
 	s := gateway.Standing{Leader: m.Leader(), CaughtUp: true, ClockAhead: m.clock}
 	if m.server {
-		s.Reports = m.seen.Reports()
+		s.Reports = m.Observer.Reports()
 	}
 	return s
 }
@@ -297,13 +249,13 @@ func (m *member) Spool() output.Spool {
 	if !m.server {
 		return spool.Open(m.t.TempDir(), func(orrery.AttemptID) bool { return false })
 	}
-	return m.out.Reader()
+	return m.Output.Reader()
 }
 func (m *member) Events(index uint64, nth uint32) (<-chan *orrerypb.Event, bool, func()) {
 	if !m.server {
 		return nil, true, func() {}
 	}
-	l, all := m.seen.Stream.Listen(index, nth)
+	l, all := m.Observer.Stream.Listen(index, nth)
 	return l.C, all, l.Close
 }
 func (m *member) RoundTripper(name string) http.RoundTripper {

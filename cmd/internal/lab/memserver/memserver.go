@@ -1,6 +1,8 @@
-// Package memserver is the machine of one server in memory, for tests of the API. Its log commits each proposal at
-// once, its disk and its notifications never fail, and its processes do what their commands say. The test brings the
-// host that runs the actors, and with it the clock.
+// Package memserver is one server in memory, for tests of the API and the command line. Its log commits each proposal
+// at once, its disk and its notifications never fail, and its processes do what their commands say.
+//
+// [Serve] is enough for a client of the API. [Start] runs only the actors, for a test with its own API. With [New], the
+// test also brings the host that runs the actors, and with it the clock.
 package memserver
 
 import (

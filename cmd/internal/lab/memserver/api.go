@@ -1,0 +1,72 @@
+package memserver
+
+import (
+	"bytes"
+	"context"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/output"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Serve starts an empty cluster of one [Server], and returns the URL of its API, which needs no token and ends with the
+// test. The cluster has no raft, gossip or archive: to drain a member or to save a snapshot, start a real agent.
+func Serve(t testing.TB) (url string) {
+	t.Helper()
+	state, err := store.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	member := backend{server: Start(t, state, store.Version, nil)}
+	web := httptest.NewUnstartedServer(nil)
+	web.Config = httpapi.Server(httpapi.New(member, httpapi.Options{Vault: vault.New(bytes.Repeat([]byte{7}, 32))}))
+	web.Start()
+	t.Cleanup(func() {
+		web.CloseClientConnections()
+		web.Close()
+	})
+	return web.URL
+}
+
+// backend is a [Server] as its API sees it.
+type backend struct {
+	httpapi.Backend // nil, so a request that needs another method fails
+	server          *Server
+}
+
+func (backend) Self() gateway.Self      { return gateway.Self{Name: Name, Server: true} }
+func (backend) Leader() string          { return Name }
+func (backend) Ready() error            { return nil }
+func (backend) Leaves(string) bool      { return false }
+func (backend) Lags() map[string]uint64 { return nil }
+func (b backend) Spool() output.Spool   { return b.server.Output.Reader() }
+
+func (backend) Peers() ([]api.Peer, error) {
+	return []api.Peer{{Node: Name, ID: Name, Leader: true, Voter: true}}, nil
+}
+
+func (backend) Members() []api.Member {
+	m := api.Member{Name: Name, ID: Name, Server: true, Slots: slots, Executors: executors}
+	m.SetStatus(actors.MemberAlive)
+	return []api.Member{m}
+}
+
+func (b backend) Standing() gateway.Standing {
+	return gateway.Standing{Leader: Name, CaughtUp: true, Reports: b.server.Observer.Reports()}
+}
+
+func (b backend) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	return b.server.Host.AskInOrder(ctx, r, func() { gateway.Sent(ctx) })
+}
+
+func (b backend) Events(index uint64, nth uint32) (events <-chan *orrerypb.Event, all bool, stop func()) {
+	listener, all := b.server.Observer.Stream.Listen(index, nth)
+	return listener.C, all, listener.Close
+}

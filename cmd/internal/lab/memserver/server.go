@@ -1,0 +1,89 @@
+package memserver
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// slots is more than any test runs at once.
+const slots = 100
+
+// executors are those that a [Server] offers.
+var executors = []string{"http", "shell"}
+
+// Server is a [Machine] whose actors run on the agent's host, and so on the real clock. It is the leader from the start.
+type Server struct {
+	Host     *host.Host
+	Machine  *Machine
+	Output   *spool.Dir        // has the text of the commands say and hang
+	Observer *observe.Observer // receives the actors' events
+}
+
+// Start starts a server that raises the state to version, and no further. The server stops and closes the state when
+// the test ends. started is called for each process before it does anything, and may be nil.
+func Start(t testing.TB, state *store.State, version uint32, started func(*orrerypb.RunAttempt)) *Server {
+	t.Helper()
+	output, err := spool.Create(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &Server{Output: output, Observer: observe.New(slog.New(slog.DiscardHandler))}
+	s.Observer.Serve(observe.Server{
+		StartIndex: func() (uint64, bool) { return 0, true },
+		Jobs:       func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false },
+	})
+	s.Host = host.New(host.Config{
+		Self:        Name,
+		Incarnation: 1,
+		Send:        func(actors.Address, proto.Message) {},
+		Emit:        s.Observer.Emit,
+		Failed:      func(err error) { t.Error(err) },
+	})
+	start := func(run *orrerypb.RunAttempt) {
+		if started != nil {
+			started(run)
+		}
+		if verb, text, _ := strings.Cut(run.GetExecutorConfig()["command"], " "); verb == "say" || verb == "hang" {
+			s.Say(run, text)
+		}
+	}
+	s.Machine = New(Host{Post: s.Host.Post, Now: time.Now, Started: start}, state.Index())
+	s.Machine.Output = []byte("brief")
+	ports, _ := s.Machine.Boot(state, actors.ExecutorBoot{ApplyVersion: version, Slots: slots, Executors: executors})
+	if err := s.Host.Start(ports); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		s.Host.Stop()
+		state.Close()
+	})
+	s.Machine.Elect()
+	s.Raise(version)
+	return s
+}
+
+// Raise raises the version of the state at once, without advancing the state's time.
+func (s *Server) Raise(version uint32) { s.Machine.RaiseVersion(version, time.Unix(0, 1)) }
+
+// Say writes text to the stdout of an attempt.
+func (s *Server) Say(run *orrerypb.RunAttempt, text string) {
+	a := run.GetAttempt()
+	out := s.Output.Writer(orrery.AttemptID{
+		Execution: orrery.ExecutionID(a.GetExecution()),
+		Slot:      int(a.GetSlot()),
+		N:         int(a.GetN()),
+	})
+	out.Write(spool.Stdout, []byte(text))
+}
