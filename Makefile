@@ -7,42 +7,57 @@ BUSYBOX ?= $(shell command -v busybox)
 
 # $(call packages_with,REGEXP) lists the packages that have a test file with a matching line.
 packages_with = $(sort $(dir $(shell grep -rlE --include='*_test.go' --exclude-dir=out --exclude-dir=testdata '$(1)' .)))
-# $(call named,SUFFIX,OTHER) selects the tests with a suffix, or those that match RUN unless their suffix matches OTHER.
-named = -run '$(or $(value RUN),$(1)$$)' -skip '$(2)$$'
+# $(call packages_of,SUFFIX) lists the packages that have a test with that suffix.
+packages_of = $(call packages_with,^func Test.*$(1)\b)
+# $(call named,SUFFIX) selects the tests with that suffix, or those that match RUN unless another target runs them.
+suffixes = _heavy _long _alone _soak _kubernetes
+named = -run '$(or $(value RUN),$(1)$$)' -skip '($(subst $() ,|,$(filter-out $(1),$(suffixes))))$$'
 
 .PHONY: help
 help: ## list the targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 16
 
 .PHONY: ci
-ci: ## run all checks, as CI does; .ci/run help lists its stages
+ci: ## run the checks for every change; .ci/run help lists its stages, and those for a release
 	.ci/run
 
 .PHONY: test
 test: ## run go test ./... in every module
 	$(foreach module,. $(wildcard cmd/orrery-executor-*),$(GOTEST) -C $(module) -count=1 ./... &&) true
 
-long_packages = $(call packages_with,^func Test.*_long\b)
+.PHONY: test-golden
+test-golden: ## run the tests named *_golden, which compare the code with expected outputs, pages and lists
+	$(GOTEST) -count=1 $(call named,_golden) $(call packages_of,_golden)
+
+.PHONY: test-heavy
+test-heavy: ## run the tests named *_heavy, which only compute, for seconds each
+	$(GOTEST) -count=1 -timeout 1h $(call named,_heavy) $(call packages_of,_heavy)
+
+long_packages = $(call packages_of,_long)
 sandbox_packages = $(filter ./cmd/internal/lab/sandbox/%,$(long_packages))
 
 .PHONY: test-long
 test-long: ## run the tests named *_long side by side: real clusters, browsers and brokers; RUN=regexp selects some
-	LONG=1 $(GOTEST) -count=1 -timeout 20m $(call named,_long,_(alone|kubernetes)) $(filter-out $(sandbox_packages),$(long_packages))
+	LONG=1 $(GOTEST) -count=1 -timeout 20m $(call named,_long) $(filter-out $(sandbox_packages),$(long_packages))
 
 .PHONY: test-alone
 test-alone: ## run the tests named *_alone, which measure time or need idle processors, one package at a time
-	LONG=1 $(GOTEST) -count=1 -p 1 $(call named,_alone,_(long|kubernetes)) $(call packages_with,^func Test.*_alone\b)
+	LONG=1 $(GOTEST) -count=1 -p 1 $(call named,_alone) $(call packages_of,_alone)
+
+.PHONY: test-soak
+test-soak: ## run the tests named *_soak: long searches and large loads
+	LONG=1 $(GOTEST) -count=1 -timeout 20m $(call named,_soak) $(call packages_of,_soak)
 
 .PHONY: test-sandbox
 test-sandbox: ## run the sandbox's tests named *_long, which only compute
-	LONG=1 $(GOTEST) -count=1 -timeout 1h $(call named,_long,_(alone|kubernetes)) $(sandbox_packages)
+	LONG=1 $(GOTEST) -count=1 -timeout 1h $(call named,_long) $(sandbox_packages)
 
 KUBE_APISERVER ?= $(CURDIR)/out/kube-apiserver
 apiserver_module = cmd/internal/lab/kubetest/testdata/apiserver
 
 .PHONY: test-kubernetes
 test-kubernetes: kube-apiserver ## run the tests named *_kubernetes against Kubernetes' API server; needs etcd
-	LONG=1 KUBE_APISERVER=$(KUBE_APISERVER) $(GOTEST) -count=1 -timeout 20m $(call named,_kubernetes,_(long|alone)) $(call packages_with,^func Test.*_kubernetes\b)
+	LONG=1 KUBE_APISERVER=$(KUBE_APISERVER) $(GOTEST) -count=1 -timeout 20m $(call named,_kubernetes) $(call packages_of,_kubernetes)
 
 .PHONY: kubelab
 kubelab: kube-apiserver ## keep the Kubernetes of those tests running, to try things by hand
@@ -57,7 +72,7 @@ $(CURDIR)/out/kube-apiserver: $(wildcard $(apiserver_module)/*)
 
 .PHONY: test-seeds
 test-seeds: ## run the random tests with a new seed, or with SEED=N
-	RAPID_SEED=$(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom))) go test -count=1 $(call packages_with,internal/fixedseed"$$)
+	RAPID_SEED=$(or $(SEED),$(strip $(shell od -An -N4 -tu4 /dev/urandom))) go test -count=1 -run . $(call packages_with,internal/fixedseed"$$)
 
 .PHONY: sandbox
 sandbox: ## build the agent for the sandbox and print its path; otherwise the first run builds it
@@ -80,8 +95,8 @@ format-scripts:
 
 .PHONY: golden
 golden: ## regenerate all golden files; review the diff
-	go test ./cmd/internal/api -run TestClientTypes -update
-	go test $(call packages_with,flag.Bool."update") -update
+	go test ./cmd/internal/api -run TestClientTypes_golden -update
+	go test $(call packages_with,flag.Bool."update") -run '_golden$$' -update
 
 .PHONY: zoneinfo
 zoneinfo: ## update zoneinfo.zip from Debian's tzdata; the tests show which due times change
@@ -201,23 +216,27 @@ compose-test: image ## test the cluster of docker-compose.yml: replication, plac
 
 # The releases since 1.0.0, whose behaviour is promised.
 RELEASES = f67f7f8 d8f73a82
-FORMER ?= 1879a41 48d6b2b $(RELEASES)
+ALL_RELEASES = 1879a41 48d6b2b $(RELEASES)
+LAST_RELEASE = $(lastword $(RELEASES))
+OLDER_RELEASES = $(filter-out $(LAST_RELEASE),$(ALL_RELEASES))
+FORMER ?= $(ALL_RELEASES)
 compat_package = ./cmd/internal/lab/compat/
 # The release with version 6 of the log. Tests named *OfVersion6* start from it, and *ThatVersion6* upgrade through it.
 SIXTH = f67f7f8
 BEFORE_SIXTH = 1879a41 48d6b2b
 skipped_from = $(if $(filter $(SIXTH),$1),ThatVersion6,$(if $(filter $(BEFORE_SIXTH),$1),OfVersion6,OfVersion6|ThatVersion6))
 .PHONY: former-releases
-former-releases: $(FORMER:%=out/orrery-%) out/orrery-$(SIXTH)
+former-releases: $(FORMER:%=out/orrery-%) $(if $(filter $(BEFORE_SIXTH),$(FORMER)),out/orrery-$(SIXTH))
 
 .PHONY: upgrade-test
 upgrade-test: former-releases ## run the tests named *_upgrade from each release, or from FORMER=COMMIT: a rolling upgrade, and the replay of its logs
 	$(foreach former,$(FORMER),LIVE_FORMER=$(CURDIR)/out/orrery-$(former) LIVE_SIXTH=$(CURDIR)/out/orrery-$(SIXTH) \
-		$(GOTEST) -count=1 -p 3 -run '_upgrade$$' -skip '$(call skipped_from,$(former))' $(filter-out $(compat_package),$(call packages_with,^func Test.*_upgrade\b)) &&) true
+		$(GOTEST) -count=1 -p 3 -run '_upgrade$$' -skip '$(call skipped_from,$(former))' $(filter-out $(compat_package),$(call packages_of,_upgrade)) &&) true
 
 .PHONY: compat-test
-compat-test: $(RELEASES:%=out/orrery-%) ## compare today's answers and due times with those of each release since 1.0.0, or of RELEASES=COMMIT
-	$(foreach release,$(RELEASES),LIVE_FORMER=$(CURDIR)/out/orrery-$(release) $(GOTEST) -count=1 -run '_upgrade$$' $(compat_package) &&) true
+compared = $(filter-out $(BEFORE_SIXTH),$(FORMER))
+compat-test: $(compared:%=out/orrery-%) ## compare today's answers and due times with those of each release since 1.0.0, or of FORMER=COMMIT
+	$(foreach release,$(compared),LIVE_FORMER=$(CURDIR)/out/orrery-$(release) $(GOTEST) -count=1 -run '_upgrade$$' $(compat_package) &&) true
 
 # Both lanes of .ci/run may build one at the same time, so it appears whole or not at all.
 out/orrery-%:

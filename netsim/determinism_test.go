@@ -76,9 +76,9 @@ func TestSameSeedSameStorm(t *testing.T) {
 	}
 }
 
-// TestStormIsStable compares a short storm with a golden file. It must be the same on any machine, with any Go
+// TestStormIsStable_golden compares a short storm with a golden file. It must be the same on any machine, with any Go
 // release, with or without the race detector, or repro files would be useless.
-func TestStormIsStable(t *testing.T) {
+func TestStormIsStable_golden(t *testing.T) {
 	const path = "testdata/storm.txt"
 	got := strings.Join(storm(t, 1, 120, func(*Net) {}), "\n") + "\n"
 	if *update {

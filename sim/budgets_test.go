@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -97,11 +98,9 @@ func budgets(t *testing.T) (rows []budgetRow) {
 	return rows
 }
 
-// TestBudgetsHold runs the first seed of each budget. `make sim-budgets` runs all.
-func TestBudgetsHold(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+// TestBudgetsHold_heavy runs the first seed of each budget. `make sim-budgets` runs all.
+func TestBudgetsHold_heavy(t *testing.T) {
+	heavytest.Only(t)
 	for _, b := range budgets(t) {
 		t.Run(b.name, func(t *testing.T) {
 			s := load(t, b.text())
@@ -154,8 +153,8 @@ func TestBudgetsCanFail(t *testing.T) {
 	}
 }
 
-// TestFilesOfBudgets compares the scenarios of the folder with its table; -update rewrites them.
-func TestFilesOfBudgets(t *testing.T) {
+// TestFilesOfBudgets_golden compares the scenarios of the folder with its table; -update rewrites them.
+func TestFilesOfBudgets_golden(t *testing.T) {
 	rows := budgets(t)
 	for _, b := range rows {
 		followTable(t, budgetFolder+b.name+".scenario", b.text())
@@ -180,7 +179,7 @@ func followTable(t *testing.T, path, want string) {
 	}
 }
 
-func TestEveryFaultHasABudget(t *testing.T) {
+func TestEveryFaultHasABudget_golden(t *testing.T) {
 	covered := map[scenario.Verb]bool{
 		scenario.DiskRot:  true, // harms only an agent that starts, so it takes a second fault
 		scenario.Namesake: true, // the model's needs a worker that has failed before
@@ -197,9 +196,9 @@ func TestEveryFaultHasABudget(t *testing.T) {
 	}
 }
 
-// TestDocOfBudgets compares the tables of docs/faults.md with the budgets; -update rewrites them. The table of a role
+// TestDocOfBudgets_golden compares the tables of docs/faults.md with the budgets; -update rewrites them. The table of a role
 // follows its marker, and has the scenarios whose names begin with that role.
-func TestDocOfBudgets(t *testing.T) {
+func TestDocOfBudgets_golden(t *testing.T) {
 	const path = "../docs/faults.md"
 	text, err := os.ReadFile(path)
 	if err != nil {

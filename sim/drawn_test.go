@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/search"
 )
@@ -20,12 +21,10 @@ var notDrawn = map[string]string{
 	"command-hold-for-test": "orrery job test sends it, whose process runs outside the cluster's attempts",
 }
 
-// TestTheGeneratorDrawsEveryCommandAndKey runs generated scenarios until their logs have had every command, every key
+// TestTheGeneratorDrawsEveryCommandAndKey_heavy runs generated scenarios until their logs have had every command, every key
 // of a job and every setting of the cluster. A new one needs a topic in sim/search.
-func TestTheGeneratorDrawsEveryCommandAndKey(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes hundreds of runs")
-	}
+func TestTheGeneratorDrawsEveryCommandAndKey_heavy(t *testing.T) {
+	heavytest.Only(t)
 	t.Parallel()
 	missing := commandsAndKeys()
 	for name := range notDrawn {

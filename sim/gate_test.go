@@ -146,7 +146,7 @@ func observe(r *Result, isEdit bool, slot uint32) (seen gate.Effect) {
 	return seen
 }
 
-func TestEachCellOfTheGate(t *testing.T) {
+func TestEachCellOfTheGate_golden(t *testing.T) {
 	var tables []string
 	for i, columns := range [][]obstacle{conditions, edits} {
 		rows := []string{"| source |", "|---|"}

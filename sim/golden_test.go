@@ -12,9 +12,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the expected outputs under testdata")
 
-// TestFaults runs the scenarios in testdata/faults.txt and compares the injected faults, the starts and stops
+// TestFaults_golden runs the scenarios in testdata/faults.txt and compares the injected faults, the starts and stops
 // of members, and the answers to the user.
-func TestFaults(t *testing.T) {
+func TestFaults_golden(t *testing.T) {
 	path := filepath.Join("testdata", "faults.txt")
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -119,9 +120,10 @@ var storedKeys = map[string]string{
 	"job-processors":      "actors: TestRunAttemptSetsEveryField; executor: TestLogProcessor, TestFilesProcessor",
 }
 
-// TestAnIgnoredKeyIsNoticed ignores each key of a job and each setting of the cluster singly, and expects a broken
+// TestAnIgnoredKeyIsNoticed_heavy ignores each key of a job and each setting of the cluster singly, and expects a broken
 // promise. A new key needs a row in keyScenarios or storedKeys.
-func TestAnIgnoredKeyIsNoticed(t *testing.T) {
+func TestAnIgnoredKeyIsNoticed_heavy(t *testing.T) {
+	heavytest.Only(t)
 	seen := map[string]bool{}
 	for _, k := range ignoredKnobs {
 		if seen[k.Name] {
@@ -132,9 +134,6 @@ func TestAnIgnoredKeyIsNoticed(t *testing.T) {
 		text, stored := keyScenarios[name], storedKeys[name] != ""
 		if stored == (text != "") {
 			t.Errorf("%s must be in exactly one of keyScenarios and storedKeys", name)
-			continue
-		}
-		if testing.Short() {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

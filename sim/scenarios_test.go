@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -56,13 +57,11 @@ func run(t testing.TB, s *scenario.Scenario, seed uint64, opts Options) *Result 
 	return r
 }
 
-// TestScenarios runs the smoke set and the scenarios without a set under their first seed, and expects all
+// TestScenarios_heavy runs the smoke set and the scenarios without a set under their first seed, and expects all
 // promises to hold. `.ci/run sim` runs more seeds, the faults set, bugs/ and must-fail/, and compares traces;
 // so should you after changing a promise.
-func TestScenarios(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+func TestScenarios_heavy(t *testing.T) {
+	heavytest.Only(t)
 	for name, s := range scenarios(t) {
 		if strings.Contains(name, "/") || (len(s.Sets) > 0 && !slices.Contains(s.Sets, "smoke")) {
 			continue

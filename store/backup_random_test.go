@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -18,7 +19,8 @@ import (
 
 // The operator retries and releases whatever the cluster allows. Each end has a witness, so nothing may succeed twice,
 // and no chain may be left half done.
-func TestNothingSucceedsTwiceThroughRetriesAndRestores(t *testing.T) {
+func TestNothingSucceedsTwiceThroughRetriesAndRestores_heavy(t *testing.T) {
+	heavytest.Only(t)
 	for seed := range uint64(400) {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { newShop(t, seed).play(100) }) {
 			return
@@ -27,7 +29,8 @@ func TestNothingSucceedsTwiceThroughRetriesAndRestores(t *testing.T) {
 }
 
 // A step of the time moves the creation of open runs, so the backup and its witnesses disagree about it.
-func TestNothingSucceedsTwiceThroughRestoresAndStepsOfTheTime(t *testing.T) {
+func TestNothingSucceedsTwiceThroughRestoresAndStepsOfTheTime_heavy(t *testing.T) {
+	heavytest.Only(t)
 	for seed := range uint64(200) {
 		play := func(t *testing.T) {
 			s := newShop(t, seed)

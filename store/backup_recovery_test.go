@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 )
 
-func TestNothingSucceedsTwiceThroughRecoveries(t *testing.T) {
+func TestNothingSucceedsTwiceThroughRecoveries_heavy(t *testing.T) {
+	heavytest.Only(t)
 	for seed := range uint64(200) {
 		play := func(t *testing.T) {
 			s := newShop(t, seed)

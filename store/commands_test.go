@@ -20,7 +20,7 @@ var exemptions = map[apply.Exemption]string{
 }
 
 // Every command of the protocol has a row. What the rows say is kept as text, so that a change is reviewed.
-func TestEveryCommandIsDeclared(t *testing.T) {
+func TestEveryCommandIsDeclared_golden(t *testing.T) {
 	var text strings.Builder
 	fields := (*orrerypb.Command)(nil).ProtoReflect().Descriptor().Oneofs().ByName("body").Fields()
 	for i := range fields.Len() {

@@ -10,10 +10,10 @@ import (
 
 var update = flag.Bool("update", false, "write what the scripts in testdata print into them")
 
-// TestScripts runs the specification of the state machine: testdata/*.txt. A script is
+// TestScripts_golden runs the specification of the state machine: testdata/*.txt. A script is
 // made of blocks: comment lines, commands, a line of dashes, and what they print. All
 // invariants are checked after each block.
-func TestScripts(t *testing.T) {
+func TestScripts_golden(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no scripts: %v", err)

@@ -8,12 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
 // Items fail, an operator retries and cancels runs and single items, and the cluster is restored. In the end each job
 // must have done each item once, with that item's result.
-func TestEachItemPassesAPipelineOnce(t *testing.T) {
+func TestEachItemPassesAPipelineOnce_heavy(t *testing.T) {
+	heavytest.Only(t)
 	for seed := range uint64(300) {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { playPipeline(t, seed) }) {
 			return

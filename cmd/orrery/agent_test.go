@@ -18,6 +18,7 @@ func TestAgentUnsetsSecretVariables(t *testing.T) {
 	for _, name := range []string{"ORRERY_ENCRYPT", "ORRERY_API_TOKEN", "ORRERY_TOKEN"} {
 		t.Setenv(name, "x")
 	}
+	t.Setenv("GOGC", "400") // otherwise the agent paces the garbage collector, and slows all later tests
 	_, stderr, code := run(t, "", "agent", "--config", "/dev/null")
 	if code != exitUsage || !strings.Contains(stderr, "(ORRERY_ENCRYPT)") {
 		t.Errorf("%d: %s", code, stderr)

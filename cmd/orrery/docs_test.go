@@ -17,7 +17,7 @@ import (
 )
 
 // Every orrery command in the docs must exist, with its flags, and be spelled as in the help.
-func TestDocumentedCommandsExist(t *testing.T) {
+func TestDocumentedCommandsExist_golden(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*.md")
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func TestReferenceHasDefaults(t *testing.T) {
 	}
 }
 
-func TestReleasedCommandsExist(t *testing.T) { released.Commands(t, rootCommand()) }
+func TestReleasedCommandsExist_golden(t *testing.T) { released.Commands(t, rootCommand()) }
 
 // validExamples returns the definitions in these pages of the docs, which must be valid together.
 func validExamples(t *testing.T, names ...string) (all string) {

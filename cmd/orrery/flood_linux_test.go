@@ -38,7 +38,7 @@ func (s session) flood(path string, n int, body func(i int) string) {
 	}
 }
 
-func TestATeamCannotFillTheTableOfTokens_long(t *testing.T) {
+func TestATeamCannotFillTheTableOfTokens_soak(t *testing.T) {
 	admin := newGuarded(t)
 	admin.apply("[{scope: shop, run_as: any}, {scope: data, run_as: any}]")
 	admin.flood("/v1/tokens", orrery.MaxTokens*9/10, func(i int) string {
@@ -59,7 +59,7 @@ func TestATeamCannotFillTheTableOfTokens_long(t *testing.T) {
 	admin.team("data", "read").do("job list")
 }
 
-func TestATeamCannotEraseTheAuditLogOfAnother_long(t *testing.T) {
+func TestATeamCannotEraseTheAuditLogOfAnother_soak(t *testing.T) {
 	admin := newGuarded(t)
 	admin.apply("[{scope: shop, run_as: any}, {scope: data, run_as: any}]")
 	shop, data := admin.team("shop", "write"), admin.team("data", "write")

@@ -53,10 +53,10 @@ func run(t *testing.T, stdin string, args ...string) (stdout, stderr string, cod
 	return out.String(), errs.String(), code
 }
 
-// TestCommands runs the command lines in testdata/*.txt ("$ ") against a fake agent with three jobs. Each is
+// TestCommands_golden runs the command lines in testdata/*.txt ("$ ") against a fake agent with three jobs. Each is
 // followed by its stdout, its stderr ("! "), its exit code unless 0, and its requests: "> ", or "? " if the command
 // ignores a failure of that request.
-func TestCommands(t *testing.T) {
+func TestCommands_golden(t *testing.T) {
 	agent := newFakeAgent(t)
 	t.Setenv("ORRERY_ADDR", agent.server.URL)
 	t.Setenv("ORRERY_TOKEN", "")
@@ -647,7 +647,7 @@ func TestCompletionKnowsJobs(t *testing.T) {
 	}
 }
 
-func TestEveryCommandIsDocumented(t *testing.T) {
+func TestEveryCommandIsDocumented_golden(t *testing.T) {
 	stdout, _, code := run(t, "", "doc")
 	if code != 0 {
 		t.Fatalf("exit code %d", code)

@@ -11,6 +11,7 @@ import (
 
 // Lifting a pause runs everything only if the user chooses so.
 func TestResumeRunsWhatTheUserChooses(t *testing.T) {
+	t.Parallel()
 	for name, pause := range map[string]string{"named": "deploy", "global": ""} {
 		for _, missed := range []string{"skip", "all"} {
 			t.Run(name+"/"+missed, func(t *testing.T) {

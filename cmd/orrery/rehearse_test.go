@@ -53,7 +53,7 @@ func TestRehearseWithCalendarsAndPauses(t *testing.T) {
 }
 
 // The example in docs/rehearsal.md must match the command's output.
-func TestDocumentedRehearsal(t *testing.T) {
+func TestDocumentedRehearsal_golden(t *testing.T) {
 	t.Chdir("../..")
 	const page = "docs/rehearsal.md"
 	text, err := os.ReadFile(page)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 )
 
 // situations has, for each file in testdata/situations, the circumstances of its year and what its author asked for.
@@ -285,7 +287,8 @@ var situations = map[string]situation{
 }
 
 // What users of other schedulers have asked for, written as definitions, does what they asked for a whole year.
-func TestSituations(t *testing.T) {
+func TestSituations_heavy(t *testing.T) {
+	heavytest.Only(t)
 	files, _ := filepath.Glob("testdata/situations/*.yml")
 	if len(files) != len(situations) {
 		t.Errorf("%d files for %d situations", len(files), len(situations))

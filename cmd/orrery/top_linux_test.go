@@ -67,6 +67,7 @@ func TestTopRestoresTheTerminal(t *testing.T) {
 
 // A member that hangs causes no error for a long time.
 func TestTopSaysSinceWhenItKnowsNothing(t *testing.T) {
+	t.Parallel()
 	var hangs sync.RWMutex
 	agent := newFakeAgent(t).server.Config.Handler
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

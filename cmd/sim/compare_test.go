@@ -262,7 +262,7 @@ func TestMemberRequestsAreNotCounted(t *testing.T) {
 	}
 }
 
-func TestComparisonAsATable(t *testing.T) {
+func TestComparisonAsATable_golden(t *testing.T) {
 	var out bytes.Buffer
 	sides().text(&out)
 	file := "testdata/compare.txt"

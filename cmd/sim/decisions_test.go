@@ -37,7 +37,7 @@ func TestDecisionsListsWhatNoRunTook(t *testing.T) {
 	})
 }
 
-func TestDecisionsAddUpOverSearches_long(t *testing.T) {
+func TestDecisionsAddUpOverSearches_soak(t *testing.T) {
 	longtest.Only(t)
 	file := filepath.Join(t.TempDir(), "decisions.json")
 	pingsAfter := func(lines string) string {
@@ -55,7 +55,7 @@ func TestDecisionsAddUpOverSearches_long(t *testing.T) {
 	}
 }
 
-func TestASearchByDecisionsIsTheSameWithAnyJobs_long(t *testing.T) {
+func TestASearchByDecisionsIsTheSameWithAnyJobs_soak(t *testing.T) {
 	longtest.Only(t)
 	search := func(jobs string) []reach.Count {
 		file := filepath.Join(t.TempDir(), "decisions.json")

@@ -351,7 +351,7 @@ func stable(text string) string {
 	return counts.ReplaceAllString(text, "   · …")
 }
 
-func TestTextOutput(t *testing.T) {
+func TestTextOutput_golden(t *testing.T) {
 	file := "testdata/tiny.txt"
 	got := stable(call(t, "", "run", tiny).out)
 	if *update {
@@ -575,4 +575,4 @@ func TestDiffComparesTwoBuilds(t *testing.T) {
 
 func TestExamplesWorkInZsh(t *testing.T) { usagetest.Examples(t, rootCommand()) }
 
-func TestReleasedCommandsExist(t *testing.T) { released.Commands(t, rootCommand()) }
+func TestReleasedCommandsExist_golden(t *testing.T) { released.Commands(t, rootCommand()) }

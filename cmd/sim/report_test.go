@@ -86,7 +86,8 @@ func TestReportPage_long(t *testing.T) {
 }
 
 // The test browser must notice console errors and requests to other hosts.
-func TestPageErrorsAreDetected(t *testing.T) {
+func TestPageErrorsAreDetected_long(t *testing.T) {
+	longtest.Only(t)
 	page := `<!DOCTYPE html><script>document.documentElement.dataset.ready = "yes"; window.report = { times: { frames: 1 } }; console.error("oh")</script><img src="http://127.0.0.1:9/x.png">`
 	b := openTab(t, browsertest.Start(t), []byte(page), false)
 	b.Settle()

@@ -158,7 +158,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// TestValidateText runs testdata/validate: blocks of lines "field value", ----, the error
+// TestValidateText_golden runs testdata/validate: blocks of lines "field value", ----, the error
 // or ok. The lines are written into a valid job, or with cluster. into the settings.
 //
 //	retry.backoff.max 5s      by path
@@ -168,7 +168,7 @@ func must[T any](value T, err error) T {
 //	description "a\xff"       as in Go
 //	name a*200                the same again and again
 //	tags[#] x*70              that many, x at #0 to #69; needs[#] likewise
-func TestValidateText(t *testing.T) {
+func TestValidateText_golden(t *testing.T) {
 	files, err := filepath.Glob("testdata/validate/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no text tests: %v", err)

@@ -30,6 +30,7 @@ var mayImport = map[string][]string{
 	"internal/instrument":   {},
 	"internal/feature":      {},
 	"internal/fixedseed":    {},
+	"internal/heavytest":    {},
 	"internal/lineage":      {},
 	"internal/attention":    {"internal/access", "internal/check", "proto/orrerypb"},
 	"internal/message":      {"proto/orrerypb"},
@@ -182,6 +183,7 @@ var exceptions = map[string][]string{
 	"store/logtest":                 {"testing"},        // a suite that others run
 	"actors/envtest":                {"testing"},        // another
 	"actors/supervisortest":         {"testing"},        // another
+	"internal/heavytest":            {"testing"},        // selects tests
 }
 
 // forbiddenNames are functions of allowed packages that read a clock, wait, print, or draw

@@ -32,7 +32,7 @@ var release = flag.String("release", "", "add the exported names of the release 
 
 // Every released name keeps its type, signature or value, a comparable type stays so, and no interface gains a
 // method. Nothing else is exported unless it is listed.
-func TestExportedNamesAreListed(t *testing.T) {
+func TestExportedNamesAreListed_golden(t *testing.T) {
 	released := readLines(t, releasedNames)
 	if *release != "" {
 		released = withRelease(released, loadAPI(t, *release).facts)

@@ -185,7 +185,7 @@ func firstDifference(want, got string) string {
 	return fmt.Sprintf("the code says more than %d lines", len(a))
 }
 
-// TestScheduleText runs testdata/*.txt: blocks of a command, schedules, ----, output. Commands are
+// TestScheduleText_golden runs testdata/*.txt: blocks of a command, schedules, ----, output. Commands are
 //
 //	next from=2026-03-07 count=3    each schedule's next due times after a time of the zone's clock
 //	prev at=2026-03-07 count=3      the same backwards
@@ -194,7 +194,7 @@ func firstDifference(want, got string) string {
 //	warnings                        each schedule's warnings, or none
 //
 // with zone= gap= repeat= name= starts= expires= anchor=, of which starts, expires and anchor are RFC 3339.
-func TestScheduleText(t *testing.T) {
+func TestScheduleText_golden(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no text tests: %v", err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/scenarios"
@@ -20,7 +21,7 @@ import (
 )
 
 var swarms = flag.Uint64(
-	"swarms", 10, "how many swarms TestTheJudgeNotices measures, with three times as many random scenarios",
+	"swarms", 10, "how many swarms TestTheJudgeNotices_heavy measures, with three times as many random scenarios",
 )
 
 // The phases of a run.
@@ -30,9 +31,10 @@ const (
 	otherwise   = "during faults, and until the bound"
 )
 
-// TestTheJudgeNotices damages one run after another in real histories, and counts how often the judge notices. With -v
+// TestTheJudgeNotices_heavy damages one run after another in real histories, and counts how often the judge notices. With -v
 // it prints the table of docs/dev/simulator-checks.md.
-func TestTheJudgeNotices(t *testing.T) {
+func TestTheJudgeNotices_heavy(t *testing.T) {
+	heavytest.Only(t)
 	text, err := scenarios.Files.ReadFile("swarm.scenario")
 	if err != nil {
 		t.Fatal(err)

@@ -4,14 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/netsim"
 )
 
-// TestLargeCluster starts 205 members together, stops some, partitions the rest and heals the partition.
-func TestLargeCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+// TestLargeCluster_heavy starts 205 members together, stops some, partitions the rest and heals the partition.
+func TestLargeCluster_heavy(t *testing.T) {
+	heavytest.Only(t)
 	w := newWorld(t, 1, 205)
 	w.start()
 	t.Logf("all know all after %v", w.mustAgree(40*time.Second))

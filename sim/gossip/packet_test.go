@@ -47,7 +47,7 @@ func TestPacketRoundTrip(t *testing.T) {
 	}
 }
 
-func TestInvalidPackets(t *testing.T) {
+func TestInvalidPackets_golden(t *testing.T) {
 	header := packet{kind: ping}.header()
 	member := func(change func(*update)) []byte {
 		n := update{Member: actors.Member{Name: "m1", Incarnation: 1}, version: 1}

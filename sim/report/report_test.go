@@ -176,8 +176,8 @@ func small() (*sim.Result, *Recorder) {
 	)
 }
 
-// TestSmallRun compares the packed data of a run in a readable form.
-func TestSmallRun(t *testing.T) {
+// TestSmallRun_golden compares the packed data of a run in a readable form.
+func TestSmallRun_golden(t *testing.T) {
 	u := unpack(t, pageOf(t, first(small()), second(small())))
 	drawn, err := json.MarshalIndent(u.picture, "", "  ")
 	if err != nil {

@@ -17,7 +17,7 @@ const (
 	beforeOutput = "----\n"
 )
 
-func TestGoodScenariosPrintAsRecorded(t *testing.T) {
+func TestGoodScenariosPrintAsRecorded_golden(t *testing.T) {
 	golden(t, "testdata/good/*.txt", func(t *testing.T, text string) string {
 		s, err := Parse("x.scenario", []byte(text))
 		if err != nil {
@@ -27,7 +27,7 @@ func TestGoodScenariosPrintAsRecorded(t *testing.T) {
 	})
 }
 
-func TestBadScenariosAreRefusedAsRecorded(t *testing.T) {
+func TestBadScenariosAreRefusedAsRecorded_golden(t *testing.T) {
 	golden(t, "testdata/bad/*.txt", func(t *testing.T, text string) string {
 		_, err := Parse("x.scenario", []byte(text))
 		if err == nil {

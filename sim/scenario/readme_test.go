@@ -33,7 +33,7 @@ func whole(text string) string {
 	return "members 3 servers, 2 agents\nlasts 10m\n" + text
 }
 
-func TestEveryExampleOfTheReferenceParses(t *testing.T) {
+func TestEveryExampleOfTheReferenceParses_golden(t *testing.T) {
 	for _, text := range examples(t) {
 		if _, err := Parse("README.md", []byte(whole(text))); err != nil {
 			t.Errorf("%v\nin:\n%s", err, text)
@@ -75,7 +75,7 @@ func allWords() []string {
 	return all
 }
 
-func TestReferenceHasAnExampleOfEveryWord(t *testing.T) {
+func TestReferenceHasAnExampleOfEveryWord_golden(t *testing.T) {
 	shown := map[string]bool{}
 	for _, text := range examples(t) {
 		for _, line := range strings.Split(text, "\n") {

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -81,9 +82,10 @@ func strikes(t *rapid.T) []scenario.Fault {
 	}), 0, 60).Draw(t, "strikes")
 }
 
-// TestCandidatesAreValid runs searches for some generations. All candidates must pass both checks and survive
+// TestCandidatesAreValid_heavy runs searches for some generations. All candidates must pass both checks and survive
 // printing.
-func TestCandidatesAreValid(t *testing.T) {
+func TestCandidatesAreValid_heavy(t *testing.T) {
+	heavytest.Only(t)
 	all := parsed(t)
 	rapid.Check(t, func(t *rapid.T) {
 		s := New(all, seedsFrom(1), few, rapid.Uint64().Draw(t, "salt"))

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -55,8 +56,9 @@ func TestOnlyNeededFaultsRemain(t *testing.T) {
 	})
 }
 
-// TestEachStepFailsAndParses checks, for random failures, that an interrupted shrink has a usable result.
-func TestEachStepFailsAndParses(t *testing.T) {
+// TestEachStepFailsAndParses_heavy checks, for random failures, that an interrupted shrink has a usable result.
+func TestEachStepFailsAndParses_heavy(t *testing.T) {
+	heavytest.Only(t)
 	rapid.Check(t, func(t *rapid.T) {
 		odd := rapid.Uint64().Draw(t, "odd")
 		fails := func(s *scenario.Scenario) bool {

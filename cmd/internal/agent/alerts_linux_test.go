@@ -200,7 +200,8 @@ func TestProblemsFireAlerts_long(t *testing.T) {
 }
 
 // A server of a too old release would stop at the raised state version and remain a dead voter.
-func TestOutdatedServerGetsNoVote(t *testing.T) {
+func TestOutdatedServerGetsNoVote_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cfgs := trio(t)
 	cfgs[0].BootstrapExpect, cfgs[1].BootstrapExpect = 1, 0
@@ -221,7 +222,8 @@ func TestOutdatedServerGetsNoVote(t *testing.T) {
 }
 
 // A single server survives the loss of its data-dir if a snapshot is saved before the restart.
-func TestSingleServerSurvivesDeletedDataDir(t *testing.T) {
+func TestSingleServerSurvivesDeletedDataDir_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cfg := persistentConfig(t, "--profile", "local")
 	cfg.Server = true

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 func TestTakingAnArchiveBackLeavesAGap(t *testing.T) {
@@ -40,7 +41,8 @@ func TestTakingAnArchiveBackLeavesAGap(t *testing.T) {
 	}
 }
 
-func TestEachMemberShowsWhyAnIdleArchiveCannotBeUsed(t *testing.T) {
+func TestEachMemberShowsWhyAnIdleArchiveCannotBeUsed_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	share, bare := t.TempDir(), t.TempDir()
 	point := t.TempDir() + "/mnt"

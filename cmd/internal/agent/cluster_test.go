@@ -38,7 +38,8 @@ func TestTwoClustersStayTwo(t *testing.T) {
 
 // Servers that all have bootstrap-expect 1, copied from the first, join the cluster that they find
 // instead of bootstrapping another.
-func TestSingleServersJoinInsteadOfBootstrapping(t *testing.T) {
+func TestSingleServersJoinInsteadOfBootstrapping_long(t *testing.T) {
+	longtest.Only(t)
 	one, two := persistentConfig(t), persistentConfig(t, "--node-name", "n2")
 	one.RaftMultiplier = patientRaft
 	two.RaftMultiplier = patientRaft

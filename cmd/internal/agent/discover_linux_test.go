@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
 )
 
@@ -29,7 +30,8 @@ func (r *running) awaitLogged(text string) {
 	r.until("line with "+text, func() bool { return strings.Contains(r.log.String(), text) })
 }
 
-func TestRetryJoinRunsAProgramForEachTry(t *testing.T) {
+func TestRetryJoinRunsAProgramForEachTry_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	script := filepath.Join(t.TempDir(), "servers")
 	rewrite := func(text string) {

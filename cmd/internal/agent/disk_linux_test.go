@@ -43,7 +43,8 @@ func smallDisk(t *testing.T, size string) (dir string, fill, free func()) {
 }
 
 // A full disk shows in the log, the status and the metrics, until there is space again.
-func TestFullDiskIsReported(t *testing.T) {
+func TestFullDiskIsReported_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	disk, fill, free := smallDisk(t, "48m")
 	cfg := devConfig(t, "--insecure", "--profile", "local")

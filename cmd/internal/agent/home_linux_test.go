@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // copyOf returns a configuration with a copy of the data directory, in which files may come and go.
@@ -49,7 +50,8 @@ func (r *running) proxyFor(client string) string {
 	return proxy.URL
 }
 
-func TestACopyOfAWorkerIsReportedAndLeavesItsJobsAlone(t *testing.T) {
+func TestACopyOfAWorkerIsReportedAndLeavesItsJobsAlone_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cfgs := trio(t)
 	for i := range cfgs {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
@@ -21,7 +22,8 @@ func persistentConfig(t *testing.T, flags ...string) config.Config {
 }
 
 // A member that has left stays out across restarts, says so, and rejoins on request.
-func TestLeftMemberStaysOut(t *testing.T) {
+func TestLeftMemberStaysOut_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cfg := persistentConfig(t)
 	r := start(t, cfg)

@@ -17,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/auth"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // After a restart no notification or log line is repeated, and no job's counter changes.
@@ -135,7 +136,8 @@ func TestMetricsOfManyJobs(t *testing.T) {
 
 // Every metric that the alerts and the dashboard use is exported by an agent on which one job succeeds,
 // another fails, and writes are paused.
-func TestAlertsAndDashboardKnowTheMetrics(t *testing.T) {
+func TestAlertsAndDashboardKnowTheMetrics_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	ca, _, _ := trust.WriteCA(t.TempDir(), time.Hour)
 	cert, key, err := trust.WriteCert(filepath.Dir(ca), t.TempDir(), trust.Certificate{Member: "n1", Valid: time.Hour})

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // A member keeps its name under another host name, also with data from a release that did not store
@@ -49,7 +50,8 @@ func TestNameBelongsToData(t *testing.T) {
 }
 
 // A member that has left may rejoin under another name, unless it is the only server in its log.
-func TestRejoinUnderAnotherName(t *testing.T) {
+func TestRejoinUnderAnotherName_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	one, two := persistentConfig(t), persistentConfig(t, "--node-name", "n2")
 	two.Server = false

@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // trying is a command that prints the number of its attempt, and keeps it in n.
@@ -40,7 +41,8 @@ func (r *running) responseHas(path string, texts ...string) {
 }
 
 // The test is not parallel, as it keeps the processors busy.
-func TestTheOutputOfItemsIsArchivedWholeInFewRequests(t *testing.T) {
+func TestTheOutputOfItemsIsArchivedWholeInFewRequests_long(t *testing.T) {
+	longtest.Only(t)
 	for name, c := range map[string]struct{ items, size, writes, reads int }{
 		"short": {items: 1000, size: 1020, writes: 50, reads: 100},
 		"long":  {items: 50, size: 2000, writes: 50, reads: 55},
@@ -71,7 +73,8 @@ func TestTheOutputOfItemsIsArchivedWholeInFewRequests(t *testing.T) {
 	}
 }
 
-func TestEveryAttemptKeepsItsStreamsAndTimes(t *testing.T) {
+func TestEveryAttemptKeepsItsStreamsAndTimes_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	first := guarded(t, devConfig(t))
 	first.BootstrapExpect = 1
@@ -107,7 +110,8 @@ func TestEveryAttemptKeepsItsStreamsAndTimes(t *testing.T) {
 }
 
 // The test is not parallel, as it keeps a processor busy.
-func TestBothEndsOfAHugeOutputAreKept(t *testing.T) {
+func TestBothEndsOfAHugeOutputAreKept_long(t *testing.T) {
+	longtest.Only(t)
 	const filler = 100_000_000
 	cfg := devConfig(t)
 	r, s3 := startArchiving(t, cfg)

@@ -18,11 +18,12 @@ import (
 // counting is a command with more output than a record keeps, and counted is that output.
 const counting = "seq 2000"
 
-var counted = func() (text string) {
+var counted = func() string {
+	var text strings.Builder
 	for i := range 2000 {
-		text += fmt.Sprintln(i + 1)
+		fmt.Fprintln(&text, i+1)
 	}
-	return text
+	return text.String()
 }()
 
 // startArchiving starts an agent with an archive and the job count.

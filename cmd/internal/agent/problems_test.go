@@ -60,7 +60,8 @@ func TestAWorkerThatIsOffAtNightCanBeAcknowledged_long(t *testing.T) {
 	front.gets("/v1/status", `"well":true`)
 }
 
-func TestCallsThatAllGet401NeedAttention(t *testing.T) {
+func TestCallsThatAllGet401NeedAttention_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cfgs := trio(t)
 	for i := range cfgs {

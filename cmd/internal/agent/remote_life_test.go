@@ -28,7 +28,8 @@ func fleet(t *testing.T, forgetAfter string) (server *running, token string) {
 
 func unlisted(m api.Member) bool { return m.Name == "" }
 
-func TestAWorkerThatIsAwayCanBeExpectedAndDrained(t *testing.T) {
+func TestAWorkerThatIsAwayCanBeExpectedAndDrained_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	s, token := fleet(t, "")
 	cfg := workerConfig(t, s.api, token)

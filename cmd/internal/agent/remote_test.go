@@ -198,7 +198,8 @@ func (r *running) putRemote(name, command, more string) {
 
 const manually = `"schedule": "@manually"`
 
-func TestARemoteWorkerIsAMemberAndOutlivesTheLeader(t *testing.T) {
+func TestARemoteWorkerIsAMemberAndOutlivesTheLeader_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cfgs := trio(t)
 	for i := range cfgs {
@@ -276,7 +277,8 @@ func TestARemoteWorkerIsAMemberAndOutlivesTheLeader(t *testing.T) {
 	front.succeeds("tills")
 }
 
-func TestARemoteWorkerGetsSecretsAndWatchesFiles(t *testing.T) {
+func TestARemoteWorkerGetsSecretsAndWatchesFiles_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cfg, dir := guarded(t, devConfig(t)), t.TempDir()
 	s := startGuarded(t, cfg)[0]
@@ -393,7 +395,8 @@ func TestAWorkerThatIsRefusedSaysWhyInOneLine(t *testing.T) {
 	startWorker(t, second)
 }
 
-func TestAWorkerWaitsForTheRestoreOfItsCluster(t *testing.T) {
+func TestAWorkerWaitsForTheRestoreOfItsCluster_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cfg := guarded(t, devConfig(t))
 	s := startGuarded(t, cfg)[0]

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	orreryclient "github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // operator returns the client that the command line uses.
@@ -37,7 +38,8 @@ func (r *running) restore(snapshot []byte, runMissed bool) {
 	r.must("GET", "/v1/jobs?consistent=true", nil)
 }
 
-func TestRestoreRepeatsNoRun(t *testing.T) {
+func TestRestoreRepeatsNoRun_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	invoices := filepath.Join(t.TempDir(), "invoices")
 	billed := func() []string { text, _ := os.ReadFile(invoices); return strings.Fields(string(text)) }

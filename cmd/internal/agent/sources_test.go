@@ -11,6 +11,8 @@ import (
 	natsserver "github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // linesOf returns the sorted words of a file that may not exist yet.
@@ -53,7 +55,8 @@ func TestAFileStartsItsJobOnceAcrossARestart(t *testing.T) {
 	}
 }
 
-func TestEachMessageStartsItsJobOnceAcrossARestart(t *testing.T) {
+func TestEachMessageStartsItsJobOnceAcrossARestart_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	check := func(_ any, err error) {
 		t.Helper()

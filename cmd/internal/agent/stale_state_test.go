@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // trio returns the configurations of three servers of one cluster, and of one agent.
@@ -50,7 +51,8 @@ func startLeaderless(t *testing.T, cfg config.Config) *running {
 
 // A member does not answer with what it does not know yet, and every read shows confirmed changes. The
 // test is not parallel, as it needs one leader throughout its writes.
-func TestMembersNeverAnswerFromStaleState(t *testing.T) {
+func TestMembersNeverAnswerFromStaleState_long(t *testing.T) {
+	longtest.Only(t)
 	cfgs := trio(t)
 	refuses := func(r *running, why string) {
 		t.Helper()
@@ -112,7 +114,8 @@ func TestMembersNeverAnswerFromStaleState(t *testing.T) {
 
 // A replacement has a new name and an empty directory, and is admitted once the old server is known to
 // be gone.
-func TestReplacementAtOldAddress(t *testing.T) {
+func TestReplacementAtOldAddress_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cfgs := trio(t)
 	first := startLeaderless(t, cfgs[0])

@@ -20,6 +20,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
@@ -28,7 +29,8 @@ type endpoints struct{ name, gossip, rpc string }
 
 // One secret is enough to close a cluster. Each port of three members is tried without the secret, and
 // with it to show that the probes work.
-func TestClusterRejectsStrangers(t *testing.T) {
+func TestClusterRejectsStrangers_long(t *testing.T) {
+	longtest.Only(t)
 	key := bytes.Repeat([]byte{7}, 32)
 	cluster := []endpoints{{name: "n1"}, {name: "n2"}, {name: "n3"}}
 	for i := range cluster {

@@ -33,9 +33,9 @@ func readPage(t *testing.T, name string) string {
 	return string(text)
 }
 
-// TestDocTablesMatchCode regenerates everything between `<!-- KIND … -->` and `<!-- end -->` from the
+// TestDocTablesMatchCode_golden regenerates everything between `<!-- KIND … -->` and `<!-- end -->` from the
 // fields of Job, the option tables and the example schedules. Every field must be documented.
-func TestDocTablesMatchCode(t *testing.T) {
+func TestDocTablesMatchCode_golden(t *testing.T) {
 	p := page{t: t, documented: map[string]bool{}}
 	for _, name := range jobPages {
 		current := readPage(t, name)
@@ -70,8 +70,8 @@ func TestDocTablesMatchCode(t *testing.T) {
 	}
 }
 
-// TestDocExamplesAreValid checks that every example job is accepted without a warning.
-func TestDocExamplesAreValid(t *testing.T) {
+// TestDocExamplesAreValid_golden checks that every example job is accepted without a warning.
+func TestDocExamplesAreValid_golden(t *testing.T) {
 	text := ""
 	for _, name := range jobPages {
 		text += readPage(t, name)

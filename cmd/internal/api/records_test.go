@@ -18,7 +18,7 @@ import (
 )
 
 // testdata/records.json shows what clients see of every field of each record.
-func TestRecordsReachClients(t *testing.T) {
+func TestRecordsReachClients_golden(t *testing.T) {
 	const path = "testdata/records.json"
 	shown := map[string]any{
 		"audit":                    api.FromAudit(full(&orrerypb.AuditRecord{})),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -78,7 +79,8 @@ func TestABurstUsesTheConnectionsThatWereOpenedForIt(t *testing.T) {
 	}
 }
 
-func TestPreparedConnectionsAreClosedWhenTheirCallsEndOrNeverCome(t *testing.T) {
+func TestPreparedConnectionsAreClosedWhenTheirCallsEndOrNeverCome_long(t *testing.T) {
+	longtest.Only(t)
 	s, m := newCountingServer(t), newMember(t)
 	s.Start()
 	options := map[string]string{"url": s.URL}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // fillsMemory writes to a buffer of 256 MiB, which is far more than a supervisor has.
@@ -17,7 +18,8 @@ func expectFilledMemory(t *testing.T, cost orrery.Cost) {
 	}
 }
 
-func TestACommandHasItsOwnCost(t *testing.T) {
+func TestACommandHasItsOwnCost_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	m := newMember(t)
 	expectFilledMemory(t, m.run(startOf(1, fillsMemory+"; "+fillsMemory+"; exit 3")).Cost)

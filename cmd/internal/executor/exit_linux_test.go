@@ -304,7 +304,8 @@ func TestAttemptsLeaveNothingOpen(t *testing.T) {
 
 // A job may leave a server running, as under cron. It outlives attempt and supervisor, blocks neither,
 // and does not die of SIGPIPE.
-func TestKeepChildren(t *testing.T) {
+func TestKeepChildren_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ apart, cgroups bool }{
 		"in the group":             {false, true},

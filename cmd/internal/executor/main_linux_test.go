@@ -377,7 +377,7 @@ func leaseIn(d time.Duration) time.Duration { return host.Boot() + d }
 // onlyLinux are the tests that need Linux: control of processes that leave their group, and
 // capabilities.
 var onlyLinux = []string{
-	"TestKeepChildren/apart",
+	"TestKeepChildren_long/apart",
 	"TestTerminationKillsKeptChildren",
 	"TestEscapedDaemonIsListed",
 	"TestJobInheritsNoPrivileges",

@@ -515,7 +515,8 @@ func (s *rsyslog) wrote(t *testing.T, by string, fence uint64, last string) stri
 }
 
 // A real rsyslog receives the output over every transport, and its refusal of a member is noticed.
-func TestRealRsyslog(t *testing.T) {
+func TestRealRsyslog_long(t *testing.T) {
+	longtest.Only(t)
 	for _, driver := range []string{"gtls", "ossl"} {
 		t.Run(driver, func(t *testing.T) {
 			s := newRsyslog(t, driver)

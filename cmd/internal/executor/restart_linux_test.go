@@ -51,7 +51,8 @@ func TestNewAttemptsHaveTheEnvironmentOfTheirAgent(t *testing.T) {
 }
 
 // Repeated restarts with long-running jobs do not add supervisors without limit.
-func TestNumberOfSupervisorsIsBounded(t *testing.T) {
+func TestNumberOfSupervisorsIsBounded_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts ten supervisors")

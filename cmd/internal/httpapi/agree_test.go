@@ -11,6 +11,7 @@ import (
 
 // A list is planned, then applied. Both must end alike, and a refusal must leave nothing behind.
 func TestPlanAndApplyAgree(t *testing.T) {
+	t.Parallel()
 	w := newTeams(t)
 	const uuid = `executor: elsewhere, schedule: "@daily", executor_config: {uuid: 5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278}`
 	w.apply(

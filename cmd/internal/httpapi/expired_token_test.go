@@ -7,6 +7,7 @@ import (
 )
 
 func TestTheCureForAnExpiredTokenKeepsItsLimits(t *testing.T) {
+	t.Parallel()
 	w := newTeams(t)
 	expired := func(fields string) string {
 		var created reply

@@ -190,7 +190,7 @@ func ofAnswer(h http.Header) string {
 
 // A response is either complete or an error, whichever request to the cluster fails. testdata/headers.txt has
 // the status and headers of each complete response.
-func TestResponseIsCompleteOrAnError(t *testing.T) {
+func TestResponseIsCompleteOrAnError_golden(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow under the race detector, which sees every route in TestMatrixOfRights")
 	}

@@ -40,6 +40,7 @@ func TestHeldCountsTheOtherPauses(t *testing.T) {
 }
 
 func TestAResumedScheduleRunsNothingOfAPausedJob(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/schedule/pause", "").want(200, "")
 	w.a.ask("PUT", "/v1/pauses/p", "jobs: a").want(200, "")

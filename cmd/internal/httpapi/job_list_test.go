@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // A list returns the requested fields, including recent runs.
@@ -73,7 +74,8 @@ func TestSearchDoesNotFindSecrets(t *testing.T) {
 }
 
 // former is a backend whose servers run a release that does not know all requests, temporarily or permanently.
-func TestServersOfAnOlderRelease(t *testing.T) {
+func TestServersOfAnOlderRelease_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "true")).want(201, "")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -484,7 +485,8 @@ func TestListsOfJobs(t *testing.T) {
 }
 
 // Pages are joined, with each job once.
-func TestListsLongerThanAPage(t *testing.T) {
+func TestListsLongerThanAPage_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	w := newWorld(t)
 	var jobs []string

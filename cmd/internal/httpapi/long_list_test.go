@@ -9,10 +9,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // Pages are joined into one list, whether it is buffered or, beyond 4 MiB, streamed.
-func TestALongListOfJobs(t *testing.T) {
+func TestALongListOfJobs_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
 	const jobs = 4500
 	w := newWorld(t)
 	var all []string

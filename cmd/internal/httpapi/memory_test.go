@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // listOf is a list of jobs of 100 bytes each, plus more. A list of 250,000 has 25 MB.
@@ -65,10 +66,11 @@ func liveHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-// TestMemoryOfLists measures what a request holds when its response begins. The collector lets the heap grow
+// TestMemoryOfLists_long measures what a request holds when its response begins. The collector lets the heap grow
 // to twice that, so 300 bytes for a job of 100 mean 150 MB for 25 MB. The client then disconnects, which must
 // end the work.
-func TestMemoryOfLists(t *testing.T) {
+func TestMemoryOfLists_long(t *testing.T) {
+	longtest.Only(t)
 	if testing.Short() {
 		t.Skip("slow under the race detector")
 	}
@@ -141,7 +143,8 @@ func TestMemoryOfHugeValues(t *testing.T) {
 	}
 }
 
-func TestLimitsOfLists(t *testing.T) {
+func TestLimitsOfLists_long(t *testing.T) {
+	longtest.Only(t)
 	w := newWorld(t, withTokens)
 	w.a.ask("POST", "/v1/jobs:plan", strings.Repeat(" ", 25<<20)+"[]", with("read")).
 		want(413, "exceeds the maximum of 26214400 bytes")

@@ -85,7 +85,7 @@ func TestErrorsAreTextUnlessProblemsAreAccepted(t *testing.T) {
 }
 
 // testdata/operations.txt summarizes each operation of the document.
-func TestDocumentSummary(t *testing.T) {
+func TestDocumentSummary_golden(t *testing.T) {
 	var got strings.Builder
 	doc := httpapi.Document()
 	for _, at := range slices.Sorted(maps.Keys(doc.Paths)) {
@@ -165,7 +165,7 @@ const typesPath = "../web/api.d.ts"
 
 // The web interface's types are generated from the API's, so that the type checker finds a page that reads a
 // nonexistent field.
-func TestWebTypesMatchTheAPI(t *testing.T) {
+func TestWebTypesMatchTheAPI_golden(t *testing.T) {
 	w := typeWriter{written: map[reflect.Type]bool{}}
 	streamed := []reflect.Type{
 		reflect.TypeFor[api.BeginEvent](),

@@ -51,6 +51,7 @@ func TestAPauseSaysWhatItWillHoldAndLose(t *testing.T) {
 
 // Ending a pause must not run everything at once unless that is the choice, nor lose the next run.
 func TestResumeRunsOrSkipsWhatWasMissed(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ pause, held, resume string }{
 		{"PUT /v1/pauses/p", "/v1/pauses/p/held", "/v1/pauses/p/end"},
 		{"POST /v1/schedule/pause", "/v1/schedule/held", "/v1/schedule/resume"},

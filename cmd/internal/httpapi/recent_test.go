@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -133,7 +134,8 @@ func (f former) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Respons
 }
 
 // Members may be upgraded in any order.
-func TestRecentExecutionsFromOlderServers(t *testing.T) {
+func TestRecentExecutionsFromOlderServers_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "false")).want(201, "")

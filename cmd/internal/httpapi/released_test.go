@@ -6,7 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/released"
 )
 
-func TestReleasedRoutesAreServed(t *testing.T) {
+func TestReleasedRoutesAreServed_golden(t *testing.T) {
 	served := map[string]bool{}
 	for _, o := range operations {
 		served[o.method+" "+o.path] = true

@@ -19,6 +19,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -122,7 +123,8 @@ func TestRestoreSkipsInvalidJobs(t *testing.T) {
 }
 
 // The export of a large cluster, as a spreadsheet saves it.
-func TestRestoreOfALargeFile(t *testing.T) {
+func TestRestoreOfALargeFile_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	w := newWorld(t)
 	var all []string

@@ -10,10 +10,12 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // Two clusters share a host and port, each under its own path of a generic proxy.
-func TestSessionsInABrowser(t *testing.T) {
+func TestSessionsInABrowser_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	browser := browsertest.Start(t)
 	mux := http.NewServeMux()

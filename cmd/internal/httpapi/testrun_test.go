@@ -135,7 +135,7 @@ func TestTestRunsAreLimited(t *testing.T) {
 	refused.want(429, "4 test runs")
 }
 
-// The other rows are run by TestEachCellOfTheGate in package sim. A test run ends with its request, so no
+// The other rows are run by TestEachCellOfTheGate_golden in package sim. A test run ends with its request, so no
 // edit meets it.
 func TestATestRunFollowsTheTable(t *testing.T) {
 	rules := gate.Of(gate.TestRun)

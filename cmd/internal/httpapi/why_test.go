@@ -51,6 +51,7 @@ func TestWhyShowsTheEndOfTheOutput(t *testing.T) {
 
 // The user asks by time, since there may be no execution.
 func TestWhyADueTimeDidNotRun(t *testing.T) {
+	t.Parallel()
 	w := raisedWorld(t, withTokens)
 	why := func(query string, status int) api.Why {
 		t.Helper()
@@ -95,6 +96,7 @@ func TestWhyOfAManualRun(t *testing.T) {
 
 // A due time that was missed during a pause is attributed to the pause.
 func TestWhyMentionsAPause(t *testing.T) {
+	t.Parallel()
 	w := raisedWorld(t, withTokens)
 	w.a.ask("PUT", "/v1/cluster/config", `{"misfire_after":"1ms"}`, with("admin")).want(200, "")
 	w.a.ask("POST", "/v1/schedule/pause", "", with("admin")).want(200, "")

@@ -100,7 +100,8 @@ func (a *alertmanagerServer) alerts() (all []alert) {
 
 // A real Alertmanager keeps a firing alert across its restart, and accepts the recovery although our
 // clock is ahead.
-func TestRealAlertmanager(t *testing.T) {
+func TestRealAlertmanager_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	server := newAlertmanager(t)
 	defer http.DefaultClient.CloseIdleConnections()

@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
@@ -345,7 +346,8 @@ func TestCertificatesAreVerified(t *testing.T) {
 }
 
 // A hanging receiver times out, is then paused, and blocks no other.
-func TestHangingReceiver(t *testing.T) {
+func TestHangingReceiver_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	release := make(chan struct{})
 	host, got := listen(t, func(_ http.ResponseWriter, r *http.Request) {

@@ -18,8 +18,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite what services are sent, in testdata")
 
-// TestServiceRequests compares the request for each service and event with testdata/services.txt.
-func TestServiceRequests(t *testing.T) {
+// TestServiceRequests_golden compares the request for each service and event with testdata/services.txt.
+func TestServiceRequests_golden(t *testing.T) {
 	const path = "testdata/services.txt"
 	stories := []report{
 		{Notice: orrery.Notice{Kind: store.NotificationBefore, Outcome: "none"}},

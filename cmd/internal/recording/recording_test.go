@@ -89,7 +89,7 @@ func TestEveryLifeReplays(t *testing.T) {
 	replayEveryLife(t, "taken-name.scenario")
 }
 
-func TestEveryLifeOfEveryScenarioReplays_long(t *testing.T) {
+func TestEveryLifeOfEveryScenarioReplays_soak(t *testing.T) {
 	longtest.Only(t)
 	names, err := fs.Glob(scenarios.Files, "*.scenario")
 	if err != nil {

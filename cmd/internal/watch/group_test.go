@@ -3,7 +3,6 @@ package watch
 import (
 	"testing"
 
-	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 

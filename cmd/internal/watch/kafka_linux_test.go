@@ -10,9 +10,11 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-func TestAListenerWithoutPartitionsSaysSo(t *testing.T) {
+func TestAListenerWithoutPartitionsSaysSo_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	cluster, m := must(kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))), newMember(t)
 	t.Cleanup(cluster.Close)

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -69,7 +70,8 @@ func (w natsWorld) leaveIdle(stream jetstream.Stream) {
 	})
 }
 
-func TestAllStreamsOfASubjectAreRead(t *testing.T) {
+func TestAllStreamsOfASubjectAreRead_long(t *testing.T) {
+	longtest.Only(t)
 	w := newNATSWorld(t)
 	w.stream("a", "ev.a", jetstream.LimitsPolicy)
 	w.stream("b", "ev.b", jetstream.WorkQueuePolicy)

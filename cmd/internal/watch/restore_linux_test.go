@@ -280,7 +280,8 @@ func TestAClusterKeepsItsWorkQueueThroughARecovery(t *testing.T) {
 	}
 }
 
-func TestWhatNATSDoesNotTellIsInDoubt(t *testing.T) {
+func TestWhatNATSDoesNotTellIsInDoubt_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	const list = "$JS.API.CONSUMER.LIST.>"
 	former := "$JS.API.CONSUMER.INFO.shop." + newMember(t).groupOf(&orrerypb.WatchedTrigger{Job: "load", Uid: 1}, "ev.a")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/schema"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/browsertest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/web"
 )
 
@@ -234,8 +235,9 @@ c6 `},
 		"one,two,,four and an error!,3000 of 3000,xxxxxxxxxxxxxxxxxxxx10000 true"},
 }
 
-// TestModules has the browser import them, as the pages do.
-func TestModules(t *testing.T) {
+// TestModules_long has the browser import them, as the pages do.
+func TestModules_long(t *testing.T) {
+	longtest.Only(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f := web.Find(strings.TrimPrefix(r.URL.Path, "/ui/")); f != nil {
 			f.Serve(w, r, false)

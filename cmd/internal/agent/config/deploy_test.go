@@ -58,7 +58,7 @@ func TestRemovalEndsJobsWithOldSystemd(t *testing.T) {
 	}
 }
 
-func TestReleasedKeysAreKnown(t *testing.T) {
+func TestReleasedKeysAreKnown_golden(t *testing.T) {
 	for _, name := range released.Lines(t, "keys.txt") {
 		if _, known := lookup(name); !known {
 			t.Errorf("gone: %s", name)

@@ -73,7 +73,7 @@ func sampleValue(k key) string {
 	return formatDefault(k.preset)
 }
 
-func TestSampleConfigurationNamesAllKeys(t *testing.T) {
+func TestSampleConfigurationNamesAllKeys_golden(t *testing.T) {
 	if *update {
 		write(t, samplePath, sampleText())
 	}

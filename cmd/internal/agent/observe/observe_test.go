@@ -49,8 +49,8 @@ func scrape(t *testing.T, o *observe.Observer) string {
 	return w.Body.String()
 }
 
-// TestMetricsPage checks a server's metrics page with every counter and every per-job metric.
-func TestMetricsPage(t *testing.T) {
+// TestMetricsPage_golden checks a server's metrics page with every counter and every per-job metric.
+func TestMetricsPage_golden(t *testing.T) {
 	at := func(s int64) int64 { return time.Unix(s, 0).UnixNano() }
 	o := server(slog.DiscardHandler,
 		&orrerypb.JobState{

@@ -27,7 +27,7 @@ var update = flag.Bool("update", false, "rewrite the schema in docs")
 
 const repository = "../../../../"
 
-func TestTheSchemaInDocsIsCurrent(t *testing.T) {
+func TestTheSchemaInDocsIsCurrent_golden(t *testing.T) {
 	const file = repository + "docs/" + schema.File
 	if *update {
 		if err := os.WriteFile(file, schema.JSON(), 0o644); err != nil {

@@ -94,6 +94,7 @@ func TestOnlyOneClusterBootstraps(t *testing.T) {
 
 // Servers start, crash and discover each other in random order.
 func TestBootstrapInAnyOrder(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()

@@ -15,6 +15,7 @@ import (
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	_ "github.com/orrery-scheduler/orrery/internal/fixedseed"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 )
 
 var (
@@ -207,7 +208,8 @@ func TestAPIMatchesModel(t *testing.T) {
 }
 
 // The model notices rules that are broken on purpose.
-func TestModelDetectsBrokenRules(t *testing.T) {
+func TestModelDetectsBrokenRules_heavy(t *testing.T) {
+	heavytest.Only(t)
 	for _, knob := range []string{
 		"no-overlap-check", "forget-requests", "ephemeral-goes-on",
 		"successes-push-failure", "ignore-writes-paused", "forget-outbox", "any-success-settles", "chain-forgets-owed",

@@ -22,7 +22,7 @@ import (
 // testTimeout is longer than any step takes on a busy machine.
 const testTimeout = 2 * time.Minute
 
-func TestRemoteWorkersAreMeasured_long(t *testing.T) {
+func TestRemoteWorkersAreMeasured_soak(t *testing.T) {
 	longtest.Only(t)
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {

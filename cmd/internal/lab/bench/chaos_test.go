@@ -181,9 +181,10 @@ func (d *dkron) Heal(context.Context, string, string) error {
 	return nil
 }
 
-// TestChaosAgainstDkron checks that only Dkron's API is used. A fault that fails halfway is still healed, and no
+// TestChaosAgainstDkron_long checks that only Dkron's API is used. A fault that fails halfway is still healed, and no
 // further fault is injected.
-func TestChaosAgainstDkron(t *testing.T) {
+func TestChaosAgainstDkron_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	d := &dkron{jobs: map[string]string{}}
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)

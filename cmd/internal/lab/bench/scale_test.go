@@ -13,7 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-func TestScaleIsMeasured_long(t *testing.T) {
+func TestScaleIsMeasured_soak(t *testing.T) {
 	longtest.Only(t)
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {

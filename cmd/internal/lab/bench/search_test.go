@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-func TestASearchReadsEachOutputAndEachFileOnce_long(t *testing.T) {
+func TestASearchReadsEachOutputAndEachFileOnce_soak(t *testing.T) {
 	longtest.Only(t)
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {

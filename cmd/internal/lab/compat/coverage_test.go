@@ -16,8 +16,8 @@ var unscripted = map[string]string{
 	"orrery demo": "it runs a cluster of its own until it is interrupted, and prints only for people",
 }
 
-// TestScriptHasEveryRoute reads the routes from a golden file, which a test of httpapi keeps current.
-func TestScriptHasEveryRoute(t *testing.T) {
+// TestScriptHasEveryRoute_golden reads the routes from a golden file, which a test of httpapi keeps current.
+func TestScriptHasEveryRoute_golden(t *testing.T) {
 	routes := listed(t, "cmd/internal/httpapi/testdata/operations.txt", `(?m)^([A-Z]+ /\S*): `)
 	mux := http.NewServeMux()
 	for _, route := range routes {
@@ -37,8 +37,8 @@ func TestScriptHasEveryRoute(t *testing.T) {
 	demandSteps(t, routes, called)
 }
 
-// TestScriptHasEveryCommand reads the commands from cli.md, which a test of cmd/orrery keeps current.
-func TestScriptHasEveryCommand(t *testing.T) {
+// TestScriptHasEveryCommand_golden reads the commands from cli.md, which a test of cmd/orrery keeps current.
+func TestScriptHasEveryCommand_golden(t *testing.T) {
 	commands := listed(t, "docs/cli.md", `(?m)^## (orrery .*)$`)
 	invocation := regexp.MustCompile(`\borrery( [a-z][a-z-]*)+`)
 	called := map[string]bool{}
@@ -78,7 +78,7 @@ func listed(t *testing.T, path, pattern string) (names []string) {
 	return names
 }
 
-func TestMakefileHasEveryRelease(t *testing.T) {
+func TestMakefileHasEveryRelease_golden(t *testing.T) {
 	want := "\nRELEASES ="
 	for _, r := range releases[:rank("next")] {
 		want += " " + r.commit

@@ -1,12 +1,15 @@
 // Package longtest decides which tests run where. A test's name selects it:
 //
 //	TestName             go test ./...
+//	TestName_golden      the same, and make test-golden: compares the code with an expected output, a page or a list
+//	TestName_heavy       make test-heavy: only computes, for seconds; see internal/heavytest
 //	TestName_long        make test-long: real clusters, browsers and brokers, beside other tests; or make test-sandbox
 //	TestName_alone       make test-alone: the same, for tests that measure time or need idle processors
+//	TestName_soak        make test-soak: long searches and large loads, before a release
 //	TestName_upgrade     make upgrade-test, which builds the former releases
 //	TestName_kubernetes  make test-kubernetes, which builds Kubernetes' API server
 //
-// Tests skip themselves only through this package or under -short, so each of them runs in CI.
+// Tests skip themselves only through this package, heavytest or -short, so each of them runs in `.ci/run release`.
 package longtest
 
 import (
@@ -20,12 +23,12 @@ import (
 	"testing"
 )
 
-// Only skips the test unless LONG is set, as in `make test-long`. The test's name must end in _long or _alone.
+// Only skips the test unless LONG is set, as in `make test-long`. The test's name must end in _long, _alone or _soak.
 // A benchmark may have any name, as no stage of CI selects benchmarks.
 func Only(t testing.TB) {
 	t.Helper()
 	if !strings.HasPrefix(t.Name(), "Benchmark") {
-		requireSuffix(t, "_long", "_alone")
+		requireSuffix(t, "_long", "_alone", "_soak")
 	}
 	if os.Getenv("LONG") == "" {
 		t.Skip("slow test: LONG=1 runs it")

@@ -1,12 +1,14 @@
 package longtest
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"runtime"
 	"testing"
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 )
 
 // fake is a test that records how it ends.
@@ -48,6 +50,8 @@ func TestNamesSelectTests(t *testing.T) {
 		{"TestA/part_long", "1", Only, "failed"},
 		{"TestA_alone", "", Only, "skipped"},
 		{"TestA_alone", "1", Only, "ran"},
+		{"TestA_soak", "", Only, "skipped"},
+		{"TestA_soak", "1", Only, "ran"},
 		{"BenchmarkA", "", Only, "skipped"},
 		{"BenchmarkA/part", "1", Only, "ran"},
 		{"TestA_upgrade", "", former, "skipped"},
@@ -84,5 +88,20 @@ func TestAMissingToolFailsCIUnlessSkipNamesIt(t *testing.T) {
 				t.Errorf("%s and logged %q, want %s and %q", got, logged, c.want, c.logged)
 			}
 		})
+	}
+}
+
+func TestAHeavyTestRunsOnlyIfItIsSelected(t *testing.T) {
+	run := flag.Lookup("test.run").Value
+	defer run.Set(run.String())
+	for _, c := range []struct{ name, run, want string }{
+		{"TestA_heavy", "", "skipped"},
+		{"TestA_heavy", "_heavy$", "ran"},
+		{"TestA", "TestA", "failed"},
+	} {
+		run.Set(c.run)
+		if got := outcome(t, c.name, heavytest.Only); got != c.want {
+			t.Errorf("%s with -run %q %s, want %s", c.name, c.run, got, c.want)
+		}
 	}
 }

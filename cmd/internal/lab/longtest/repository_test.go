@@ -34,7 +34,7 @@ func TestEveryTestRunsInCI(t *testing.T) {
 	ci.ToolTags = nil
 	isTest := regexp.MustCompile(`^(Test|Fuzz|Example)`)
 	tests := 0
-	for name, file := range goFiles(t, token.NewFileSet()) {
+	for name, file := range goFiles(t) {
 		if !strings.HasSuffix(name, "_test.go") || name == onlyDraws {
 			continue
 		}
@@ -73,9 +73,9 @@ func testCommands(t *testing.T) (commands []command) {
 	needCheckout(t)
 	args := []string{"-n", "-C", root}
 	for _, m := range regexp.MustCompile(
-		`(?m)(?:^\t|then )make ([a-z-]+)`,
+		`(?m)(?:^\t|then )make((?: [a-z-]+)+)`,
 	).FindAllStringSubmatch(read(t, ".ci/run"), -1) {
-		args = append(args, m[1])
+		args = append(args, strings.Fields(m[1])...)
 	}
 	cmd := exec.Command("make", args...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME")} // without RUN, FORMER and MAKEFLAGS
@@ -100,7 +100,7 @@ func testCommands(t *testing.T) (commands []command) {
 	return commands
 }
 
-var needsLong = regexp.MustCompile(`_(long|alone|kubernetes)$`)
+var needsLong = regexp.MustCompile(`_(long|alone|soak|kubernetes)$`)
 
 // runs reports whether the command selects a test of a folder, and sets the variable that the test's name asks for.
 func (c command) runs(folder, test string) bool {
@@ -109,6 +109,8 @@ func (c command) runs(folder, test string) bool {
 	}
 	switch {
 	case needsLong.MatchString(test) && !has("LONG=1"), strings.HasSuffix(test, "_upgrade") && !has("LIVE_FORMER="):
+		return false
+	case strings.HasSuffix(test, "_heavy") && c.run == "":
 		return false
 	case !regexp.MustCompile(c.run).MatchString(test), c.skip != "" && regexp.MustCompile(c.skip).MatchString(test):
 		return false
@@ -125,12 +127,13 @@ func moduleOf(folder string) string {
 	return folder
 }
 
-// TestNoTestSkipsItself allows Skip only in this package, in rapid's actions, where it discards a draw, and under
-// -short or the race detector, which CI uses only for a second run. Each missing tool must be one that SKIP can name.
+// TestNoTestSkipsItself allows Skip only in this package and heavytest, in rapid's actions, where it discards a draw,
+// and under -short or the race detector, which CI uses only for a second run. Each missing tool must be one that SKIP
+// can name.
 func TestNoTestSkipsItself(t *testing.T) {
-	fset, tools := token.NewFileSet(), read(t, ".ci/tools")
-	for name, file := range goFiles(t, fset) {
-		if path.Dir(name) == "cmd/internal/lab/longtest" {
+	tools := read(t, ".ci/tools")
+	for name, file := range goFiles(t) {
+		if path.Dir(name) == "cmd/internal/lab/longtest" || path.Dir(name) == "internal/heavytest" {
 			continue
 		}
 		ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
@@ -169,12 +172,29 @@ func maySkip(n ast.Node) bool {
 	return false
 }
 
+// TestGoldenTestsAreNamedSo finds tests that read the flag -update, but that make golden would not select.
+func TestGoldenTestsAreNamedSo(t *testing.T) {
+	for name, file := range goFiles(t) {
+		for _, decl := range file.Decls {
+			f, ok := decl.(*ast.FuncDecl)
+			if !ok || !strings.HasPrefix(f.Name.Name, "Test") || strings.HasSuffix(f.Name.Name, "_golden") {
+				continue
+			}
+			for node := range ast.Preorder(f) {
+				if value, ok := node.(*ast.StarExpr); ok && types.ExprString(value) == "*update" {
+					t.Errorf("%s: make golden would not run %s: add _golden to its name", name, f.Name)
+				}
+			}
+		}
+	}
+}
+
 // TestTestsDependOnNoCaller demands the imports that fix the environment and the seed.
 func TestTestsDependOnNoCaller(t *testing.T) {
 	const module = "github.com/orrery-scheduler/orrery/"
 	const hermetic, fixedSeed, rapid = "cmd/internal/lab/hermetic", "internal/fixedseed", "pgregory.net/rapid"
 	tests := map[string][]*ast.File{} // by folder
-	for name, file := range goFiles(t, token.NewFileSet()) {
+	for name, file := range goFiles(t) {
 		if strings.HasSuffix(name, "_test.go") {
 			tests[path.Dir(name)] = append(tests[path.Dir(name)], file)
 		}
@@ -196,8 +216,17 @@ func imports(file *ast.File, path string) bool {
 	return slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool { return i.Path.Value == `"`+path+`"` })
 }
 
-// goFiles parses the repository's Go files, except testdata. The keys are their paths from the root.
-func goFiles(t *testing.T, fset *token.FileSet) map[string]*ast.File {
+// The result of goFiles, and the positions in it.
+var (
+	parsed map[string]*ast.File
+	fset   = token.NewFileSet()
+)
+
+// goFiles parses the repository's Go files once, except testdata. The keys are their paths from the root.
+func goFiles(t *testing.T) map[string]*ast.File {
+	if parsed != nil {
+		return parsed
+	}
 	files := map[string]*ast.File{}
 	err := fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
@@ -213,6 +242,7 @@ func goFiles(t *testing.T, fset *token.FileSet) map[string]*ast.File {
 	if err != nil {
 		t.Fatal(err)
 	}
+	parsed = files
 	return files
 }
 

@@ -48,7 +48,7 @@ const wholeAnswer = `
 {"name":"m1","runs":5,"slots":2,"busy":2,"used":0.67}]}`
 
 // A day with every kind of problem, as the API, the SVG and the HTML page show it.
-func TestTheWholeAnswer(t *testing.T) {
+func TestTheWholeAnswer_golden(t *testing.T) {
 	on := func(tag string, more ...func(*orrery.Job)) func(j *orrery.Job) {
 		return func(j *orrery.Job) {
 			j.Tags = map[string]string{tag: "fast"}

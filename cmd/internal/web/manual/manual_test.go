@@ -48,7 +48,7 @@ func resolves(site web.Manual, address string) bool {
 	return file != nil && (anchor == "" || strings.Contains(served(file), ` id="`+anchor+`"`))
 }
 
-func TestEveryLinkResolvesOrIsMarked(t *testing.T) {
+func TestEveryLinkResolvesOrIsMarked_golden(t *testing.T) {
 	site := manual.Site(docs.Files, "1.2.3")
 	tag := regexp.MustCompile(`<[^>]* (?:href|src)="([^"]*)"[^>]*>`)
 	links := 0
@@ -69,7 +69,7 @@ func TestEveryLinkResolvesOrIsMarked(t *testing.T) {
 	}
 }
 
-func TestTheLinksOfTheWebInterfaceResolve(t *testing.T) {
+func TestTheLinksOfTheWebInterfaceResolve_golden(t *testing.T) {
 	text := string(schema.JSON())
 	for _, pattern := range []string{"*.js", "*/*.js"} {
 		names, _ := fs.Glob(os.DirFS("../static"), pattern)
@@ -92,7 +92,7 @@ func TestTheLinksOfTheWebInterfaceResolve(t *testing.T) {
 	}
 }
 
-func TestQuestionsFindTheirAnswers(t *testing.T) {
+func TestQuestionsFindTheirAnswers_golden(t *testing.T) {
 	text, err := os.ReadFile("../../../../internal/repotest/testdata/questions.txt")
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 )
 
 // Sections are ranked by BM25F: a term counts by its rarity and by where it stands, and each repetition counts less.
-// TestQuestionsFindTheirAnswers measures the weights.
+// TestQuestionsFindTheirAnswers_golden measures the weights.
 const (
 	headingWeight = 5   // of a term in the heading, where one in the text has 1
 	titleWeight   = 1.5 // in the title of the page

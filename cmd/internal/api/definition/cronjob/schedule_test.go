@@ -6,10 +6,12 @@ import (
 	"github.com/robfig/cron/v3"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/heavytest"
 )
 
 // Kubernetes computes due times with robfig/cron.
-func TestDueTimesAreThoseOfKubernetes(t *testing.T) {
+func TestDueTimesAreThoseOfKubernetes_heavy(t *testing.T) {
+	heavytest.Only(t)
 	schedules := append([]string{"? 2 ? ? 0", "0, 1,,2 * jan-Nov SUN", "*/90 1-3 * * *"}, descriptors...)
 	for _, clock := range []string{"30 2", "15 1,2", "5/40 */2"} {
 		for _, days := range []string{"*", "?", "*/1", "*/2", "?/3", "25-31", "5,*", "*/10,4"} {

@@ -50,7 +50,7 @@ type instance struct {
 	killed bool
 }
 
-func TestAFleetComesAndGoes_long(t *testing.T) {
+func TestAFleetComesAndGoes_soak(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	length, archive := max(*fleetFor, shortestChurn), t.TempDir()

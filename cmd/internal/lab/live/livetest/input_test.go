@@ -57,8 +57,9 @@ func wants(t *testing.T, text string, words ...string) {
 	}
 }
 
-// TestAgentsRefuseToStart checks that the errors give the reason and the expected input.
-func TestAgentsRefuseToStart(t *testing.T) {
+// TestAgentsRefuseToStart_long checks that the errors give the reason and the expected input.
+func TestAgentsRefuseToStart_long(t *testing.T) {
+	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 1, Direct: true})
 	m := c.up()
 	program := build(t).Agent

@@ -142,8 +142,9 @@ func TestSimultaneousStartElectsLeader_long(t *testing.T) {
 	t.Logf("a leader after %v; wanted are 2s at worst", took)
 }
 
-// TestDevStartsQuickly times what a new user sees: a leader, the API and a first job fired.
-func TestDevStartsQuickly(t *testing.T) {
+// TestDevStartsQuickly_long times what a new user sees: a leader, the API and a first job fired.
+func TestDevStartsQuickly_long(t *testing.T) {
+	longtest.Only(t)
 	c := newCluster(t, live.Options{Servers: 1, Direct: true})
 	m := c.Members()[0]
 	began := time.Now()
