@@ -86,12 +86,12 @@ proto: ## generate Go code from proto/orrery.proto
 
 .PHONY: format format-scripts
 format: format-scripts ## format the Go code, and the scripts for the browser; needs clang-format-19
-	git ls-files '*.go' | xargs gofmt -w
+	.ci/files '*.go' | xargs gofmt -w
 
 # Each major version of clang-format breaks lines differently.
 CLANG_FORMAT_MODE ?= -i
 format-scripts:
-	git ls-files '*.js' | xargs clang-format-19 --style=file:.ci/clang-format.yaml $(CLANG_FORMAT_MODE)
+	.ci/files '*.js' | xargs clang-format-19 --style=file:.ci/clang-format.yaml $(CLANG_FORMAT_MODE)
 
 .PHONY: golden
 golden: ## regenerate all golden files; review the diff

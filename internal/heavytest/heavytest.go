@@ -13,7 +13,7 @@ import (
 func Only(t testing.TB) {
 	t.Helper()
 	if !strings.HasSuffix(t.Name(), "_heavy") {
-		t.Fatalf("nothing would run this test: rename it to %s_heavy", t.Name())
+		t.Fatalf("nothing would run %s: its name must end in _heavy", t.Name())
 	}
 	if flag.Lookup("test.run").Value.String() == "" {
 		t.Skip("computes for seconds: select it with -run, or use make test-heavy")

@@ -58,9 +58,13 @@ func Kubernetes(t testing.TB) {
 func requireSuffix(t testing.TB, suffixes ...string) {
 	t.Helper()
 	name, _, _ := strings.Cut(t.Name(), "/")
-	if !slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) }) {
-		t.Fatalf("nothing would run this test: rename it to %s%s", name, suffixes[0])
+	if !hasSuffix(name, suffixes) {
+		t.Fatalf("nothing would run this test: its name must end in %s", strings.Join(suffixes, " or "))
 	}
+}
+
+func hasSuffix(name string, suffixes []string) bool {
+	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
 // Missing ends a test that lacks a tool; why is an error or a text. `.ci/run help` lists the names of the tools.

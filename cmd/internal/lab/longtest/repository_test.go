@@ -172,18 +172,35 @@ func maySkip(n ast.Node) bool {
 	return false
 }
 
-// TestGoldenTestsAreNamedSo finds tests that read the flag -update, but that make golden would not select.
-func TestGoldenTestsAreNamedSo(t *testing.T) {
+// suffixesFor has the suffixes that a test may have if it uses an expression.
+var suffixesFor = map[string][]string{
+	"*update":         {"_golden"},
+	"heavytest.Only":  {"_heavy"},
+	"longtest.Only":   {"_long", "_alone", "_soak"},
+	"longtest.Former": {"_upgrade"},
+}
+
+// TestTestsHaveTheirSuffixes finds tests that their make target would not select. It does not look into helpers.
+func TestTestsHaveTheirSuffixes(t *testing.T) {
 	for name, file := range goFiles(t) {
+		if path.Dir(name) == "cmd/internal/lab/longtest" {
+			continue
+		}
 		for _, decl := range file.Decls {
-			f, ok := decl.(*ast.FuncDecl)
-			if !ok || !strings.HasPrefix(f.Name.Name, "Test") || strings.HasSuffix(f.Name.Name, "_golden") {
-				continue
+			if f, ok := decl.(*ast.FuncDecl); ok && strings.HasPrefix(f.Name.Name, "Test") {
+				checkSuffix(t, name, f)
 			}
-			for node := range ast.Preorder(f) {
-				if value, ok := node.(*ast.StarExpr); ok && types.ExprString(value) == "*update" {
-					t.Errorf("%s: make golden would not run %s: add _golden to its name", name, f.Name)
-				}
+		}
+	}
+}
+
+func checkSuffix(t *testing.T, file string, test *ast.FuncDecl) {
+	for node := range ast.Preorder(test) {
+		switch node.(type) {
+		case *ast.StarExpr, *ast.SelectorExpr:
+			used := types.ExprString(node.(ast.Expr))
+			if want := suffixesFor[used]; want != nil && !hasSuffix(test.Name.Name, want) {
+				t.Errorf("%s: %s uses %s, so its name must end in %s", file, test.Name, used, strings.Join(want, " or "))
 			}
 		}
 	}

@@ -32,7 +32,7 @@ func main() {
 	}
 	b := build{goos: goos, goarch: goarch, tests: *tests, flags: []string{"-tags=" + *tags, "-modfile=" + *modfile}}
 	if err := b.check(flag.Args()[1:]); err != nil {
-		fmt.Fprintf(os.Stderr, "%v\nThis does not compile for %s/%s.\n", err, goos, goarch)
+		fmt.Fprintf(os.Stderr, "%v\nThis does not compile for %s/%s. Does a file lack a //go:build line?\n", err, goos, goarch)
 		os.Exit(1)
 	}
 }
