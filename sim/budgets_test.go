@@ -196,8 +196,8 @@ func TestEveryFaultHasABudget_golden(t *testing.T) {
 	}
 }
 
-// TestDocOfBudgets_golden compares the tables of docs/faults.md with the budgets; -update rewrites them. The table of a role
-// follows its marker, and has the scenarios whose names begin with that role.
+// TestDocOfBudgets_golden compares the tables of docs/faults.md with the budgets; -update rewrites them. The table of a
+// role follows its marker, and has the scenarios whose names begin with that role.
 func TestDocOfBudgets_golden(t *testing.T) {
 	const path = "../docs/faults.md"
 	text, err := os.ReadFile(path)

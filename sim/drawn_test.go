@@ -21,8 +21,8 @@ var notDrawn = map[string]string{
 	"command-hold-for-test": "orrery job test sends it, whose process runs outside the cluster's attempts",
 }
 
-// TestTheGeneratorDrawsEveryCommandAndKey_heavy runs generated scenarios until their logs have had every command, every key
-// of a job and every setting of the cluster. A new one needs a topic in sim/search.
+// TestTheGeneratorDrawsEveryCommandAndKey_heavy runs generated scenarios until their logs have had every command, every
+// key of a job and every setting of the cluster. A new one needs a topic in sim/search.
 func TestTheGeneratorDrawsEveryCommandAndKey_heavy(t *testing.T) {
 	heavytest.Only(t)
 	t.Parallel()

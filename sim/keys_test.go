@@ -120,8 +120,8 @@ var storedKeys = map[string]string{
 	"job-processors":      "actors: TestRunAttemptSetsEveryField; executor: TestLogProcessor, TestFilesProcessor",
 }
 
-// TestAnIgnoredKeyIsNoticed_heavy ignores each key of a job and each setting of the cluster singly, and expects a broken
-// promise. A new key needs a row in keyScenarios or storedKeys.
+// TestAnIgnoredKeyIsNoticed_heavy ignores each key of a job and each setting of the cluster singly, and expects a
+// broken promise. A new key needs a row in keyScenarios or storedKeys.
 func TestAnIgnoredKeyIsNoticed_heavy(t *testing.T) {
 	heavytest.Only(t)
 	seen := map[string]bool{}

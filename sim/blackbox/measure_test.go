@@ -31,8 +31,8 @@ const (
 	otherwise   = "during faults, and until the bound"
 )
 
-// TestTheJudgeNotices_heavy damages one run after another in real histories, and counts how often the judge notices. With -v
-// it prints the table of docs/dev/simulator-checks.md.
+// TestTheJudgeNotices_heavy damages one run after another in real histories, and counts how often the judge notices.
+// With -v it prints the table of docs/dev/simulator-checks.md.
 func TestTheJudgeNotices_heavy(t *testing.T) {
 	heavytest.Only(t)
 	text, err := scenarios.Files.ReadFile("swarm.scenario")
