@@ -359,10 +359,19 @@ func TestKeepChildren_long(t *testing.T) {
 	}
 }
 
+// needCgroups ends the test unless the member has cgroups. Only they reach a process that has left its process group.
+func needCgroups(t *testing.T, m *member) {
+	t.Helper()
+	if len(ownCgroups(m.dir)) == 0 {
+		longtest.Missing(t, "cgroups", "cannot create one")
+	}
+}
+
 // Terminating a job kills all its processes, even with keep_children.
 func TestTerminationKillsKeptChildren(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
+	needCgroups(t, m)
 	line, pids, _ := server(t, true)
 	m.Start(shellOf(1, map[string]string{"command": line + "; sleep 1000", "keep_children": "true"}))
 	pid := readPID(t, pids)
@@ -376,9 +385,7 @@ func TestTerminationKillsKeptChildren(t *testing.T) {
 func TestSupervisorDeathKillsKeptChildren(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)
-	if len(ownCgroups(m.dir)) == 0 {
-		longtest.Missing(t, "cgroups", "cannot create one")
-	}
+	needCgroups(t, m)
 	line, pids, _ := server(t, true)
 	m.Start(shellOf(1, map[string]string{"command": line + "; sleep 1000", "keep_children": "true"}))
 	pid := readPID(t, pids)

@@ -388,6 +388,9 @@ func TestPortableUnix(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs other tests again")
 	}
+	if _, err := exec.LookPath("ps"); err != nil {
+		longtest.Missing(t, "ps", err)
+	}
 	t.Parallel()
 	again := exec.Command(os.Args[0], "-test.short", "-test.skip", strings.Join(onlyLinux, "|"),
 		"-test.run", "ShellE|WholeGroup|AttemptsOutlive|KillAfterGrace|MemoryLimit|SupervisorIsKilled|LeaseWithoutAgent|NewAttempts")

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 func TestReleaseIdentifiesTheCommit(t *testing.T) {
@@ -51,6 +52,9 @@ func TestChangelogStartsWithVersion(t *testing.T) {
 }
 
 func TestPackagesUseVersion(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		longtest.Missing(t, "checkout", err)
+	}
 	out, err := exec.Command("../../../../deploy/version").Output()
 	if number, _, _ := strings.Cut(strings.TrimSpace(string(out)), "+"); err != nil || number != Version {
 		t.Errorf("deploy/version printed %q, %v; want %s", out, err, Version)
