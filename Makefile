@@ -236,6 +236,7 @@ upgrade-test: former-releases ## run the tests named *_upgrade from each release
 .PHONY: compat-test
 compared = $(filter-out $(BEFORE_SIXTH),$(FORMER))
 compat-test: $(compared:%=out/orrery-%) ## compare today's answers and due times with those of each release since 1.0.0, or of FORMER=COMMIT
+	$(if $(compared),,$(error nothing to compare: FORMER must name a release since 1.0.0, such as $(LAST_RELEASE)))
 	$(foreach release,$(compared),LIVE_FORMER=$(CURDIR)/out/orrery-$(release) $(GOTEST) -count=1 -run '_upgrade$$' $(compat_package) &&) true
 
 # Both lanes of .ci/run may build one at the same time, so it appears whole or not at all.
