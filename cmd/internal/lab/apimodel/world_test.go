@@ -23,7 +23,7 @@ import (
 // world is a server with its API and all its actors, in one goroutine. Its clock jumps from timer to timer. Jobs
 // behave as in [memserver.Machine].
 type world struct {
-	httpapi.Backend
+	memserver.SoleLeader
 	api *httpapi.API
 
 	mu          sync.Mutex // the API asks from several goroutines
@@ -217,14 +217,7 @@ func (w *world) finish(execution uint64, succeeded bool) {
 
 // The API's dependencies.
 
-func (w *world) Self() gateway.Self      { return gateway.Self{Name: "a", Version: "1", Server: true} }
-func (w *world) Leader() string          { return "a" }
-func (w *world) Ready() error            { return nil }
-func (w *world) Leaves(string) bool      { return false }
-func (w *world) Lags() map[string]uint64 { return nil }
-func (w *world) Peers() ([]api.Peer, error) {
-	return []api.Peer{{Node: "a", ID: "a", Leader: true, Voter: true}}, nil
-}
+func (w *world) Self() gateway.Self { return gateway.Self{Name: "a", Version: "1", Server: true} }
 func (w *world) Standing() gateway.Standing {
 	return gateway.Standing{Leader: "a", CaughtUp: true}
 }

@@ -35,22 +35,29 @@ func Serve(t testing.TB) (url string) {
 	return web.URL
 }
 
-// backend is a [Server] as its API sees it.
-type backend struct {
+// SoleLeader has the methods of [httpapi.Backend] that are the same for every healthy cluster of one server. Embed it,
+// and add the methods that a test needs.
+type SoleLeader struct {
 	httpapi.Backend // nil, so a request that needs another method fails
-	server          *Server
 }
 
-func (backend) Self() gateway.Self      { return gateway.Self{Name: Name, Server: true} }
-func (backend) Leader() string          { return Name }
-func (backend) Ready() error            { return nil }
-func (backend) Leaves(string) bool      { return false }
-func (backend) Lags() map[string]uint64 { return nil }
-func (b backend) Spool() output.Spool   { return b.server.Output.Reader() }
+func (SoleLeader) Leader() string          { return Name }
+func (SoleLeader) Ready() error            { return nil }
+func (SoleLeader) Leaves(string) bool      { return false }
+func (SoleLeader) Lags() map[string]uint64 { return nil }
 
-func (backend) Peers() ([]api.Peer, error) {
+func (SoleLeader) Peers() ([]api.Peer, error) {
 	return []api.Peer{{Node: Name, ID: Name, Leader: true, Voter: true}}, nil
 }
+
+// backend is a [Server] as its API sees it.
+type backend struct {
+	SoleLeader
+	server *Server
+}
+
+func (backend) Self() gateway.Self    { return gateway.Self{Name: Name, Server: true} }
+func (b backend) Spool() output.Spool { return b.server.Output.Reader() }
 
 func (backend) Members() []api.Member {
 	m := api.Member{Name: Name, ID: Name, Server: true, Slots: slots, Executors: executors}
