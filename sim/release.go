@@ -12,7 +12,7 @@ import (
 )
 
 // formerReleases has the version of Apply of each release, by its name in upgrade-from.
-var formerReleases = map[string]uint32{"1879a41": 2, "48d6b2b": 5, "1.0.0": 6, "1.1.0": 7}
+var formerReleases = map[string]uint32{"1879a41": 2, "48d6b2b": 5, "1.0.0": 6, "1.1.0": 7, "1.2.0": 8}
 
 // checkUpgradeFrom rejects a release that is not known.
 func checkUpgradeFrom(s *scenario.Scenario) error {

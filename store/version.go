@@ -26,10 +26,10 @@ import (
 // 5 are exempt: they crashed the server, so no state exists from after such an entry.
 //
 // Version 1 is that of a new state. The package internal/feature lists what each later one has brought.
-const Version = 8
+const Version = 9
 
 // FormerVersions are the released versions, from which clusters are upgraded.
-var FormerVersions = []uint32{2, 5, 6, 7}
+var FormerVersions = []uint32{2, 5, 6, 7, 8}
 
 // FormerVersion is the oldest released version.
 //

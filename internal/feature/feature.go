@@ -134,7 +134,7 @@ const (
 	Offers          // an Executor answers offers
 )
 
-// Version 8: this build. New features can join it until it is released.
+// Version 8: release 1.2.0.
 const (
 	_ Feature = 8*perVersion + iota
 
@@ -165,4 +165,11 @@ const (
 	LeftOut       // a run on all members records those that it has left out
 	Costs         // executions and jobs add up the CPU time and memory of their attempts
 	SettingsMatch // a change of the settings can name those that it replaces
+)
+
+// Version 9: this build. New features can join it until it is released.
+const (
+	_ Feature = 9*perVersion + iota
+
+	Abandoned // an attempt with on_lost: wait is not retried when its member is deleted
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The README offers the published campaign as evidence, so a new version needs a new one.
+// The README offers the published campaign as evidence, so a version needs its own before it is released.
 func TestThePublishedCampaignIsOfThisVersion(t *testing.T) {
 	find := func(file, pattern string) string {
 		found := regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(readLines(t, file), "\n"))
@@ -17,7 +17,8 @@ func TestThePublishedCampaignIsOfThisVersion(t *testing.T) {
 	}
 	version := find("cmd/internal/cli/usage/version.go", `const Version = "(.*)"`)
 	release := find("docs/campaign.html", `UTC\. Release (\d+\.\d+\.\d+)`)
-	if release != version {
+	isReleased := find("CHANGELOG.md", `(?m)^## \S+ \((.*)\)$`) != "unreleased"
+	if isReleased && release != version {
 		t.Errorf("docs/campaign.html is of %s, not of %s: run make campaign-page", release, version)
 	}
 	commit := find("docs/campaign.html", `Campaign on commit (\w{8})`)

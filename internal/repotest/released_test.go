@@ -26,6 +26,7 @@ const (
 // notKept lists the released facts that no longer hold, each for its reason.
 var notKept = []string{
 	"store const Version untyped int = 7", // it counts the versions of Apply
+	"store const Version untyped int = 8",
 }
 
 var release = flag.String("release", "", "add the exported names of the release in this `folder` to the released ones")

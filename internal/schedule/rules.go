@@ -10,11 +10,12 @@ import (
 // The zero value is [CurrentRules].
 type Rules uint8
 
-// The rules, oldest first. A release adds one only if it changes what a definition means.
+// The rules, oldest first. There will be no further ones, because a file that names none must mean the same on every
+// new cluster. A better default becomes a key, and a wrong result is corrected under all rules.
 const (
 	Rules6 Rules = 6 // of release 1.0.0
 	Rules7 Rules = 7 // of release 1.1.0
-	Rules8 Rules = 8
+	Rules8 Rules = 8 // of release 1.2.0 and all later ones
 
 	CurrentRules = Rules8
 )

@@ -84,7 +84,7 @@ func (ns *numberedScheduler) jobOf(w *orrerypb.Job) scenario.Job {
 		Retries:       int(retry.GetMax()),
 		PauseAfter:    int(w.GetPauseAfter()),
 		ResourceQueue: int(w.GetResourceQueue()),
-		Rules:         cmp.Or(int(w.GetRules()), ns.version),
+		Rules:         cmp.Or(int(w.GetRules()), min(ns.version, latestRules)),
 		RetryOn:       word(retry.GetNode(), "", scenario.RetryOnSame, scenario.RetryOnDifferent),
 		RetryAfter:    word(retry.GetOn(), "", scenario.RetryAfterFailure, scenario.RetryAfterLoss),
 		Backoff: scenario.Backoff{

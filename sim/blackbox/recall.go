@@ -10,8 +10,13 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/promise"
 )
 
-// version is the version of the state whose rules the reference has.
-const version = 8
+const (
+	// version is the first version of the state whose decisions the reference checks.
+	version = 8
+
+	// latestRules are those of a definition that names none, in that version and all later ones.
+	latestRules = 8
+)
 
 // recall is the state of a judge that only tells the reference what happened: until the state has the latest version
 // and its settings, and from a step of the cluster's time until the cluster is steady.

@@ -45,9 +45,10 @@ func TestChangelogStartsWithVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	top := regexp.MustCompile(`(?m)^## (\S+) \(\d{4}-\d\d-\d\d\)$`).FindSubmatch(text)
-	if top == nil || string(top[1]) != Version {
-		t.Errorf("the first release in CHANGELOG.md is %q, want the heading ## %s (YYYY-MM-DD)", top, Version)
+	top := regexp.MustCompile(`(?m)^## (\S+)(.*)$`).FindSubmatch(text)
+	date := regexp.MustCompile(`^ \((unreleased|\d{4}-\d\d-\d\d)\)$`)
+	if top == nil || string(top[1]) != Version || !date.Match(top[2]) {
+		t.Errorf("CHANGELOG.md begins with %q, want ## %s (unreleased), or its date", top, Version)
 	}
 }
 
