@@ -13,7 +13,7 @@ import (
 )
 
 // The files in testdata/released list what programs may rely on: the exported names, commands, flags,
-// configuration keys, routes and scenarios of the releases. Every later release must keep them. The lists that
+// configuration keys, routes, scenarios and alerts of the releases. Every later release must keep them. The lists that
 // are not read here are read by the tests of their packages.
 const (
 	releasedNames     = "internal/repotest/testdata/released/api.txt"
@@ -202,13 +202,18 @@ func missingFrom(list, lines []string) []string {
 	return slices.Sorted(maps.Keys(missing))
 }
 
-func readLines(t *testing.T, file string) []string {
+func readText(t *testing.T, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' })
+	return string(text)
+}
+
+func readLines(t *testing.T, file string) []string {
+	t.Helper()
+	return strings.FieldsFunc(readText(t, file), func(r rune) bool { return r == '\n' })
 }
 
 func writeLines(t *testing.T, file string, lines []string) {
