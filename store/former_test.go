@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -29,6 +30,7 @@ var formers = map[string]formerRelease{
 	"version 5": {"former5", 0xc67e851b8e6a1add, 0x3774c29b9bd207dc, raiseVersion5},
 	"version 6": {"former6", 0x4b687e918d0fedda, 0x6ca8f20c19204cf5, raiseVersion6},
 	"version 7": {"former7", 0xf2f97a5d7e3f6697, 0xaaddc1b808ec6d3f, raiseVersion7},
+	"version 8": {"former8", 0x6d1267b8ffea1e1d, 0x022d6c5b626e0388, raiseVersion8},
 }
 
 func (f formerRelease) file(t *testing.T, name string) []byte {
@@ -40,6 +42,17 @@ func (f formerRelease) file(t *testing.T, name string) []byte {
 	return data
 }
 
+func (f formerRelease) loadSnapshot(t *testing.T, s *script) {
+	t.Helper()
+	if err := s.state.Restore(bytes.NewReader(f.file(t, "snapshot"))); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.state.Hash(); got != f.atSnapshot {
+		t.Errorf("its snapshot has hash %#x, want %#x", got, f.atSnapshot)
+	}
+	s.index = s.state.Index()
+}
+
 // A release's snapshot loads, its entries have the same effect as there, and its records are
 // migrated when the state is raised.
 func TestReleasedSnapshotsAndLogsLoad(t *testing.T) {
@@ -47,13 +60,7 @@ func TestReleasedSnapshotsAndLogsLoad(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newScript()
 			defer func() { _ = s.state.Close() }()
-			if err := s.state.Restore(bytes.NewReader(f.file(t, "snapshot"))); err != nil {
-				t.Fatal(err)
-			}
-			if got := s.state.Hash(); got != f.atSnapshot {
-				t.Errorf("its snapshot has hash %#x, want %#x", got, f.atSnapshot)
-			}
-			s.index = s.state.Index()
+			f.loadSnapshot(t, s)
 			for log := f.file(t, "log"); len(log) > 0; {
 				length, n := binary.Uvarint(log)
 				entry, err := wire.DecodeEntry(log[n:][:length])
@@ -81,7 +88,12 @@ func TestUnraisedStateMatchesReleases(t *testing.T) {
 			s := newScript()
 			defer func() { _ = s.state.Close() }()
 			for _, line := range strings.Split(strings.TrimSpace(string(f.file(t, "commands"))), "\n") {
-				if line[0] != '#' && line != "snapshot" {
+				switch {
+				case line == "roll-back":
+					// Only the leader computes a restore, so releases may differ in it. The other servers get its
+					// result as a snapshot. TestReleasedSequencesReplay has the entries before it.
+					f.loadSnapshot(t, s)
+				case line[0] != '#' && line != "snapshot":
 					s.run(line)
 				}
 			}
@@ -105,6 +117,15 @@ func runSteps(t *testing.T, s *script, steps [][2]string) {
 	}
 }
 
+// raiseVersion8 raises the state of version 8, whose open work then continues: the retry of a lost attempt, a resumed
+// attempt, an approved run, and the repair of an item.
+func raiseVersion8(t *testing.T, s *script) {
+	s.run("at 60s")
+	s.run(fmt.Sprint("raise-version ", Version))
+	s.do(t, "assign 2 n=2 on=m1", "done 2 ok", "done 3 ok", "work 5 ok", "work 68719476743 ok")
+	runSteps(t, s, [][2]string{{"run root request=r1", "done uid 1 v1 execution 1\n"}})
+}
+
 // raiseVersion7 raises the state of version 7, whose open work then continues.
 func raiseVersion7(t *testing.T, s *script) {
 	s.do(t, "at 60s", "raise-version 8", "done 2 ok", "assign 4 on=m1", "done 4 ok", "assign 6 on=m1", "done 6 ok")
@@ -123,6 +144,10 @@ func raiseVersion6(t *testing.T, s *script) {
 // Each release has applied random sequences of entries, those of
 // TestAnySequenceOfEntriesKeepsTheInvariants, with texts to which later releases gave a meaning.
 // This release has the same state after every entry.
+//
+// Random entries seldom reach the rules of version 8, so that release has also applied the entries of its
+// scripts and tests. Its first sequence is the log of a real server, with `job skip`, approvals,
+// items, and `member delete` of a silent worker.
 //
 // In sequences.gz, an entry is its length, its bytes, the term that committed it, and the low 16
 // bits of the state's hash after it. A length of 0 ends a sequence.

@@ -15,44 +15,115 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// A server s1 of release 1.1.0 wrote this archive. It ran a chain of two jobs four times, whose first is seq 1 3000.
-func TestTheArchiveOfAReleaseIsReadWhole(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/d8f73a82")); err != nil {
-		t.Fatal(err)
-	}
-	b := openFolder(t, dir)
+// formerArchive is what the archive of a release holds. Its server s1 ran the chain of backup and report four times.
+// The command of backup is seq 1 3000.
+type formerArchive struct {
+	version           uint32 // of the state in its snapshot
+	executions, audit uint64 // the highest ids
+	marks             archive.Marks
+	gaps              []string // of executions
+	packed            map[orrery.AttemptID]string
+}
 
+// formerArchives are in testdata, each under the commit of the release that wrote it.
+var formerArchives = map[string]formerArchive{
+	"d8f73a82": {version: 7, executions: 8, audit: 8},
+
+	// It also ran a job with four items, three of which share a pack, and the job ping with history: 0.
+	"34b3fcf3": {
+		version: 8, executions: 9, audit: 14,
+		marks: archive.Marks{{ID: "KJGQ66IN", Writer: "KJGQ66IN", Term: 1}},
+		gaps:  []string{"no_history: 1 of ping"},
+		packed: map[orrery.AttemptID]string{
+			{Execution: 8, N: 1}:          "no rows\norrery: exit status 3\n",
+			{Execution: 9, Slot: 0, N: 1}: "part a\n",
+			{Execution: 9, Slot: 1, N: 1}: "part b\n",
+			{Execution: 9, Slot: 2, N: 1}: "part c\n",
+			{Execution: 9, Slot: 3, N: 1}: "part d\n",
+		},
+	},
+}
+
+func TestTheArchiveOfAReleaseIsReadWhole(t *testing.T) {
+	for commit, f := range formerArchives {
+		t.Run(commit, func(t *testing.T) {
+			dir := t.TempDir()
+			if err := os.CopyFS(dir, os.DirFS("testdata/"+commit)); err != nil {
+				t.Fatal(err)
+			}
+			b := openFolder(t, dir)
+			f.checkIdentity(t, b)
+			f.checkRows(t, b)
+			f.checkOutput(t, b)
+			f.checkSnapshot(t, b)
+		})
+	}
+}
+
+func (f formerArchive) checkIdentity(t *testing.T, b archive.Bucket) {
+	survey, err := archive.TakeSurvey(t.Context(), b, archive.Trace{})
+	if err != nil || !slices.Equal(survey.Marks, f.marks) {
+		t.Errorf("its identity is %v, want %v: %v", survey.Marks, f.marks, err)
+	}
+}
+
+func (f formerArchive) checkRows(t *testing.T, b archive.Bucket) {
+	downFrom := func(highest uint64) (ids []uint64) {
+		for id := highest; id > 0; id-- {
+			ids = append(ids, id)
+		}
+		return ids
+	}
 	for name, c := range map[string]struct {
 		query archive.Query
 		want  []uint64
+		gaps  []string
 	}{
-		"executions":    {archive.Query{Limit: 100}, []uint64{8, 7, 6, 5, 4, 3, 2, 1}},
-		"those of one":  {archive.Query{Jobs: []string{"report"}, Limit: 100}, []uint64{8, 6, 4, 2}},
-		"audit entries": {archive.Query{Audit: true, Limit: 100}, []uint64{8, 7, 6, 5, 4, 3, 2, 1}},
+		"executions":    {archive.Query{Limit: 100}, downFrom(f.executions), f.gaps},
+		"those of one":  {archive.Query{Jobs: []string{"report"}, Limit: 100}, []uint64{8, 6, 4, 2}, f.gaps},
+		"audit entries": {archive.Query{Audit: true, Limit: 100}, downFrom(f.audit), nil},
 	} {
 		p := search(t, b, c.query)
-		if !slices.Equal(idsOf(p.Rows), c.want) || p.Away != nil || len(p.Unreadable)+len(p.Gaps) > 0 {
-			t.Errorf("%s: got %v, want %v; missing: %v, %q, %v",
-				name, idsOf(p.Rows), c.want, p.Away, p.Unreadable, p.Gaps)
+		if !slices.Equal(idsOf(p.Rows), c.want) || p.Away != nil || len(p.Unreadable) > 0 || p.Slow != nil {
+			t.Errorf("%s: got %v, want %v; missing: %v, %q; index: %v",
+				name, idsOf(p.Rows), c.want, p.Away, p.Unreadable, p.Slow)
+		}
+		var gaps []string
+		for _, g := range p.Gaps {
+			gaps = append(gaps, fmt.Sprintf("%s: %d of %s", g.Cause, g.Executions, g.Job))
+		}
+		if !slices.Equal(gaps, c.gaps) {
+			t.Errorf("%s: the gaps are %q, want %q", name, gaps, c.gaps)
 		}
 	}
+}
 
-	attempt := orrery.AttemptID{Execution: 7, N: 1}
-	output, err := offload.NewReader(t.TempDir(), b).Open(t.Context(), offload.Origin{Member: "s1"}, attempt, offload.Period{}, nil)
-	if err != nil {
-		t.Fatal(err)
+func (f formerArchive) checkOutput(t *testing.T, b archive.Bucket) {
+	reader := offload.NewReader(t.TempDir(), b)
+	check := func(attempt orrery.AttemptID, want string) {
+		output, err := reader.Open(t.Context(), offload.Origin{Member: "s1"}, attempt, offload.Period{}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer output.Close()
+		var got strings.Builder
+		_, err = output.Read(attempt, spool.Any, 0, func(r spool.Record) error { got.Write(r.Data); return nil })
+		if err != nil || got.String() != want || output.Missing() != "" {
+			t.Errorf("the output of %s is %.20q with %d bytes, want %.20q with %d: %v; missing: %s",
+				attempt, got.String(), got.Len(), want, len(want), err, output.Missing())
+		}
 	}
-	defer output.Close()
-	var got, want strings.Builder
+	var numbers strings.Builder
 	for n := range 3000 {
-		fmt.Fprintln(&want, n+1)
+		fmt.Fprintln(&numbers, n+1)
 	}
-	_, err = output.Read(attempt, spool.Any, 0, func(r spool.Record) error { got.Write(r.Data); return nil })
-	if err != nil || got.String() != want.String() || output.Missing() != "" {
-		t.Errorf("the output has %d bytes, want %d: %v; missing: %s", got.Len(), want.Len(), err, output.Missing())
+	check(orrery.AttemptID{Execution: 7, N: 1}, numbers.String())
+	for attempt, want := range f.packed {
+		check(attempt, want)
 	}
+}
 
+func (f formerArchive) checkSnapshot(t *testing.T, b archive.Bucket) {
 	snapshots, err := archive.Snapshots(t.Context(), b)
 	if err != nil || len(snapshots) != 1 {
 		t.Fatalf("the snapshots are %v, %v", snapshots, err)
@@ -66,7 +137,7 @@ func TestTheArchiveOfAReleaseIsReadWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer state.Close()
-	if err := state.Restore(bytes.NewReader(snapshot)); err != nil || state.Meta().GetVersion() != 7 {
+	if err := state.Restore(bytes.NewReader(snapshot)); err != nil || state.Meta().GetVersion() != f.version {
 		t.Errorf("its snapshot has version %d: %v", state.Meta().GetVersion(), err)
 	}
 }

@@ -73,7 +73,7 @@ func TestRecordingsOfFormerReleasesAreRead(t *testing.T) {
 
 // A recording that includes its layout is read by it. In these, a single server runs a chain four times.
 func TestRecordingsWithALayoutAreRead(t *testing.T) {
-	for _, release := range []string{"f67f7f8", "d8f73a82"} {
+	for _, release := range []string{"f67f7f8", "d8f73a82", "34b3fcf3"} {
 		t.Run(release, func(t *testing.T) {
 			parts, err := recording.Load([]string{"../testdata/" + release + ".recording"})
 			if err != nil {
