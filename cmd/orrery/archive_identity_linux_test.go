@@ -265,6 +265,9 @@ func TestFilesThatAReleaseWroteBelowTheMountPointAreCopiedBack_upgrade(t *testin
 	s.do("archive set " + share.url)
 	s.do("job run count --wait")
 	s.untilFlushed()
+	if strings.Contains(s.do("archive get -o json"), `"id":`) {
+		return // a release that gives its archive an identity writes nothing below the mount point
+	}
 	flushed := time.Now()
 	s.poll(func() error { // files of 1.1.0 are known by the second in their names
 		if time.Now().Unix() == flushed.Unix() {
