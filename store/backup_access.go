@@ -5,6 +5,7 @@ import (
 
 	protobuf "google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/restore"
@@ -17,7 +18,7 @@ import (
 
 // A restore brings back no access that is known to be revoked. A cluster that restores its own backup knows all of
 // that, and keeps its roles, tokens, remote workers and secrets. Another takes those of the backup, less what the
-// archive has seen revoked.
+// archive has seen revoked, and keeps only what the access of the caller rests on.
 
 // revocations are the actions that may take access away. They reach the archive at once, for a rebuild to find.
 var revocations = []string{
@@ -29,6 +30,10 @@ var revocations = []string{
 func (r *restorer) chooseAccess() restore.Access {
 	hasAccess := !r.as.Work.access.IsEmpty() || r.as.Work.catalog.Scoped()
 	switch {
+	case r.as.With.Access == restore.AccessByUse:
+		if hasAccess || r.as.Above.UID != 0 {
+			return restore.AccessOfCluster
+		}
 	case r.as.With.Access != restore.AccessByID:
 		return r.as.With.Access
 	case r.plan.Own, hasAccess && !r.knowsIDs():
@@ -41,14 +46,63 @@ func (r *restorer) chooseAccess() restore.Access {
 func (c backupTransaction) settleAccess() (tokens, workers []string) {
 	if c.plan.Access == restore.AccessOfCluster {
 		c.keepAccess()
-		c.keepSecrets()
 	} else {
 		c.revokeAgain()
 		c.Meta.LastToken = max(c.Meta.LastToken, c.as.Work.meta.GetLastToken())
 		tokens, workers = access.Revive(c.Tx, c.At)
+		c.keepCaller()
 	}
+	c.plan.LocksOut = !c.isCallerAdmin()
+	c.settleSecrets()
 	c.nameSecrets()
 	return tokens, workers
+}
+
+func (c backupTransaction) isCallerAdmin() bool {
+	return c.as.Work.access.IsAdminIn(c.s.directory(c.Tx), c.as.With.Caller, c.At)
+}
+
+// keepCaller adds the caller's access to that of the backup, unless the operator has asked for the backup's alone. The
+// caller must be able to go on, for example to pause the jobs of production that a staging cluster has just received.
+func (c backupTransaction) keepCaller() {
+	if c.as.With.Access == restore.AccessOfSnapshot {
+		return
+	}
+	replaced, caller := c.as.Work, c.as.With.Caller
+	if credential := replaced.access.Credential(caller); credential != nil {
+		c.raiseFor(feature.Scopes)
+		name := access.AddCredential(c.Tx, c.Meta, credential)
+		kept := subject{restore.KindLogin, name}
+		if credential.Scope != "" {
+			kept = subject{restore.KindToken, credential.Scope + "/" + name}
+		}
+		c.name(restore.Keep, kept, restore.OfCaller)
+	}
+	if c.isCallerAdmin() {
+		return
+	}
+	ref := refOf(wire.KindScope, orrery.AllScopes)
+	scope := replaced.access.WithAdminEntry(c.s.catalog.current(ref), replaced.catalog.current(ref), caller)
+	if scope != nil {
+		c.raiseFor(feature.Scopes)
+		c.restoreNamed(scope)
+		c.name(restore.Keep, subject{restore.KindRoles, orrery.AllScopes}, restore.OfCaller)
+	}
+}
+
+// settleSecrets decides between the secrets of the two states.
+func (c backupTransaction) settleSecrets() {
+	switch choice := c.as.With.Access; {
+	case choice == restore.AccessOfSnapshot:
+	case choice == restore.AccessByUse && c.plan.Own: // a webhook's key that was rotated must not work again
+		callKeys := c.s.callKeys(c.Tx)
+		isOrdinary := func(secret *orrerypb.SecretRecord) bool { return !callKeys[secret.Name] }
+		c.keepSecrets(slices.DeleteFunc(slices.Clone(c.as.Work.secrets), isOrdinary))
+	case choice == restore.AccessByUse, c.plan.Access == restore.AccessOfSnapshot:
+		c.revokeSecretsAgain()
+	default:
+		c.keepSecrets(c.as.Work.secrets)
+	}
 }
 
 // raiseFor raises the version for something of the replaced state. All servers offer its version. That takes one step:
@@ -99,11 +153,11 @@ func (c backupTransaction) dropRoles(ref string, reason restore.Reason) {
 	c.name(restore.Drop, subject{restore.KindRoles, scope.Named.Name}, reason)
 }
 
-// keepSecrets writes the secrets of the replaced state. Those that only the backup has come back for its jobs, unless
+// keepSecrets writes secrets of the replaced state. Those that only the backup has come back for its jobs, unless
 // they are the keys of webhooks that the cluster has removed, or there is no room for them.
-func (c backupTransaction) keepSecrets() {
+func (c backupTransaction) keepSecrets(current []*orrerypb.SecretRecord) {
 	kept, callKeys := map[string]bool{}, c.s.callKeys(c.Tx)
-	for _, secret := range c.as.Work.secrets {
+	for _, secret := range current {
 		c.raiseFor(feature.Secrets)
 		c.Tx.Put(records.Secrets.Key(secret.Name), records.Encode(secret))
 		kept[secret.Name] = true
@@ -125,12 +179,11 @@ func (c backupTransaction) dropSecret(name string) {
 }
 
 // revokeAgain repeats the revocations since the backup, unless the operator has asked for the backup's access. The
-// audit log does not say what a scope or a secret was changed to, so any change counts as one.
+// audit log does not say what a scope was changed to, so any change counts as one.
 func (c backupTransaction) revokeAgain() {
 	if c.as.With.Access == restore.AccessOfSnapshot {
 		return
 	}
-	callKeys := c.s.callKeys(c.Tx)
 	for _, row := range restore.AuditIn(c.evidence) {
 		switch row.Action {
 		case ActionRevokeToken:
@@ -143,7 +196,15 @@ func (c backupTransaction) revokeAgain() {
 			}
 		case ActionPutScope, ActionDeleteScope:
 			c.dropRoles(refOf(wire.KindScope, row.About), restore.Revoked)
-		case ActionSetSecret, ActionRemoveSecret:
+		}
+	}
+}
+
+// revokeSecretsAgain drops the keys of webhooks that have changed since the backup, and names other secrets that have.
+func (c backupTransaction) revokeSecretsAgain() {
+	callKeys := c.s.callKeys(c.Tx)
+	for _, row := range restore.AuditIn(c.evidence) {
+		if row.Action == ActionSetSecret || row.Action == ActionRemoveSecret {
 			switch secret := (subject{restore.KindSecret, row.About}); {
 			case c.named[secret] || secrets.Load(c.Tx, row.About) == nil:
 			case callKeys[row.About]:

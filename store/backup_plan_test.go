@@ -26,6 +26,8 @@ type restoring struct {
 	at        time.Duration
 	runMissed bool
 	with      restore.Options
+
+	locksOut bool // by the plan of the latest restore
 }
 
 func backUp(t *testing.T, s *script) *restoring {
@@ -64,6 +66,7 @@ func (r *restoring) into(cluster string, replaced *script) (*script, []string) {
 		Index: 500, Term: 2, Floor: epoch.Add(r.at), SkipMissed: !r.runMissed, With: with,
 		Above: is.Counters, Audit: is.Audit, Pauses: is.Pauses, Work: is.Work,
 	})
+	r.locksOut = done.Plan.LocksOut
 	s := scripted(r.t)
 	if err := s.state.Restore(bytes.NewReader(written(adapted, 1000))); err != nil {
 		r.t.Fatal(err)

@@ -43,7 +43,7 @@ func snapshotRestoreCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&f.force, "force", false, "really replace the cluster's state")
 	cmd.Flags().BoolVar(&f.runMissed, "run-missed", false, "run the work that was due or unfinished since the snapshot")
 	cmd.Flags().StringVar(&f.access, "access", "",
-		"`WHOSE` roles, tokens, remote workers and secrets to have, cluster or snapshot; default: the cluster's if the snapshot is its own")
+		"`WHOSE` roles, tokens, remote workers and secrets to have, cluster or snapshot; default: the cluster's if the snapshot is its own, else the snapshot's and yours")
 	cmd.Flags().StringVar(&f.archive, "archive", "",
 		"`URL` of the archive that knows what has run since; default: the one that FILE is in, or that the snapshot names")
 	cmd.Flags().BoolVar(&f.allNames, "all-names", false, "print each name in the plan, not only the first of each line")
@@ -181,6 +181,7 @@ func printWitnesses(w io.Writer, plan api.RestorePlan) {
 	} else {
 		fmt.Fprintf(w, "%s; roles, tokens, remote workers and secrets become the snapshot's (or use --access cluster)\n", whose)
 	}
+	printCallerAccess(w, plan)
 	switch {
 	case plan.Own:
 	case plan.Archive == "":
@@ -192,6 +193,20 @@ func printWitnesses(w io.Writer, plan api.RestorePlan) {
 	fmt.Fprintln(w, "runs since the snapshot that the plan does not name leave the history, unless the archive has them")
 	for _, warning := range plan.ArchiveWarnings {
 		fmt.Fprintf(w, "warning: the archive %s: %s\n", plan.Archive, warning)
+	}
+}
+
+// printCallerAccess says whether the caller's next command will be accepted, unless that goes without saying.
+func printCallerAccess(w io.Writer, plan api.RestorePlan) {
+	const advice = "if the restored jobs must not start, run orrery pause before the restore"
+	switch {
+	case plan.CallerAccess == api.CallerAccessLost:
+		fmt.Fprintln(w, "warning: you lose your access, and need an admin's token afterwards;", advice)
+	case plan.Access == string(restore.AccessOfCluster):
+	case plan.CallerAccess == api.CallerAccessKept:
+		fmt.Fprintln(w, "you keep your own access")
+	default:
+		fmt.Fprintln(w, "warning: the leader runs an older release, so you may lose your access;", advice)
 	}
 }
 

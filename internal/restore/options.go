@@ -1,15 +1,22 @@
 package restore
 
-import "github.com/orrery-scheduler/orrery/internal/check"
+import (
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
 
 // Access says whose roles, tokens, remote workers and secrets a cluster has after a restore.
 type Access string
 
 // The choices.
 const (
-	AccessByID       Access = "" // the cluster's if the snapshot is its own, and otherwise the snapshot's
+	AccessByID       Access = "" // the cluster's if the snapshot is its own, and otherwise the snapshot's and the caller's
 	AccessOfCluster  Access = "cluster"
 	AccessOfSnapshot Access = "snapshot"
+
+	// AccessByUse is the rule of the releases up to 1.1.0, for their clients. A cluster that has a scope, or ever had
+	// a job or a token, keeps its roles, tokens and remote workers. The secrets are the snapshot's.
+	AccessByUse Access = "by use"
 )
 
 // ParseAccess reads a choice. The error has the code Invalid.
@@ -25,6 +32,9 @@ func ParseAccess(text string) (Access, error) {
 type Options struct {
 	Cluster string // the id of the cluster that is restored; "": unknown
 	Access  Access
+
+	// Caller is the admin who asks for the restore, as the replaced state knows that author; nil: nobody.
+	Caller *orrerypb.Author
 
 	// Archived is what the archive knows of the time since the snapshot; nil: nothing. The restore adds to it.
 	Archived *Evidence

@@ -62,6 +62,7 @@ const (
 	Follows      Reason = "follows"        // a job was to run after an execution
 	Enabled      Reason = "enabled"        // a job is disabled now, and enabled afterwards
 	CallKey      Reason = "call_key"       // a secret lets a webhook's caller start a job
+	OfCaller     Reason = "caller"         // the access of the restore's caller rests on it
 )
 
 // Change is one effect on some things of a kind.
@@ -85,6 +86,8 @@ const (
 type Plan struct {
 	Own    bool   // the snapshot is of this cluster, or of one that this cluster has succeeded since
 	Access Access // whose access the cluster has afterwards
+
+	LocksOut bool // the caller is not an admin of the cluster afterwards
 
 	// Archived is what the archive knew; nil: none was read.
 	Archived *Evidence

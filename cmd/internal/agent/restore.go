@@ -53,7 +53,7 @@ func (b backend) PlanRestore(ctx context.Context, r io.Reader, how api.RestoreOp
 func (b backend) restoreTerms(ctx context.Context, how api.RestoreOptions) raftlog.Terms {
 	now := func() time.Time { return restore.Time(time.Now(), b.host.ClusterTime()) }
 	return raftlog.Terms{RunMissed: how.RunMissed, Now: now, With: func(backup *store.State) restore.Options {
-		with := restore.Options{Access: how.Access, Opens: func(name string, sealed []byte) bool {
+		with := restore.Options{Access: how.Access, Caller: how.Caller, Opens: func(name string, sealed []byte) bool {
 			_, err := b.vault.Open(name, sealed)
 			return err == nil
 		}}

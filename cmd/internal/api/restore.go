@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -12,6 +13,8 @@ type RestoreOptions struct {
 	RunMissed bool
 	Access    restore.Access
 	Archive   ArchiveAddress // that knows what has run since; zero: the one that the snapshot names
+
+	Caller *orrerypb.Author // set by the server, which has authenticated the request
 }
 
 // ArchiveAddress is where an archive is.
@@ -31,12 +34,19 @@ type RestorePlan struct {
 
 	Own             bool     `json:"own" doc:"the snapshot is of this cluster, or of one that this cluster has succeeded since"`
 	Access          string   `json:"access" enum:"cluster,snapshot" doc:"whose roles, tokens, remote workers and secrets the cluster has afterwards"`
+	CallerAccess    string   `json:"caller_access,omitempty" enum:"kept,lost" doc:"whether the caller is still an admin of the cluster afterwards; absent if the leader runs an older release"`
 	Archive         string   `json:"archive,omitempty" doc:"address of the archive that was asked what has happened since the snapshot"`
 	ArchiveWarnings []string `json:"archive_warnings,omitempty" doc:"what of it could not be read"`
 
 	Changes     []RestoreChange `json:"changes" doc:"all effects but those on due times; the first 10,000"`
 	MoreChanges int             `json:"more_changes,omitempty" doc:"number of the others"`
 }
+
+// Values of RestorePlan.CallerAccess.
+const (
+	CallerAccessKept = "kept"
+	CallerAccessLost = "lost"
+)
 
 // MissedJob describes the work that a job has missed since a snapshot.
 type MissedJob struct {
@@ -61,7 +71,11 @@ func FromRestoration(r store.Restoration) RestorePlan {
 		Workers:        r.Workers,
 		Own:            r.Plan.Own,
 		Access:         string(r.Plan.Access),
+		CallerAccess:   CallerAccessKept,
 		Changes:        []RestoreChange{},
+	}
+	if r.Plan.LocksOut {
+		plan.CallerAccess = CallerAccessLost
 	}
 	if archived := r.Plan.Archived; archived != nil {
 		plan.Archive = archived.Archive

@@ -14,7 +14,7 @@ type RestoreChange struct {
 	Job    string   `json:"job,omitempty" doc:"that the bookings or executions belong to"`
 	Count  int      `json:"count"`
 	Names  []string `json:"names" doc:"up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs"`
-	Reason string   `json:"reason,omitempty" enum:"has_run,cancelled,not_due,still_waits,since,was_open,revoked,not_in_cluster,outdated,rebooked,retried,follows,enabled,call_key"`
+	Reason string   `json:"reason,omitempty" enum:"has_run,cancelled,not_due,still_waits,since,was_open,revoked,not_in_cluster,outdated,rebooked,retried,follows,enabled,call_key,caller"`
 	Why    string   `json:"why" doc:"the effect and its reason, as a clause"`
 }
 
@@ -89,5 +89,7 @@ var changeWords = []struct {
 	{restore.Revive, "", restore.CallKey, "lets callers start jobs: set it again if it was rotated since"},
 	{restore.Revert, "", "", "becomes as in the snapshot"},
 	{restore.Revert, "", restore.Enabled, "becomes as in the snapshot, where it is enabled"},
+	{restore.Keep, restore.KindRoles, restore.OfCaller, "the group, address or pipeline that makes you an admin keeps that role"},
+	{restore.Keep, "", restore.OfCaller, "you are using it, so it stays valid, under this name"},
 	{restore.Keep, "", "", "stays as in this cluster, although the snapshot differs"},
 }

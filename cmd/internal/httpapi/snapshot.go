@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"net/http"
 
@@ -104,7 +105,7 @@ func saveInOldForm(c *call) error {
 
 type restoreParams struct {
 	RunMissed bool   `query:"run_missed" doc:"run the work that was due or open since the snapshot, according to each job's misfire and on_lost, and hold nothing"`
-	Access    string `query:"access" doc:"whose roles, tokens, remote workers and secrets to have: cluster or snapshot; default: the cluster's if the snapshot is its own"`
+	Access    string `query:"access" doc:"whose roles, tokens, remote workers and secrets to have: cluster or snapshot; default: the cluster's if the snapshot is its own, and otherwise the snapshot's and the caller's"`
 	Archive   string `query:"archive" doc:"address of the archive that knows what has run since; default: the one that the snapshot names"`
 	Endpoint  string `query:"endpoint" doc:"of that archive"`
 	Region    string `query:"region" doc:"of that archive"`
@@ -112,7 +113,8 @@ type restoreParams struct {
 	Addressing string `query:"addressing" doc:"of that archive: path or virtual"`
 }
 
-func (q restoreParams) options() (how api.RestoreOptions, err error) {
+// options returns the choices of a request. A member that forwards a request passes on its caller and its User-Agent.
+func (q restoreParams) options(c *call) (how api.RestoreOptions, err error) {
 	at := api.ArchiveAddress{URL: q.Archive, Endpoint: q.Endpoint, Region: q.Region, Addressing: q.Addressing}
 	if at != (api.ArchiveAddress{}) {
 		if err := archive.Location(at).Validate(); err != nil {
@@ -120,12 +122,15 @@ func (q restoreParams) options() (how api.RestoreOptions, err error) {
 		}
 	}
 	access, err := restore.ParseAccess(q.Access)
-	return api.RestoreOptions{RunMissed: q.RunMissed, Access: access, Archive: at}, err
+	if q.Access == "" && c.r.UserAgent() == unversionedAgent {
+		access = restore.AccessByUse
+	}
+	return api.RestoreOptions{RunMissed: q.RunMissed, Access: access, Archive: at, Caller: c.who.Author()}, err
 }
 
 // restoreSnapshot replaces the state of the cluster.
 func restoreSnapshot(c *call, q restoreParams) error {
-	how, err := q.options()
+	how, err := q.options(c)
 	if err != nil {
 		return err
 	}
@@ -140,7 +145,7 @@ func restoreSnapshot(c *call, q restoreParams) error {
 
 // planRestore says what restoreSnapshot would do.
 func planRestore(c *call, q restoreParams) error {
-	how, err := q.options()
+	how, err := q.options(c)
 	if err != nil {
 		return err
 	}
@@ -151,5 +156,13 @@ func planRestore(c *call, q restoreParams) error {
 	if err != nil {
 		return err
 	}
-	return c.json(http.StatusOK, api.FromRestoration(r))
+	plan := api.FromRestoration(r)
+	if how.Access == restore.AccessByUse { // such a client shows no changes, and expects all of the snapshot
+		for _, change := range plan.Changes {
+			if change.Reason == string(restore.Revoked) {
+				c.warn(fmt.Sprintf("%s %s: %s", change.Kind, change.FirstNames(), change.Why))
+			}
+		}
+	}
+	return c.json(http.StatusOK, plan)
 }

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,6 +52,8 @@ type world struct {
 
 // member is the backend of one member.
 type member struct {
+	planned atomic.Pointer[api.RestoreOptions] // of the latest plan of a restore
+
 	further []api.Member // that it knows beside the usual ones
 
 	*world
@@ -335,7 +338,8 @@ func (m *member) Restore(_ context.Context, r io.Reader, how api.RestoreOptions)
 	m.called("restore %s", text)
 	return err
 }
-func (m *member) PlanRestore(_ context.Context, r io.Reader, _ api.RestoreOptions) (store.Restoration, error) {
+func (m *member) PlanRestore(_ context.Context, r io.Reader, how api.RestoreOptions) (store.Restoration, error) {
+	m.planned.Store(&how)
 	text, err := io.ReadAll(r)
 	missed := []store.Missed{{Job: string(text), Open: 1, Runs: 1}}
 	return store.Restoration{Missed: missed, Plan: store.RestorePlan{Access: "cluster"}}, err

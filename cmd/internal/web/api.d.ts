@@ -1932,7 +1932,7 @@ export interface RestoreChange {
   count: number;
   /** up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs */
   names: Array<string>;
-  reason?: "has_run" | "cancelled" | "not_due" | "still_waits" | "since" | "was_open" | "revoked" | "not_in_cluster" | "outdated" | "rebooked" | "retried" | "follows" | "enabled" | "call_key";
+  reason?: "has_run" | "cancelled" | "not_due" | "still_waits" | "since" | "was_open" | "revoked" | "not_in_cluster" | "outdated" | "rebooked" | "retried" | "follows" | "enabled" | "call_key" | "caller";
   /** the effect and its reason, as a clause */
   why: string;
 }
@@ -1956,6 +1956,8 @@ export interface RestorePlan {
   own: boolean;
   /** whose roles, tokens, remote workers and secrets the cluster has afterwards */
   access: "cluster" | "snapshot";
+  /** whether the caller is still an admin of the cluster afterwards; absent if the leader runs an older release */
+  caller_access?: "kept" | "lost";
   /** address of the archive that was asked what has happened since the snapshot */
   archive?: string;
   /** what of it could not be read */

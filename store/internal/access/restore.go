@@ -14,11 +14,12 @@ type Kept struct {
 	tokens    []*orrerypb.TokenRecord
 	workers   []*orrerypb.WorkerRecord
 	lastToken uint64
+	version   uint32 // of the state
 }
 
 // Keep returns those of a state.
 func Keep(t *kv.Tx, meta *orrerypb.StateMeta) Kept {
-	return Kept{tokens: allTokens(t), workers: FindWorkers(t, ""), lastToken: meta.LastToken}
+	return Kept{tokens: allTokens(t), workers: FindWorkers(t, ""), lastToken: meta.LastToken, version: meta.Version}
 }
 
 // IsEmpty reports whether the state never had any of them.

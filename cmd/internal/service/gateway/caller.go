@@ -68,8 +68,8 @@ func (who Caller) keySpace() string {
 	return who.Name
 }
 
-// author returns the caller as the state knows it.
-func (who Caller) author() *orrerypb.Author {
+// Author returns the caller as the state knows it.
+func (who Caller) Author() *orrerypb.Author {
 	author := &orrerypb.Author{
 		Who:       who.Name,
 		Way:       who.Way,

@@ -80,7 +80,7 @@ func (g *Gateway) Client(ctx context.Context, r Request) *Client {
 	return &Client{
 		gateway: g, ctx: ctx, request: r,
 		reader: reader{
-			author: r.Caller.author(),
+			author: r.Caller.Author(),
 			role:   role,
 			within: r.Caller.Within,
 			rights: r.Caller.Rights.Narrow(role, r.Caller.Within),

@@ -31,7 +31,7 @@ func (c *Client) Identify(hash []byte, latest bool) (*orrerypb.TokenRecord, []*o
 // knows the caller.
 func (c *Client) GrantsOf(who Caller) ([]*orrerypb.Grant, error) {
 	response, err := c.read(&orrerypb.Request{
-		Author: who.author(),
+		Author: who.Author(),
 		Body:   &orrerypb.Request_Identify{Identify: &orrerypb.IdentifyRequest{}},
 	})
 	return response.GetGrants(), err

@@ -94,7 +94,7 @@ func (c *Client) reportWrites() { c.reflects(c.request.Freshness.lastWrite.Load(
 
 // Author returns the caller as the state stores it with a change.
 func (c *Client) Author() *orrerypb.Author {
-	author := c.Caller().author()
+	author := c.Caller().Author()
 	author.From = c.request.From
 	author.Member = c.gateway.self
 	return author
