@@ -37,7 +37,9 @@ func (c *Client) PutJob(ctx context.Context, job Job) (stored Job, err error) {
 	job.ErrorCount = 0
 	job.LastSuccess = time.Time{}
 	job.LastError = time.Time{}
-	_, err = c.Do(ctx, Request{Method: http.MethodPut, Path: jobPath(job.Name), Header: header, Body: job}, &stored)
+	strict := url.Values{"strict": {"true"}} // each field of a Job is meant, so none may be ignored
+	put := Request{Method: http.MethodPut, Path: jobPath(job.Name), Query: strict, Header: header, Body: job}
+	_, err = c.Do(ctx, put, &stored)
 	return stored, err
 }
 

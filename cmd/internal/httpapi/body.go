@@ -74,7 +74,14 @@ func (c *call) decodeKnown(into any) (unknown []string, err error) {
 // definitions reads a body with definitions, in JSON or YAML.
 func (c *call) definitions() (plan.Text, error) {
 	body, err := c.body()
-	return plan.Text{Bytes: body, YAML: definition.IsYAML(c.r.Header.Get("Content-Type"), body)}, err
+	isYAML := definition.IsYAML(c.r.Header.Get("Content-Type"), body)
+	return plan.Text{Bytes: body, YAML: isYAML, Strict: c.isStrict()}, err
+}
+
+// isStrict reports whether each key in the body's jobs must have a valid value. A command line that names its release
+// sends only keys that it knows, so it is strict without asking.
+func (c *call) isStrict() bool {
+	return c.params.Strict || strings.HasPrefix(c.r.UserAgent(), "orrery/")
 }
 
 // values reads a body with the values of parameters or results.

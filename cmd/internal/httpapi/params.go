@@ -41,6 +41,7 @@ type commonParams struct {
 	idempotent
 	consistent
 	pretty
+	strictKeys
 }
 
 type conditional struct {
@@ -60,6 +61,11 @@ type consistent struct {
 
 type pretty struct {
 	Pretty bool `query:"pretty" doc:"indent the JSON"`
+}
+
+// strictKeys applies to the operations whose body has jobs.
+type strictKeys struct {
+	Strict bool `query:"strict" doc:"refuse a value that does not fit a key such as env or rules, instead of ignoring it with a warning"`
 }
 
 // listParams select the order and a range of a list.

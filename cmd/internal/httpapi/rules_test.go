@@ -190,7 +190,7 @@ func TestRulesCanBeNamed(t *testing.T) {
 		!strings.Contains(got.Cautions[0], "with these rules, the execution of ") {
 		t.Errorf("the current rules: %+v", got)
 	}
-	w.a.ask("POST", "/v1/jobs", under("9")).want(400, "expected 8 for the current rules")
+	w.a.ask("POST", "/v1/jobs?strict", under("9")).want(400, "expected 8 for the current rules")
 	w.a.ask("POST", "/v1/jobs", job("old", "echo $$", `"rules":5`)).want(201, "")
 
 	during := newWorldOf(t, 7)

@@ -229,17 +229,22 @@ func (r rawValue) decode(into any) (*yaml.Value, yaml.Report) {
 	if err != nil {
 		return v, yaml.Report{Errors: []error{err}}
 	}
+	return v, decodeParsed(v, into, r.path)
+}
+
+// decodeParsed decodes a value by the rules of JSON. path is that of the value within its document.
+func decodeParsed(v *yaml.Value, into any, path string) yaml.Report {
 	joinSchedules(v, true)
 	if v.Kind == yaml.List {
 		for _, job := range v.Items() {
 			joinSchedules(job, true)
 		}
 	}
-	decode := func(v *yaml.Value, into any) yaml.Report { return v.DecodeJSON(into, r.path) }
+	decode := func(v *yaml.Value, into any) yaml.Report { return v.DecodeJSON(into, path) }
 	if job, isJob := into.(*api.Job); isJob {
-		return v, readJob(v, job, decode)
+		return readJob(v, job, decode)
 	}
-	return v, decode(v, into)
+	return decode(v, into)
 }
 
 // first returns the first byte of the value, which determines its type.

@@ -26,7 +26,8 @@ func errorAt(at text.Position, format string, args ...any) error {
 type Source struct {
 	value        *yaml.Value // for JSON, nil until a position is needed
 	json         []byte
-	line, column int32 // where json starts
+	line, column int32   // where json starts
+	strays       *strays // nil: none
 }
 
 func sourceOf(raw rawValue) Source {
@@ -35,6 +36,14 @@ func sourceOf(raw rawValue) Source {
 
 func (s Source) start() text.Position {
 	return text.Position{Line: int(s.line), Column: int(s.column)}
+}
+
+// parsed returns the value with its positions, or nil if there is no text that can be parsed.
+func (s *Source) parsed() *yaml.Value {
+	if s.value == nil && s.json != nil {
+		s.value, _ = yaml.ParseJSONAt(s.json, s.start())
+	}
+	return s.value
 }
 
 // Compact returns the source without cached parse results.
@@ -47,6 +56,9 @@ func (s Source) Compact() Source {
 
 // Read decodes the job again. It must have been decoded without errors before.
 func (s Source) Read() *Definition {
+	if s.strays != nil {
+		return s.readWithout(s.strays)
+	}
 	if s.json == nil {
 		return fromYAML(s.value)
 	}
@@ -80,10 +92,7 @@ func (s *Source) MistakeIn(job, field string, err error) api.Mistake {
 	}
 	about := check.Field(field)
 	m.Field = knownField(about)
-	if s.value == nil && s.json != nil {
-		s.value, _ = yaml.ParseJSONAt(s.json, s.start()) // on failure, it has only the position of the job
-	}
-	if s.value == nil {
+	if s.parsed() == nil {
 		return m
 	}
 	m.Message = s.Respell(m.Message)

@@ -30,7 +30,7 @@ type Job struct {
 // text has one. If the job is invalid under k, which may be cached, it tries again with the current catalog. After an
 // error the result has a name if the text could be decoded.
 func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name string) (j Job, err error) {
-	read, err := p.decodeJob(c, t, name)
+	read, err := p.decodeJob(c, k, t, name)
 	if err != nil {
 		return j, err
 	}
@@ -83,12 +83,12 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	return j, nil
 }
 
-func (p *Planner) decodeJob(c *gateway.Client, t Text, name string) (*definition.Definition, error) {
+func (p *Planner) decodeJob(c *gateway.Client, k gateway.Catalog, t Text, name string) (*definition.Definition, error) {
 	done, err := p.admit(c, t)
 	if err != nil {
 		return nil, parseError(err)
 	}
-	read, unknown, err := definition.DecodeJob(t.Bytes, t.YAML)
+	read, unknown, err := decodeOne(c, k, t, name)
 	done()
 	if err != nil {
 		return nil, parseError(err)

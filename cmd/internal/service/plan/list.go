@@ -126,7 +126,9 @@ func (p *Planner) decodeList(l *List, t Text, scope string) (api.Declaration, er
 	if t.YAML {
 		decode = definition.DecodeYAMLJobs
 	}
-	declared, unknown, err := decode(t.Bytes, l.add)
+	declared, unknown, err := decode(t.Bytes, func(read *definition.Definition) error {
+		return l.add(t.ignoreStrays(l.client, l.catalog, read, ""))
+	})
 	done()
 	l.client.Warn("", ignored(unknown)...)
 	if err != nil {

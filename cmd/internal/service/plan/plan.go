@@ -51,6 +51,9 @@ func New(o Options) *Planner {
 type Text struct {
 	Bytes []byte
 	YAML  bool // otherwise JSON
+
+	// Strict refuses the values that [definition.Definition.IgnoreStrays] would ignore.
+	Strict bool
 }
 
 // Parsing YAML takes a hundred times the memory of the text.

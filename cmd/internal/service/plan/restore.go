@@ -28,9 +28,9 @@ type Report interface {
 // Restore writes the jobs of a JSON array from Dkron or Orrery, parents first. Jobs keep their counters, and their
 // version if nothing changes. One job's failure does not affect the others. The error is that of the file, unless the
 // request has ended; then no job was written, although some may have been reported.
-func Restore(c *gateway.Client, k gateway.Catalog, file []byte, report Report) error {
-	r := restorer{client: c, members: rosterOf(c), catalog: k, report: report}
-	if err := definition.EachElement(file, r.add); err != nil {
+func Restore(c *gateway.Client, k gateway.Catalog, file Text, report Report) error {
+	r := restorer{client: c, members: rosterOf(c), catalog: k, report: report, strict: file.Strict}
+	if err := definition.EachElement(file.Bytes, r.add); err != nil {
 		return err
 	}
 	r.write()
@@ -43,6 +43,7 @@ type restorer struct {
 	catalog gateway.Catalog
 	members roster
 	report  Report
+	strict  bool // as in [Text]
 
 	wanted  jobSet[json.RawMessage]
 	tallies bool // some job has counters
@@ -77,17 +78,24 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 	if err := definition.CheckSize(element); err != nil {
 		return change{}, err
 	}
-	var j api.Job
-	unknown, err := definition.Decode(element, &j)
+	read, unknown, err := decodeOne(r.client, r.catalog, Text{Bytes: element, Strict: r.strict}, "")
+	if err == nil {
+		err = cmp.Or(read.Errors...)
+	}
 	if err != nil {
 		var named struct{ Name string }
 		_ = json.Unmarshal(element, &named) // err describes the mistake
 		return change{name: named.Name}, err
 	}
+	j := read.Job
 	r.chooseKubernetes(&j)
 	job, notes, err := validateImported(r.client, r.members, &j, r.catalog.Config)
 	if err != nil {
 		return change{name: j.Name}, err
+	}
+	if len(unknown) == 0 {
+		strays, _ := unknownFields(read)
+		notes = append(notes, strays...)
 	}
 	keepEmptyConcurrency(element, &job)
 	return change{
