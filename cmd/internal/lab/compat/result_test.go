@@ -34,7 +34,7 @@ func newResult(fields map[string]any, output string) result {
 		return result{fields: fields}
 	case strings.HasPrefix(output, "# HELP "):
 		format, documents = "metrics", []any{decodeMetrics(output)}
-	case beginsAsEvents.MatchString(output):
+	case beginsAsEvents.MatchString(output) && strings.HasSuffix(output, "\n\n"): // YAML can begin with id too
 		format, documents = "events", decodeEvents(output)
 	case strings.HasPrefix(output, "{"), strings.HasPrefix(output, "["), output == "null\n":
 		format, documents = "json", decodeAll(json.NewDecoder(strings.NewReader(output)))

@@ -34,6 +34,11 @@ func TestComparisonNoticesBreaks(t *testing.T) {
 			now:  "id: 1\n\nid: 2\n\n",
 			want: []string{`.body[2]: {"id":3} → nothing`},
 		},
+		"YAML that begins like an event": {
+			old:  "id: 1\na:\n- b: 1\n- b: 2\n",
+			now:  "id: 1\na:\n- b: 3\n- b: 2\n",
+			want: []string{".body.a[0].b: 1 → 3"},
+		},
 		"a masked field's type": {
 			old: `{"took": 0.5}`, now: `{"took": "500ms"}`, want: []string{`.body.took: "<float64>" → "<string>"`},
 		},
