@@ -215,7 +215,7 @@ compose-test: image ## test the cluster of docker-compose.yml: replication, plac
 	.ci/compose-test
 
 # The releases since 1.0.0, whose behaviour is promised.
-RELEASES = f67f7f8 d8f73a82
+RELEASES = f67f7f8 d8f73a82 34b3fcf3
 ALL_RELEASES = 1879a41 48d6b2b $(RELEASES)
 LAST_RELEASE = $(lastword $(RELEASES))
 OLDER_RELEASES = $(filter-out $(LAST_RELEASE),$(ALL_RELEASES))
@@ -235,7 +235,7 @@ upgrade-test: former-releases ## run the tests named *_upgrade from each release
 
 .PHONY: compat-test
 compared = $(filter-out $(BEFORE_SIXTH),$(FORMER))
-compat-test: $(compared:%=out/orrery-%) ## compare today's answers and due times with those of each release since 1.0.0, or of FORMER=COMMIT
+compat-test: $(compared:%=out/orrery-%) ## compare today's answers, due times and behavior under faults with those of each release since 1.0.0, or of FORMER=COMMIT
 	$(if $(compared),,$(error nothing to compare: FORMER must name a release since 1.0.0, such as $(LAST_RELEASE)))
 	$(foreach release,$(compared),LIVE_FORMER=$(CURDIR)/out/orrery-$(release) $(GOTEST) -count=1 -run '_upgrade$$' $(compat_package) &&) true
 

@@ -4,7 +4,9 @@
 //	testdata/script.txt       calls and commands, which run against a release, against today's build, and with the
 //	                          release's command line against today's server
 //	testdata/stored           definitions that a release stores, and whose due times an upgrade must keep
+//	testdata/stories          jobs that a release stores, and faults through which they run with and without an upgrade
 //	testdata/differences.txt  every difference that is allowed, with its reason
 //
-// Each file begins with its syntax. There are no recorded results: the released programs are the reference.
+// Each file begins with its syntax, and that of the stories is in their README.txt. There are no recorded results: the
+// released programs are the reference.
 package compat

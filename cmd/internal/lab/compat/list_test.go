@@ -88,8 +88,15 @@ func review(list []excuse, release string, findings []finding) (complaints []str
 	return complaints
 }
 
-// storedStep begins the steps that are about stored definitions instead of the script.
-const storedStep = "stored "
+// These begin the steps of the list that are about a stored definition, or a story.
+const (
+	storedStep = "stored "
+	storyStep  = "story "
+)
+
+func (e excuse) isAboutScript() bool {
+	return !strings.HasPrefix(e.step, storedStep) && !strings.HasPrefix(e.step, storyStep)
+}
 
 func TestListNamesStepsOfTheScript(t *testing.T) {
 	steps := readScript(t)
@@ -97,7 +104,7 @@ func TestListNamesStepsOfTheScript(t *testing.T) {
 		compared := slices.ContainsFunc(steps, func(s *step) bool {
 			return s.name == e.step && s.since <= rank(e.release)
 		})
-		if !compared && e.step != anyStep && !strings.HasPrefix(e.step, storedStep) {
+		if !compared && e.step != anyStep && e.isAboutScript() {
 			t.Errorf("differences.txt:%d: the script has no step %q for %s", e.line, e.step, e.release)
 		}
 	}

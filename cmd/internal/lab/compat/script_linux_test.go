@@ -27,7 +27,7 @@ func TestScriptGivesTheResultsOfARelease_upgrade(t *testing.T) {
 	var old, now, mixed []result
 	var sides sync.WaitGroup
 	play := func(name, server, client string, steps []*step, results *[]result) {
-		s := newSide(t, server, client)
+		s := newSide(t, server, client, steps)
 		sides.Go(func() { *results = s.play(t, r.name+"-"+name, steps, client == today) })
 	}
 	play("release", former, former, steps, &old)
@@ -50,9 +50,20 @@ func TestScriptGivesTheResultsOfARelease_upgrade(t *testing.T) {
 			findings = append(findings, finding{"the release's command line with today's server", s.name, difference})
 		}
 	}
-	list := slices.DeleteFunc(readList(t), func(e excuse) bool { return strings.HasPrefix(e.step, storedStep) })
+	list := slices.DeleteFunc(readList(t), func(e excuse) bool { return !e.isAboutScript() })
 	for _, complaint := range review(list, r.name, findings) {
 		t.Error(complaint)
+	}
+}
+
+// saveTranscript writes the output of a side, if the flag -transcripts asks for it.
+func saveTranscript(t *testing.T, name string, transcript *strings.Builder) {
+	if *transcripts == "" {
+		return
+	}
+	err := os.WriteFile(filepath.Join(*transcripts, name+".txt"), []byte(transcript.String()), 0o644)
+	if err != nil {
+		t.Error(err)
 	}
 }
 
@@ -60,15 +71,7 @@ func TestScriptGivesTheResultsOfARelease_upgrade(t *testing.T) {
 // as the script says: one that fails everywhere by mistake would compare nothing.
 func (s *side) play(t *testing.T, name string, steps []*step, strict bool) (results []result) {
 	var transcript strings.Builder
-	defer func() {
-		if *transcripts == "" {
-			return
-		}
-		err := os.WriteFile(filepath.Join(*transcripts, name+".txt"), []byte(transcript.String()), 0o644)
-		if err != nil {
-			t.Error(err)
-		}
-	}()
+	defer saveTranscript(t, name, &transcript)
 	for _, st := range steps {
 		began := time.Now()
 		o, err := s.run(t.Context(), st)

@@ -10,13 +10,23 @@ import (
 	"testing"
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // release is a released version, or the next one.
-type release struct{ name, commit string }
+type release struct {
+	name   string
+	commit string // identifies its executable, because 1.1.0 and 1.2.0 print the number of the release before them
+	state  int    // the version of its state
+}
 
 // releases is in the order of time. The Makefile's RELEASES has the same commits.
-var releases = []release{{"1.0.0", "f67f7f8"}, {"1.1.0", "d8f73a82"}, {name: "next"}}
+var releases = []release{
+	{"1.0.0", "f67f7f8", 6},
+	{"1.1.0", "d8f73a82", 7},
+	{"1.2.0", "34b3fcf3", 8},
+	{name: "next", state: store.Version},
+}
 
 // rank returns the position of a release in [releases], or -1.
 func rank(name string) int {
@@ -32,6 +42,7 @@ type step struct {
 	fails  bool // today's build answers with an error
 	body   string
 	header http.Header
+	also   []string // further headers of the response to compare
 	until  *regexp.Regexp
 	saves  [][2]string // a variable, and the path of its value
 	masks  masks       // the script's, and its own
@@ -88,7 +99,7 @@ func parseScript(text string) (steps []*step, err error) {
 			err = steps[len(steps)-1].setOption(strings.TrimSpace(line))
 		}
 		if err != nil {
-			return nil, fmt.Errorf("script.txt:%d: %w", i+1, err)
+			return nil, fmt.Errorf("line %d: %w", i+1, err)
 		}
 	}
 	return steps, nil
@@ -100,6 +111,8 @@ func (s *step) setOption(line string) (err error) {
 	case "header":
 		name, value, _ := strings.Cut(value, ": ")
 		s.header.Set(name, value)
+	case "also":
+		s.also = strings.Fields(value)
 	case "until":
 		s.until, err = regexp.Compile(value)
 	case "save":
@@ -111,17 +124,19 @@ func (s *step) setOption(line string) (err error) {
 		err = s.masks.add(value)
 	default:
 		err = fmt.Errorf(
-			"unknown option %q: want header, until, save, only or volatile, or a tab before a line of the body",
+			"unknown option %q: want header, also, until, save, only or volatile, or a tab before a line of the body",
 			option,
 		)
 	}
 	return err
 }
 
-func readScript(t *testing.T) []*step {
-	steps, err := parseScript(read(t, "testdata/script.txt"))
+func readScript(t *testing.T) []*step { return readSteps(t, "testdata/script.txt") }
+
+func readSteps(t *testing.T, path string) []*step {
+	steps, err := parseScript(read(t, path))
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%s: %v", path, err)
 	}
 	return steps
 }

@@ -21,7 +21,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
-var program = flag.String("program", "", "check this executable instead of today's build")
+var program = flag.String("program", "",
+	"check this executable instead of today's build; a release must be named orrery-COMMIT")
 
 const (
 	// patience is longer than any step takes on a busy machine.
@@ -38,18 +39,28 @@ var comparedHeaders = []string{
 // programs returns the release that the test is about, its executable, and today's.
 func programs(t *testing.T) (r release, former, today string) {
 	former = longtest.Former(t)
-	i := slices.IndexFunc(releases, func(r release) bool { return filepath.Base(former) == "orrery-"+r.commit })
-	if i < 0 {
+	r = releaseOf(former)
+	if r.name == "next" {
 		t.Fatalf("%s is none of the releases %v", former, releases)
 	}
 	if *program != "" {
-		return releases[i], former, *program
+		return r, former, *program
 	}
 	built, err := live.Build{}.Make(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return releases[i], former, built.Agent
+	return r, former, built.Agent
+}
+
+// releaseOf returns the release whose commit is in the name of an executable, or else the next one.
+func releaseOf(executable string) release {
+	for _, r := range releases {
+		if filepath.Base(executable) == "orrery-"+r.commit {
+			return r
+		}
+	}
+	return releases[rank("next")]
 }
 
 // side is a cluster of the server m1 and the worker m2, and a folder in which a command line runs against it.
@@ -60,16 +71,18 @@ type side struct {
 	circumstances
 }
 
-// newSide returns a side whose members are not started yet.
-func newSide(t *testing.T, server, client string) *side {
+// newSide returns a side whose members are not started yet. It prepares for the steps: if one cuts a link, the members
+// talk through relays.
+func newSide(t *testing.T, server, client string, steps []*step) *side {
 	s := &side{dir: t.TempDir(), circumstances: circumstances{from: time.Now()}}
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(w, r.Method, r.RequestURI)
 	}))
 	t.Cleanup(receiver.Close)
+	cuts := slices.ContainsFunc(steps, func(st *step) bool { return strings.HasPrefix(st.text, "cut ") })
 	var err error
 	s.cluster, err = live.New(live.Options{
-		Programs: live.Programs{Agent: server}, Servers: 1, Agents: 1, Direct: true, Token: adminToken,
+		Programs: live.Programs{Agent: server}, Servers: 1, Agents: 1, Direct: !cuts, Token: adminToken,
 		Settings: map[string]any{"log-level": "info", "slots": 8, "profile": "local"},
 	})
 	if err != nil {
@@ -103,6 +116,32 @@ func (s *side) use(t *testing.T, client string) {
 	if err := os.Symlink(client, link); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// restartServer starts m1 with an executable, and waits until the rules of that executable are in force.
+func (s *side) restartServer(ctx context.Context, executable string) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	m1 := s.cluster.Member("m1")
+	if err := m1.Stop(ctx); err != nil {
+		return err
+	}
+	m1.Upgrade(executable)
+	if err := m1.Start(); err != nil {
+		return err
+	}
+	ready := &step{text: "GET /health/ready", until: regexp.MustCompile(`"healthy"`)}
+	if _, err := s.run(ctx, ready); err != nil {
+		return err
+	}
+	raised := regexp.MustCompile(fmt.Sprintf(`state upgraded.* version=%d\b`, releaseOf(executable).state))
+	return live.Poll(ctx, 50*time.Millisecond, func() error {
+		log, err := os.ReadFile(m1.LogFile())
+		if err == nil && !raised.Match(log) {
+			return fmt.Errorf("no match for %s in the log", raised)
+		}
+		return err
+	})
 }
 
 // outcome is a result, with what only the test looks at.
@@ -187,7 +226,7 @@ func (s *side) request(ctx context.Context, st *step) (outcome, error) {
 	defer response.Body.Close()
 	output, err := readBody(response, st.until)
 	fields := map[string]any{"status": response.StatusCode}
-	for _, name := range comparedHeaders {
+	for _, name := range slices.Concat(comparedHeaders, st.also) {
 		if value := response.Header.Get(name); value != "" {
 			fields[name] = value
 		}

@@ -2,16 +2,12 @@ package compat
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // TestStoredDefinitionsKeepTheirMeaning_upgrade applies the files of testdata/stored with a release, and starts today's
@@ -27,24 +23,13 @@ func TestStoredDefinitionsKeepTheirMeaning_upgrade(t *testing.T) {
 		}
 		files += " -f '" + path + "'"
 	}
-	s := newSide(t, former, former)
-	m1 := s.cluster.Member("m1")
+	s := newSide(t, former, former, nil)
 	s.must(t, "start m1")
 	s.must(t, "orrery health --patience 1m && orrery job apply"+files)
 	from := time.Now().Add(time.Hour) // what is due earlier may run during the test
 	before := s.agenda(t, from)
-	if err := m1.Stop(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 
-	m1.Upgrade(today)
-	s.must(t, "start m1")
-	raised := &step{ // today's rules are in force
-		text:  "rm -f state && orrery snapshot save state && orrery snapshot inspect state -o json",
-		until: regexp.MustCompile(fmt.Sprintf(`"version": %d,`, store.Version)),
-	}
-	s.use(t, today)
-	if _, err := s.run(t.Context(), raised); err != nil {
+	if err := s.restartServer(t.Context(), today); err != nil {
 		t.Fatalf("%v\n%s", err, s.cluster.Tail(5))
 	}
 	var findings []finding
@@ -93,10 +78,13 @@ func (s *side) get(t *testing.T, target string, answer any) {
 // agenda returns a year of each job's due times, from its first one after from. The lines are the due times. The fields
 // have the date and the notes of each.
 func (s *side) agenda(t *testing.T, from time.Time) map[string]result {
-	var jobs []struct{ Name string }
+	var jobs []struct{ Name, Schedule string }
 	s.get(t, "/v1/jobs", &jobs)
 	agenda := map[string]result{}
 	for _, job := range jobs {
+		if job.Schedule == "" { // it only follows other jobs
+			continue
+		}
 		var next []map[string]any
 		s.get(t, "/v1/jobs/"+job.Name+"/next?count=1000", &next)
 		r := result{fields: map[string]any{}}
