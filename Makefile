@@ -242,4 +242,4 @@ compat-test: $(compared:%=out/orrery-%) ## compare today's answers, due times an
 # Both lanes of .ci/run may build one at the same time, so it appears whole or not at all.
 out/orrery-%:
 	mkdir -p out && work=$$(mktemp -d out/former-XXXXXX) && trap 'rm -rf $$work' EXIT && \
-		git archive $* | tar -x -C $$work && go build -C $$work -o orrery ./cmd/orrery && mv $$work/orrery $@
+		git archive $* | tar -x -C $$work && go build -C $$work -buildvcs=false -o orrery ./cmd/orrery && mv $$work/orrery $@
