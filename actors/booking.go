@@ -77,7 +77,7 @@ func (s *Scheduler) booked(jobs []store.BookedJob) (items []DueItem, holds []*or
 		case job.Head.IsZero() || job.Head.After(now):
 			// A job whose due time has come is held for that instead, unless it may still fire.
 			_, next := s.timeline(job.Definition, job.Head, job.State)
-			holds = append(holds, heldBy(pauses, now, movedTo(job.Definition, job.Head, next)))
+			holds = append(holds, heldBy(pauses, now, movedTo(s.catalog, job.Definition, job.Head, next, now)))
 		}
 	}
 	return items, holds

@@ -34,3 +34,9 @@ func (d *Dispatcher) withdrawReport(m *member) {
 	m.missing = 0
 	d.env.Emit(MemberReported{Member: m.name})
 }
+
+// isGivenUp reports whether a person has deleted a silent member of the gossip. A member that leaves by itself names its
+// incarnation.
+func (m *member) isGivenUp() bool {
+	return m.roster.Status == MemberLeft && m.roster.Incarnation == 0 && !m.remote()
+}

@@ -111,3 +111,32 @@ func TestAnOrphanUsesNoSlotAndCanBeFound(t *testing.T) {
 	k.finishes("m1", run, orrery.Result{Succeeded: true})
 	k.wantSlot(id, 0, orrery.StateClosed, 1, "m1")
 }
+
+// deletes tells the leader that a person has deleted m1, which is silent.
+func (k *dispatcherHarness) deletes() {
+	k.give(MemberChanged{Member{Name: "m1", Status: MemberLeft}})
+	k.passing(40 * time.Second)
+}
+
+func TestAPersonRetriesWhatWaitedForADeletedMember(t *testing.T) {
+	job := orrery.Job{OnLost: orrery.OnLostWait, Retry: orrery.Retry{Max: 1}}
+	k, id, _ := runningOnM1(t, store.Version, job)
+	k.deletes()
+	if got := orrery.Outcome(k.execution(id).GetOutcome()); got != orrery.OutcomeLost {
+		t.Errorf("the outcome is %q, want lost", got)
+	}
+
+	k, id, _ = runningOnM1(t, 8, job) // such a state would retry it
+	k.deletes()
+	k.wantLost(id, "")
+}
+
+func TestOnlyTheCurrentRulesKillForALimit(t *testing.T) {
+	for _, job := range []orrery.Job{{MaxParallel: 5}, {Each: orrery.Each{Shards: 3}, Parallel: orrery.Parallel{N: 1}}} {
+		for version, want := range map[uint32]bool{7: false, 8: true} {
+			if _, _, run := runningOnM1(t, version, job); run.GetRestartable() != want {
+				t.Errorf("max_parallel %d, stored at version %d: ends with the lease: %t", job.MaxParallel, version, !want)
+			}
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -478,12 +479,14 @@ func (d *Dispatcher) expireSessions() {
 
 // closeSession ends a session. If the member is heard but cannot hear, only attempts that it never started are
 // lost: the others continue, and their results arrive. Jobs with OnLostWait wait until the member
-// leaves, which ends its processes. Orphans are left alone, as they run on another machine.
+// leaves or is deleted. Orphans are left alone, as they run on another machine.
 func (d *Dispatcher) closeSession(m *member, heard bool) {
 	reason, left := orrery.ReasonSilent, m.roster.Status == MemberLeft
 	if left {
 		reason = orrery.ReasonShutdown
 	}
+	// An earlier state would retry the attempt beside its process, so it waits until all servers are upgraded.
+	endsWaits := left && (!m.isGivenUp() || feature.Has(d.version, feature.Abandoned))
 	d.endSession(m)
 	for _, a := range m.byFence() {
 		if a.job == nil {
@@ -491,7 +494,7 @@ func (d *Dispatcher) closeSession(m *member, heard bool) {
 		}
 		waits := a.job.OnLost == orrery.OnLostWait
 		stillHeld := heard && a.held
-		if !a.orphan && !stillHeld && (left || !waits) {
+		if !a.orphan && !stillHeld && (endsWaits || !waits) {
 			d.env.Emit(ProbeMemberSilent)
 			d.markLost(a, reason)
 		} else if waits && !heard {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -302,13 +303,13 @@ func restartable(job orrery.Job, x *orrerypb.ExecutionRecord, id orrery.AttemptI
 			return true
 		}
 	}
-	return limitsOverlap(job) || passesTurnOn(job, x.GetProgress(), id.Slot) ||
+	return limitsOverlap(job) || (jobs.HasStrictLimits(&job) && passesTurnOn(job, x.GetProgress(), id.Slot)) ||
 		(job.OnLost == orrery.OnLostRetry && job.Retry.Again(id.N, orrery.OutcomeLost))
 }
 
-// limitsOverlap reports whether an execution of a job can keep another from starting.
+// limitsOverlap reports whether a job limits how many of its executions run, lost ones included.
 func limitsOverlap(job orrery.Job) bool {
-	return job.Overlap != orrery.OverlapAllow || job.MaxParallel > 0
+	return job.Overlap != orrery.OverlapAllow || (job.MaxParallel > 0 && jobs.HasStrictLimits(&job))
 }
 
 // passesTurnOn reports whether the loss of a slot may let a later one start that parallel holds back. p may be nil.

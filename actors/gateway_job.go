@@ -2,7 +2,6 @@ package actors
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -51,8 +50,16 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
 		Settle: e.encode(settled),
-		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, KeepsDue: keepsDue,
+		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, KeepsDue: keepsDue, Skip: e.movedSkip(job),
 	}}, nil
+}
+
+// movedSkip returns how the skip of the stored job moves when job replaces that, or nil.
+func (e jobEdit) movedSkip(job orrery.Job) *orrerypb.MovedSkip {
+	if e.Definition == nil {
+		return nil
+	}
+	return e.Catalog.MovedSkip(e.Definition, &job, e.at)
 }
 
 // encode returns a decision about the stored job for the log, or nil if it decides nothing. If the Scheduler may be
@@ -75,40 +82,18 @@ func (e jobEdit) steppedBack() bool {
 	return latest.Sub(e.at) > e.Config.MisfireAfter || decidedEarly(e.State, e.at)
 }
 
-// withDroppedKeys returns a request with the rules of the stored job, and its newer keys, if a member of an
-// older release has read the job: it drops these. Any other request is returned as it is.
+// withDroppedKeys returns a request with the rules of the stored job, and its newer keys, if the job comes from a
+// client or a member of an older release, which drops these. Any other request is returned as it is.
 func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrerypb.Author) *orrerypb.PutJobRequest {
 	if request.GetKnowsRules() || author.GetMember() == "" || e.Definition == nil || request.GetJob() == nil {
 		return request
 	}
+	stored := wire.ToJob(e.Definition.Record.GetJob())
+	job := jobs.WithNewerKeys(wire.ToJob(request.Job), stored)
+	job.Rules = cmp.Or(job.Rules, stored.Rules)
 	request = codec.Clone(request)
-	job, stored := request.Job, e.Definition.Record.GetJob()
-	job.Rules = cmp.Or(job.Rules, stored.GetRules())
-	if len(job.Uses) > 0 {
-		job.ResourceQueue = cmp.Or(job.ResourceQueue, stored.GetResourceQueue())
-	}
-	for name, p := range job.Params {
-		if p != nil {
-			p.Slash = cmp.Or(p.Slash, stored.GetParams()[name].GetSlash())
-		}
-	}
-	keepPipelineKeys(job, stored)
+	request.Job = wire.FromJob(job)
 	return request
-}
-
-// keepPipelineKeys gives a job the stored keys that release 1.1.0 does not know, as far as they still fit it.
-func keepPipelineKeys(job, stored *orrerypb.Job) {
-	job.Approval = cmp.Or(job.Approval, stored.Approval)
-	if len(job.Canary) == 0 && job.Parallel != 0 {
-		job.Canary = stored.Canary
-	}
-	hasParts := job.Each != nil || wire.ToJob(job).Placement(orrery.ClusterConfig{}).Count() != 1
-	if job.StopAfter == 0 && hasParts {
-		job.StopAfterPercent = cmp.Or(job.StopAfterPercent, stored.StopAfterPercent)
-	}
-	if slices.ContainsFunc(job.Needs, func(need *orrerypb.Need) bool { return need.GetJob() == stored.MemberOf }) {
-		job.MemberOf = cmp.Or(job.MemberOf, stored.MemberOf)
-	}
 }
 
 // withRules gives a job the rules that it will have, and the months that stay under those of the stored one. It returns
@@ -118,8 +103,10 @@ func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
 		// The state gives it its own.
 		job.Rules = max(orrery.Rules(e.Version), schedule.Rules6)
 	}
-	job.Former = orrery.FormerRules{}
-	if e.Definition != nil && feature.Has(e.Version, feature.Rules) {
+	switch {
+	case !feature.Has(e.Version, feature.Rules), !jobs.CountsWorkingDates(*job):
+		job.Former = orrery.FormerRules{}
+	case e.Definition != nil: // a new job keeps the months that its export names
 		replaced := e.Job
 		times, _ := e.timeline()
 		replaced.Former = schedule.FormerRulesOf(times)
@@ -158,6 +145,7 @@ func (e jobEdit) rename(request *orrerypb.RenameJobRequest) (*orrerypb.Command_R
 		var next time.Time
 		next, err = e.next(renamed, settled)
 		command.MovesDue = true
+		command.Skip = e.movedSkip(renamed)
 		command.Settle = e.encode(settled)
 		command.NextNs = wire.Nanos(next)
 	}
@@ -183,6 +171,7 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 			return nil, e.Unreadable
 		}
 		command.NextNs = wire.Nanos(e.firstDue(e.Schedule, settled))
+		command.Skip = e.movedSkip(e.Job) // a calendar may have changed while the job was disabled
 	}
 	return &orrerypb.Command_SetEnabled{SetEnabled: command}, nil
 }

@@ -51,7 +51,7 @@ func (g *Gateway) edit(read JobRead, at time.Time) jobEdit {
 	e := jobEdit{JobRead: read, at: at}
 	if _, head := e.timeline(); wire.Nanos(head) != e.State.GetNextNs() {
 		g.env.Emit(ProbeEditBeforeWalk)
-		command := e.Catalog.Move(movedTo(e.Definition, wire.Time(e.State.GetNextNs()), head))
+		command := e.Catalog.Move(movedTo(e.Catalog, e.Definition, wire.Time(e.State.GetNextNs()), head, at))
 		command.AtNs = wire.Nanos(e.at)
 		g.env.Send(Address{Actor: ProposerName}, Propose{ReplyTo: GatewayName, Term: g.term, Command: command})
 	}

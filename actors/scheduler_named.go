@@ -48,12 +48,13 @@ func (s *Scheduler) timeline(
 
 // movedTo returns the item that moves the head of a job. Even if the head does not change, the job is
 // released from its pause and marked as up to date.
-func movedTo(def *store.Definition, head, next time.Time) *orrerypb.MovedDue {
+func movedTo(catalog *store.Catalog, def *store.Definition, head, next, now time.Time) *orrerypb.MovedDue {
 	return &orrerypb.MovedDue{
 		Uid:     def.Record.GetUid(),
 		Version: def.Record.GetVersion(),
 		DueNs:   wire.Nanos(head),
 		NextNs:  wire.Nanos(next),
+		Skip:    catalog.MovedSkip(def, &def.Job, now),
 	}
 }
 
@@ -71,7 +72,7 @@ func (s *Scheduler) moveCommand(moves []*orrerypb.MovedDue, page *store.Walk) *o
 		move.Walked = page.Last
 		for _, job := range page.Jobs {
 			_, next := s.timeline(job.Definition, job.Head, job.State)
-			move.Jobs = append(move.Jobs, movedTo(job.Definition, job.Head, next))
+			move.Jobs = append(move.Jobs, movedTo(s.catalog, job.Definition, job.Head, next, s.clock.now()))
 		}
 	}
 	move.Jobs = append(move.Jobs, moves...) // last, as the page would undo a hold

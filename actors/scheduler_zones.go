@@ -38,7 +38,7 @@ func (s *Scheduler) follow(m NextDuesRead) {
 		// Its pause may end at another time; Apply notes early runs.
 		paused, early := job.State.GetPausedBy() != "", job.Last.Sub(now) > s.maxAhead
 		if next := s.movedDue(job, now); !next.Equal(job.Head) || paused || early {
-			moved = append(moved, movedTo(job.Definition, job.Head, next))
+			moved = append(moved, movedTo(s.catalog, job.Definition, job.Head, next, now))
 		}
 	}
 	s.updatingUID = m.Last

@@ -115,6 +115,7 @@ func ToParent(w *orrerypb.Parent) orrery.Parent {
 		NoItems:      w.GetFannedOut() && w.GetRowsDone() == 0 && w.GetOutcome() == uint32(orrery.OutcomeSucceeded),
 		NoStdout:     w.GetNoStdout(),
 		Exact:        w.GetExact(),
+		MayShorten:   w.GetMayShorten(),
 		Several:      w.GetSeveral(),
 		Partial:      w.GetPartial(),
 	}

@@ -49,6 +49,7 @@ type replacedJob struct {
 	doubtUntil int64
 	bookings   []record    // by their own keys
 	undone     *undoneWork // nil: unknown
+	timing     *Definition // see State.timingOf
 }
 
 // replacedTree is a chain of the replaced state that is under way, or has a run to repair.
@@ -95,7 +96,7 @@ func (s *State) work() Work {
 	w := Work{meta: s.meta, catalog: s.catalog}
 	s.kv.View(func(t *tx) {
 		w.readExecutions(t)
-		w.readJobs(t)
+		w.readJobs(s, t)
 		w.readTrees(t)
 		w.starts = recordsOf(t, records.Boots.Prefix)
 		w.notices = recordsOf(t, records.Notifications.Prefix)
@@ -176,7 +177,7 @@ func openRunOf(t *tx, x *orrerypb.ExecutionRecord) openRun {
 
 // readJobs also lists what renamed jobs have run under their former names, so that a backup from before does not run it
 // again. A name that another job has now stays that job's.
-func (w *Work) readJobs(t *tx) {
+func (w *Work) readJobs(s *State, t *tx) {
 	w.jobs = map[uint64]*replacedJob{}
 	w.bookedRuns = map[bookingID]uint64{}
 	w.early = map[string]fired.Spans{}
@@ -191,6 +192,7 @@ func (w *Work) readJobs(t *tx) {
 		if j.Deleted {
 			return true
 		}
+		job.timing = s.timingOf(t, j)
 		for _, former := range j.FormerNames {
 			if _, taken := lookupName(t, former.Name); !taken {
 				job.names = append(job.names, former.Name)

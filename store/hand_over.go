@@ -171,6 +171,7 @@ func (c *transaction) asParent(x *execution, handed handedOutput) *orrerypb.Pare
 	if c.Has(feature.CurrentValues) {
 		makeExact(p, x.ExecutionRecord, handed.stdout)
 	}
+	p.MayShorten = c.Has(feature.ShortOutput)
 	return p
 }
 

@@ -75,6 +75,7 @@ func (c *transaction) write(command *orrerypb.PutJob) *job {
 		c.importTally(j, command.Tally)
 	}
 	c.settle(j, command.Settle)
+	c.moveSkip(command.Skip)
 	c.auditWeakening(j, command.Job)
 	c.NoteMove("", j.Scope, scopeOfJob(command.Job))
 	c.setVersion(j, &orrerypb.JobRecord{
@@ -243,6 +244,7 @@ func (c *transaction) setEnabled(command *orrerypb.SetEnabled) *orrerypb.Answer 
 		return refused
 	}
 	c.settle(j, command.Settle)
+	c.moveSkip(command.Skip)
 	c.setVersion(j, c.toggled(j, !command.Enabled), next)
 	c.emitWritten(j, kind)
 	c.followEdit(j)

@@ -44,6 +44,7 @@ func (c *transaction) moveDue(command *orrerypb.MoveDue) *orrerypb.Answer {
 			continue
 		}
 		revised := len(j.def.calendars) > 0 && j.Revision != c.Meta.Revision // later due times may have moved
+		c.moveSkip(moved.Skip)
 		c.setHead(j, moved.NextNs)
 		if moved.NextNs != moved.DueNs {
 			j.MovedNs = moved.NextNs

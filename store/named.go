@@ -128,14 +128,10 @@ func resumed(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
 // putNamed adds a version of a definition, and drops old versions by the same limits as for jobs.
 // The new version is dated by the latest stamp, so that no due time after it is decided yet.
 func (c *transaction) putNamed(named *orrerypb.Named, former *orrerypb.NamedRecord) *orrerypb.Answer {
-	var rules uint32
-	if hasRules(named) {
-		rules = c.rulesOfWrite()
-	}
 	if named.Kind == wire.KindScope && former == nil && !c.trial {
 		c.openScope(named.Name)
 	}
-	return c.putVersion(named, former, access.Addresses(&c.Context, named, former), rules)
+	return c.putVersion(named, former, access.Addresses(&c.Context, named, former), c.rulesOfNamed(named, former))
 }
 
 // putVersion is putNamed with given NamedRecord.addresses and NamedRecord.rules.

@@ -55,6 +55,9 @@ func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how o
 	if how == orrery.OutcomeLost && x.def.Job.OnLost == orrery.OnLostFail {
 		return false
 	}
+	if c.isAbandoned(x, lastAttempt(slot)) {
+		return false // a person decides
+	}
 	return x.def.Job.Retry.Again(int(slot.N), how)
 }
 

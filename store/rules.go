@@ -67,7 +67,7 @@ func (s *State) shown(t *tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
 // mayDependOnRules spares most jobs of a list their conversion.
 func mayDependOnRules(w *orrerypb.Job) bool {
 	return w.GetForDate() != 0 || len(w.GetUses()) > 0 || len(w.GetParams()) > 0 || w.GetEach() != nil ||
-		w.GetExecutor() == orrery.ExecutorKubernetes
+		w.GetExecutor() == orrery.ExecutorKubernetes || w.GetMaxParallel() != 0 || w.GetParallel() != 0
 }
 
 // rulesOfWrite returns the number for the record of a definition that is written now. It is 0 before version 8.
@@ -101,6 +101,19 @@ func (c *transaction) migrateRules(former uint32) {
 	if migrated {
 		c.reviseAll()
 	}
+}
+
+// rulesOfNamed returns the number for the record of a definition that replaces former, which may be nil. A pause of
+// release 1.0.0 keeps its number while it holds the same, because its file need not say what it holds.
+func (c *transaction) rulesOfNamed(named *orrerypb.Named, former *orrerypb.NamedRecord) uint32 {
+	holdsOnlyDue := named.Pause.GetHolds() == uint32(orrery.HoldsDue)
+	switch {
+	case !hasRules(named):
+		return 0
+	case c.Has(feature.KeptHolds) && holdsOnlyDue && former.GetRules() == uint32(schedule.Rules6):
+		return former.Rules
+	}
+	return c.rulesOfWrite()
 }
 
 func hasRules(named *orrerypb.Named) bool {

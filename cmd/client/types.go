@@ -80,6 +80,7 @@ type Job struct {
 	Approval         *ApprovalRule                `json:"approval,omitzero"`           // each execution waits until a person approves it: 'true', or these settings
 	Canary           []Amount                     `json:"canary,omitzero"`             // how the API returns the steps of parallel before the last
 	StopAfterPercent int                          `json:"stop_after_percent,omitzero"` // how the API returns a percentage in stop_after
+	FormerRules      *FormerRules                 `json:"former_rules,omitzero"`       // set by Orrery when a job that counts working days gets other rules, so that no month runs twice. It is read only when the job is created, as from an export
 	SkipCount        uint64                       `json:"skip_count,omitzero"`         // read-only: number of skipped due times
 	LastSkip         time.Time                    `json:"last_skip,omitzero"`          // read-only: time of the last skip
 	PausedBy         string                       `json:"paused_by,omitzero"`          // read-only: pause that holds the job now, or its next due time
@@ -158,6 +159,12 @@ type ApprovalRule struct {
 	Role         string   `json:"role,omitzero"`          // each execution waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true' (run, write, admin)
 	SecondPerson bool     `json:"second_person,omitzero"` // the person who started the execution or last edited the job cannot approve it
 	Within       Duration `json:"within,omitzero"`        // skip an execution that nobody has approved or rejected in this time. Default: 24h
+}
+
+// FormerRules says until when a job counts working days by the rules that it had before.
+type FormerRules struct {
+	Rules int    `json:"rules,omitzero"` // number of those rules
+	Until string `json:"until,omitzero"` // first day of the first month under the job's own rules, such as 2027-02-01
 }
 
 // Backoff is the delay between attempts.

@@ -194,9 +194,9 @@ func memberDeleteCommand() *cobra.Command {
 	return withClient(&cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a failed member that will not come back, or a remote worker",
-		Long: "Delete a failed member that will not come back. Its attempts are lost, even with on_lost: wait, and may\n" +
-			"be retried, so make sure that the machine is off. If it has pods, look at `orrery pod list` first:\n" +
-			"other members delete them, and finished work may run again.\n\n" +
+		Long: "Delete a failed member that will not come back. Its attempts are lost. One with on_lost: wait may still run,\n" +
+			"so it is not retried: check the machine, and then use `execution retry` or `execution done`.\n" +
+			"If the member has pods, look at `orrery pod list` first, because other members delete them.\n\n" +
 			"A remote worker can be deleted at any time. Its key becomes void, and the attempts that run on it are lost,\n" +
 			"so drain it first if you can. To return, it needs an empty data-dir and a valid token.",
 		Args:              checkArgs(cobra.ExactArgs(1)),

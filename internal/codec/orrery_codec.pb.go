@@ -1941,6 +1941,9 @@ func sizePutJob(m *orrerypb.PutJob) int {
 	if m.KeepsDue {
 		n += 1 + protowire.SizeVarint(protowire.EncodeBool(m.KeepsDue))
 	}
+	if m.Skip != nil {
+		n += 2 + protowire.SizeBytes(Size(m.Skip))
+	}
 	return n
 }
 
@@ -1950,6 +1953,9 @@ func putPutJob(w field.Writer, m *orrerypb.PutJob) field.Writer {
 	}
 	if b := *unknownPutJob.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Skip != nil {
+		w = PutNested(w, m.Skip).Wrap(4002, w.Free())
 	}
 	if m.KeepsDue {
 		w = w.Varint(64, protowire.EncodeBool(m.KeepsDue))
@@ -2014,6 +2020,11 @@ func mergePutJob(m *orrerypb.PutJob, b []byte, depth int) bool {
 			m.Secrets = append(m.Secrets, v)
 		case 64:
 			m.KeepsDue = r.Varint() != 0
+		case 4002:
+			if m.Skip == nil {
+				m.Skip = new(orrerypb.MovedSkip)
+			}
+			r.Require(MergeNested(m.Skip, r.Bytes(), depth-1))
 		default:
 			return false
 		}
@@ -2044,6 +2055,9 @@ func clonePutJob(m *orrerypb.PutJob) *orrerypb.PutJob {
 		c.Secrets = append(c.Secrets, m.Secrets...)
 	}
 	c.KeepsDue = m.KeepsDue
+	if m.Skip != nil {
+		c.Skip = field.OrNew(Clone(m.Skip))
+	}
 	if b := *unknownPutJob.In(m); len(b) > 0 {
 		*unknownPutJob.In(c) = append([]byte{}, b...)
 	}

@@ -84,7 +84,7 @@ const (
 	ReasonSilent        Reason = "silent"       // no heartbeat for lost_after
 	ReasonRestarted     Reason = "restarted"    // the member or its supervisor restarted and does not know the attempt
 	ReasonRefused       Reason = "refused"      // the member refused to start it
-	ReasonShutdown      Reason = "shutdown"     // the member was stopped
+	ReasonShutdown      Reason = "shutdown"     // the member was stopped or deleted
 	ReasonStartFailed   Reason = "start_failed" // the process could not be started
 	ReasonOver          Reason = "over"         // the job had expired, or was ephemeral and done
 	ReasonRestored      Reason = "restored"     // dropped by a restore: it may have run since the backup

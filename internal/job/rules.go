@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -13,51 +14,98 @@ import (
 // A job means what it did under the rules that it was written under. This file lists what differs between the rules
 // since release 1.0.0, and legacy.go what differs from the releases before it.
 
-// RuleChange is a key of a job whose meaning a release has changed.
+// RuleChange is a key of a job whose meaning a release has changed. Two jobs have an equal RuleChange if they agree in
+// the part of that key to which the rules make a difference.
 type RuleChange struct {
 	Key   string         // its path in a definition, such as params.repo
 	Since schedule.Rules // the first rules with the new meaning
 	Now   string         // a clause that says what the new meaning is
 	Keep  string         // what to write to keep the former meaning; "": only the former rules do
+
+	text string // what the rules read differently; "": all values of the key change their meaning alike
 }
 
 // RuleChanges returns the keys of a job that mean something else under the current rules than under some earlier ones.
 func RuleChanges(j Job, rules schedule.Rules) []RuleChange {
-	var all []RuleChange
-	if CountsWorkingDates(j) {
-		all = append(all, RuleChange{
-			"schedule", schedule.Rules8, "W counts the working days in the month of the date that a run is for", "",
-		})
-	}
-	if j.Executor == option.ExecutorKubernetes {
-		all = append(all, RuleChange{"executor", schedule.Rules8, "kubernetes is built in, and not a plugin", ""})
-	}
+	all := slices.Concat(changesOfRules7(j), changesOfRules8(j))
+	return slices.DeleteFunc(all, func(c RuleChange) bool { return c.Since <= schedule.OrCurrent(rules) })
+}
+
+func changesOfRules7(j Job) (all []RuleChange) {
 	for _, name := range ambiguousPathParams(j) {
 		all = append(all, RuleChange{
-			"params." + name,
-			schedule.Rules7,
-			"a value with / fails its run, as it is in the middle of the url's path",
-			"slash: allow",
-		})
-	}
-	for _, key := range keysTakingOutput(j) {
-		all = append(all, RuleChange{
-			key,
-			schedule.Rules8,
-			"output is only stdout, is an object if it is from items or several members, and fails the run unless it is whole",
-			"",
+			Key:   "params." + name,
+			Since: schedule.Rules7,
+			Now:   "a value with / fails its run, as it is in the middle of the url's path",
+			Keep:  "slash: allow",
 		})
 	}
 	if len(j.Uses) > 0 && j.Schedule != "" && j.Schedule != "@manually" &&
 		j.StartDeadline == 0 && j.ResourceQueue == 0 {
 		all = append(all, RuleChange{
-			"uses",
-			schedule.Rules7,
-			"at most 10 due times wait for resources, and further ones are missed",
-			"a higher resource_queue",
+			Key:   "uses",
+			Since: schedule.Rules7,
+			Now:   "at most 10 due times wait for resources, and further ones are missed",
+			Keep:  "a higher resource_queue",
 		})
 	}
-	return slices.DeleteFunc(all, func(c RuleChange) bool { return c.Since <= schedule.OrCurrent(rules) })
+	return all
+}
+
+func changesOfRules8(j Job) (all []RuleChange) {
+	add := func(c RuleChange) {
+		c.Since = schedule.Rules8
+		all = append(all, c)
+	}
+	if CountsWorkingDates(j) {
+		add(RuleChange{
+			Key:  "schedule",
+			Now:  "W counts the working days in the month of the date that a run is for",
+			text: j.Schedule,
+		})
+	}
+	if j.Executor == option.ExecutorKubernetes {
+		add(RuleChange{Key: "executor", Now: "kubernetes is built in, and not a plugin"})
+	}
+	taking := keysTakingOutput(j)
+	for _, key := range check.SortedKeys(taking) {
+		add(RuleChange{
+			Key:  key,
+			Now:  "output is only stdout, is an object if it is from items or several members, and fails the run unless it is whole",
+			text: taking[key],
+		})
+	}
+	for _, key := range keysThatKill(j) {
+		add(RuleChange{Key: key, Now: "a member that is cut off kills the attempts that count against this limit"})
+	}
+	if !j.Each.IsZero() && j.Parallel.N == 0 {
+		add(RuleChange{Key: "each", Now: "its items leave a quarter of the slots free", Keep: "parallel: 100%"})
+	}
+	return all
+}
+
+// HasStrictLimits reports whether max_parallel and parallel also hold after an attempt of a job is lost. For that, a
+// member that is cut off must kill its exclusive attempts. Before rules 8 they continue, and no longer count.
+func HasStrictLimits(j *Job) bool { return schedule.OrCurrent(j.Rules) >= schedule.Rules8 }
+
+// LeavesHeadroom reports whether the items of a job leave some slots to other work. Before rules 8 they take all.
+func LeavesHeadroom(j *Job) bool {
+	return !j.Each.IsZero() && j.Parallel.N == 0 && schedule.OrCurrent(j.Rules) >= schedule.Rules8
+}
+
+// keysThatKill returns the limits of a job to which [HasStrictLimits] makes a difference.
+func keysThatKill(j Job) (keys []string) {
+	isExclusive := cmp.Or(j.Delivery, defaultDelivery(j.Executor)) == DeliveryExclusive
+	if !isExclusive || j.OnLost == OnLostWait || j.Overlap != OverlapAllow {
+		return nil
+	}
+	if j.MaxParallel > 0 {
+		keys = append(keys, "max_parallel")
+	}
+	if j.Parallel.N > 0 {
+		keys = append(keys, "parallel")
+	}
+	return keys
 }
 
 // KeepsRules reports whether a job has earlier rules, and they make a difference.
@@ -107,22 +155,26 @@ func FirstMove(a, b Job, cfg ClusterConfig, now time.Time) (before, after schedu
 	return schedule.DateOf(from, first.Zone()), schedule.DateOf(to, first.Zone()), !from.IsZero() && !to.IsZero()
 }
 
-// keysTakingOutput returns the keys of a job that take the output of a job that it needs, or a part of it.
-func keysTakingOutput(j Job) (keys []string) {
-	takesOutput := func(from string) bool {
-		_, path := inJobs(from, j.neededJobs())
-		name, _, _ := strings.Cut(path, ".")
-		return len(j.Needs) > 0 && name == outputResult
+// keysTakingOutput returns the keys of a job that take the output of a job that it needs, or a part of it. Each has its
+// path, such as output.rows.
+func keysTakingOutput(j Job) map[string]string {
+	if len(j.Needs) == 0 {
+		return nil
 	}
-	for _, name := range j.Params.Names() {
-		if takesOutput(j.Params[name].path(name)) {
-			keys = append(keys, "params."+name)
+	paths := map[string]string{}
+	consider := func(key, from string) {
+		_, path := inJobs(from, j.neededJobs())
+		if name, _, _ := strings.Cut(path, "."); name == outputResult {
+			paths[key] = path
 		}
 	}
-	if j.listIsResult() && takesOutput(j.Each.From) {
-		keys = append(keys, "each."+j.Each.Name)
+	for _, name := range j.Params.Names() {
+		consider("params."+name, j.Params[name].path(name))
 	}
-	return keys
+	if j.listIsResult() {
+		consider("each."+j.Each.Name, j.Each.From)
+	}
+	return paths
 }
 
 // ParentsFor returns parents as a job sees them, and may modify its argument. Before rules 8, their result output is

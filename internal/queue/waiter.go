@@ -46,7 +46,7 @@ type List uint8
 
 const (
 	NoList    List = iota
-	Bounded        // parallel does
+	Bounded        // parallel does, which is 100% by default under the rules of earlier releases
 	Unbounded      // only the [Headroom] does
 )
 
@@ -55,10 +55,10 @@ func ListOf(j *job.Job) List {
 	switch {
 	case j.Each.IsZero():
 		return NoList
-	case j.Parallel.N > 0:
-		return Bounded
+	case job.LeavesHeadroom(j):
+		return Unbounded
 	}
-	return Unbounded
+	return Bounded
 }
 
 // InList reports whether w is an attempt of an item, in a run that has started.

@@ -85,7 +85,7 @@ var mayImport = map[string][]string{
 		forSubject(
 			"snapshot", "listing", "fired", "teams", "requests", "notices", "archive", "audit", "access", "secrets",
 		),
-		"internal/attention", "internal/gate", "internal/job", "internal/placement", "internal/schedule",
+		"internal/attention", "internal/gate", "internal/job", "internal/pause", "internal/placement", "internal/schedule",
 		"internal/clusterid", "internal/execution", "internal/items", "internal/receiver", "internal/restore", "internal/snapshotfile"),
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},

@@ -3865,6 +3865,7 @@ type PutJob struct {
 	Tally         *Tally                 `protobuf:"bytes,6,opt,name=tally,proto3" json:"tally,omitempty"`                        // version 3: counters to import if the job is created; absent: none
 	Secrets       []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`                    // version 3: the secrets that the job refers to, sorted by name
 	KeepsDue      bool                   `protobuf:"varint,8,opt,name=keeps_due,json=keepsDue,proto3" json:"keeps_due,omitempty"` // version 6: the job is in a pause, and next_ns is its head, which stays undecided
+	Skip          *MovedSkip             `protobuf:"bytes,500,opt,name=skip,proto3" json:"skip,omitempty"`                        // version 9; absent: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3955,6 +3956,90 @@ func (x *PutJob) GetKeepsDue() bool {
 	return false
 }
 
+func (x *PutJob) GetSkip() *MovedSkip {
+	if x != nil {
+		return x.Skip
+	}
+	return nil
+}
+
+// MovedSkip gives the pause of job skip another window, because the due times that it skips have moved.
+type MovedSkip struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pause         string                 `protobuf:"bytes,1,opt,name=pause,proto3" json:"pause,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // of the pause; if it has another by now, nothing is moved
+	FromNs        int64                  `protobuf:"varint,3,opt,name=from_ns,json=fromNs,proto3" json:"from_ns,omitempty"`
+	UntilNs       int64                  `protobuf:"varint,4,opt,name=until_ns,json=untilNs,proto3" json:"until_ns,omitempty"`
+	Timezone      string                 `protobuf:"bytes,5,opt,name=timezone,proto3" json:"timezone,omitempty"` // that of the job's new schedule
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MovedSkip) Reset() {
+	*x = MovedSkip{}
+	mi := &file_orrery_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MovedSkip) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MovedSkip) ProtoMessage() {}
+
+func (x *MovedSkip) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MovedSkip.ProtoReflect.Descriptor instead.
+func (*MovedSkip) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *MovedSkip) GetPause() string {
+	if x != nil {
+		return x.Pause
+	}
+	return ""
+}
+
+func (x *MovedSkip) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *MovedSkip) GetFromNs() int64 {
+	if x != nil {
+		return x.FromNs
+	}
+	return 0
+}
+
+func (x *MovedSkip) GetUntilNs() int64 {
+	if x != nil {
+		return x.UntilNs
+	}
+	return 0
+}
+
+func (x *MovedSkip) GetTimezone() string {
+	if x != nil {
+		return x.Timezone
+	}
+	return ""
+}
+
 // WriteNamed writes a version of a named definition, or deletes it.
 type WriteNamed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3968,7 +4053,7 @@ type WriteNamed struct {
 
 func (x *WriteNamed) Reset() {
 	*x = WriteNamed{}
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3980,7 +4065,7 @@ func (x *WriteNamed) String() string {
 func (*WriteNamed) ProtoMessage() {}
 
 func (x *WriteNamed) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[33]
+	mi := &file_orrery_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3993,7 +4078,7 @@ func (x *WriteNamed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteNamed.ProtoReflect.Descriptor instead.
 func (*WriteNamed) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{33}
+	return file_orrery_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WriteNamed) GetNamed() *Named {
@@ -4036,7 +4121,7 @@ type WriteJobs struct {
 
 func (x *WriteJobs) Reset() {
 	*x = WriteJobs{}
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4048,7 +4133,7 @@ func (x *WriteJobs) String() string {
 func (*WriteJobs) ProtoMessage() {}
 
 func (x *WriteJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[34]
+	mi := &file_orrery_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4061,7 +4146,7 @@ func (x *WriteJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobs.ProtoReflect.Descriptor instead.
 func (*WriteJobs) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{34}
+	return file_orrery_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *WriteJobs) GetPuts() []*PutJob {
@@ -4098,7 +4183,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4110,7 +4195,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[35]
+	mi := &file_orrery_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4123,7 +4208,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{35}
+	return file_orrery_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Tally) GetSuccesses() uint64 {
@@ -4166,7 +4251,7 @@ type DeleteJob struct {
 
 func (x *DeleteJob) Reset() {
 	*x = DeleteJob{}
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4178,7 +4263,7 @@ func (x *DeleteJob) String() string {
 func (*DeleteJob) ProtoMessage() {}
 
 func (x *DeleteJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[36]
+	mi := &file_orrery_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4191,7 +4276,7 @@ func (x *DeleteJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJob.ProtoReflect.Descriptor instead.
 func (*DeleteJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{36}
+	return file_orrery_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DeleteJob) GetName() string {
@@ -4230,13 +4315,14 @@ type SetEnabled struct {
 	Base          *JobBase               `protobuf:"bytes,4,opt,name=base,proto3" json:"base,omitempty"`
 	Settle        *Decision              `protobuf:"bytes,5,opt,name=settle,proto3" json:"settle,omitempty"`
 	NextNs        int64                  `protobuf:"varint,6,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"` // when enabling: later than at_ns
+	Skip          *MovedSkip             `protobuf:"bytes,500,opt,name=skip,proto3" json:"skip,omitempty"`                  // version 9; absent: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetEnabled) Reset() {
 	*x = SetEnabled{}
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4248,7 +4334,7 @@ func (x *SetEnabled) String() string {
 func (*SetEnabled) ProtoMessage() {}
 
 func (x *SetEnabled) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[37]
+	mi := &file_orrery_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4261,7 +4347,7 @@ func (x *SetEnabled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabled.ProtoReflect.Descriptor instead.
 func (*SetEnabled) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{37}
+	return file_orrery_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SetEnabled) GetName() string {
@@ -4306,6 +4392,13 @@ func (x *SetEnabled) GetNextNs() int64 {
 	return 0
 }
 
+func (x *SetEnabled) GetSkip() *MovedSkip {
+	if x != nil {
+		return x.Skip
+	}
+	return nil
+}
+
 type Fire struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         []*FireItem            `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
@@ -4315,7 +4408,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4327,7 +4420,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[38]
+	mi := &file_orrery_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4340,7 +4433,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{38}
+	return file_orrery_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Fire) GetItems() []*FireItem {
@@ -4365,7 +4458,7 @@ type FireItem struct {
 
 func (x *FireItem) Reset() {
 	*x = FireItem{}
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4377,7 +4470,7 @@ func (x *FireItem) String() string {
 func (*FireItem) ProtoMessage() {}
 
 func (x *FireItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[39]
+	mi := &file_orrery_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4390,7 +4483,7 @@ func (x *FireItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireItem.ProtoReflect.Descriptor instead.
 func (*FireItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{39}
+	return file_orrery_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FireItem) GetUid() uint64 {
@@ -4441,7 +4534,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4453,7 +4546,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[40]
+	mi := &file_orrery_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4466,7 +4559,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{40}
+	return file_orrery_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Place) GetMember() string {
@@ -4513,7 +4606,7 @@ type Trigger struct {
 
 func (x *Trigger) Reset() {
 	*x = Trigger{}
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4525,7 +4618,7 @@ func (x *Trigger) String() string {
 func (*Trigger) ProtoMessage() {}
 
 func (x *Trigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[41]
+	mi := &file_orrery_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4538,7 +4631,7 @@ func (x *Trigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Trigger.ProtoReflect.Descriptor instead.
 func (*Trigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{41}
+	return file_orrery_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Trigger) GetCause() isTrigger_Cause {
@@ -4625,7 +4718,7 @@ type Boot struct {
 
 func (x *Boot) Reset() {
 	*x = Boot{}
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4637,7 +4730,7 @@ func (x *Boot) String() string {
 func (*Boot) ProtoMessage() {}
 
 func (x *Boot) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[42]
+	mi := &file_orrery_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4650,7 +4743,7 @@ func (x *Boot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Boot.ProtoReflect.Descriptor instead.
 func (*Boot) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{42}
+	return file_orrery_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Boot) GetPlace() *Place {
@@ -4695,7 +4788,7 @@ type Manual struct {
 
 func (x *Manual) Reset() {
 	*x = Manual{}
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4707,7 +4800,7 @@ func (x *Manual) String() string {
 func (*Manual) ProtoMessage() {}
 
 func (x *Manual) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[43]
+	mi := &file_orrery_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4720,7 +4813,7 @@ func (x *Manual) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manual.ProtoReflect.Descriptor instead.
 func (*Manual) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{43}
+	return file_orrery_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Manual) GetJob() string {
@@ -4778,7 +4871,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +4883,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[44]
+	mi := &file_orrery_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +4896,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{44}
+	return file_orrery_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Backfill) GetJob() string {
@@ -4845,7 +4938,7 @@ type StartBackfill struct {
 
 func (x *StartBackfill) Reset() {
 	*x = StartBackfill{}
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4857,7 +4950,7 @@ func (x *StartBackfill) String() string {
 func (*StartBackfill) ProtoMessage() {}
 
 func (x *StartBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[45]
+	mi := &file_orrery_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4870,7 +4963,7 @@ func (x *StartBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfill.ProtoReflect.Descriptor instead.
 func (*StartBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{45}
+	return file_orrery_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *StartBackfill) GetJobs() []*Backfill {
@@ -4899,7 +4992,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4911,7 +5004,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[46]
+	mi := &file_orrery_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4924,7 +5017,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{46}
+	return file_orrery_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CancelBackfill) GetId() uint64 {
@@ -4966,7 +5059,7 @@ type Repair struct {
 
 func (x *Repair) Reset() {
 	*x = Repair{}
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4978,7 +5071,7 @@ func (x *Repair) String() string {
 func (*Repair) ProtoMessage() {}
 
 func (x *Repair) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[47]
+	mi := &file_orrery_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4991,7 +5084,7 @@ func (x *Repair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repair.ProtoReflect.Descriptor instead.
 func (*Repair) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{47}
+	return file_orrery_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Repair) GetExecution() uint64 {
@@ -5071,7 +5164,7 @@ type CheckFinish struct {
 
 func (x *CheckFinish) Reset() {
 	*x = CheckFinish{}
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5083,7 +5176,7 @@ func (x *CheckFinish) String() string {
 func (*CheckFinish) ProtoMessage() {}
 
 func (x *CheckFinish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[48]
+	mi := &file_orrery_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5096,7 +5189,7 @@ func (x *CheckFinish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFinish.ProtoReflect.Descriptor instead.
 func (*CheckFinish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{48}
+	return file_orrery_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CheckFinish) GetUid() uint64 {
@@ -5140,7 +5233,7 @@ type Book struct {
 
 func (x *Book) Reset() {
 	*x = Book{}
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5152,7 +5245,7 @@ func (x *Book) String() string {
 func (*Book) ProtoMessage() {}
 
 func (x *Book) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[49]
+	mi := &file_orrery_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5165,7 +5258,7 @@ func (x *Book) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Book.ProtoReflect.Descriptor instead.
 func (*Book) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{49}
+	return file_orrery_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Book) GetRequest() *BookRequest {
@@ -5209,7 +5302,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5221,7 +5314,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[50]
+	mi := &file_orrery_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5234,7 +5327,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{50}
+	return file_orrery_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Ping) GetRequest() *PingRequest {
@@ -5276,7 +5369,7 @@ type CancelBooking struct {
 
 func (x *CancelBooking) Reset() {
 	*x = CancelBooking{}
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5288,7 +5381,7 @@ func (x *CancelBooking) String() string {
 func (*CancelBooking) ProtoMessage() {}
 
 func (x *CancelBooking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[51]
+	mi := &file_orrery_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5301,7 +5394,7 @@ func (x *CancelBooking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBooking.ProtoReflect.Descriptor instead.
 func (*CancelBooking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{51}
+	return file_orrery_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *CancelBooking) GetJob() string {
@@ -5330,7 +5423,7 @@ type SettleHeld struct {
 
 func (x *SettleHeld) Reset() {
 	*x = SettleHeld{}
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5342,7 +5435,7 @@ func (x *SettleHeld) String() string {
 func (*SettleHeld) ProtoMessage() {}
 
 func (x *SettleHeld) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[52]
+	mi := &file_orrery_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5355,7 +5448,7 @@ func (x *SettleHeld) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleHeld.ProtoReflect.Descriptor instead.
 func (*SettleHeld) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{52}
+	return file_orrery_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SettleHeld) GetJob() string {
@@ -5391,7 +5484,7 @@ type OutboxKey struct {
 
 func (x *OutboxKey) Reset() {
 	*x = OutboxKey{}
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5403,7 +5496,7 @@ func (x *OutboxKey) String() string {
 func (*OutboxKey) ProtoMessage() {}
 
 func (x *OutboxKey) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[53]
+	mi := &file_orrery_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5416,7 +5509,7 @@ func (x *OutboxKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxKey.ProtoReflect.Descriptor instead.
 func (*OutboxKey) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{53}
+	return file_orrery_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *OutboxKey) GetParent() uint64 {
@@ -5444,7 +5537,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5456,7 +5549,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[54]
+	mi := &file_orrery_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5469,7 +5562,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{54}
+	return file_orrery_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Assign) GetItems() []*AssignItem {
@@ -5491,7 +5584,7 @@ type AssignItem struct {
 
 func (x *AssignItem) Reset() {
 	*x = AssignItem{}
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5503,7 +5596,7 @@ func (x *AssignItem) String() string {
 func (*AssignItem) ProtoMessage() {}
 
 func (x *AssignItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[55]
+	mi := &file_orrery_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5516,7 +5609,7 @@ func (x *AssignItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignItem.ProtoReflect.Descriptor instead.
 func (*AssignItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{55}
+	return file_orrery_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AssignItem) GetExecution() uint64 {
@@ -5558,7 +5651,7 @@ type SlotAssignment struct {
 
 func (x *SlotAssignment) Reset() {
 	*x = SlotAssignment{}
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5570,7 +5663,7 @@ func (x *SlotAssignment) String() string {
 func (*SlotAssignment) ProtoMessage() {}
 
 func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[56]
+	mi := &file_orrery_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5583,7 +5676,7 @@ func (x *SlotAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotAssignment.ProtoReflect.Descriptor instead.
 func (*SlotAssignment) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{56}
+	return file_orrery_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SlotAssignment) GetSlot() uint32 {
@@ -5616,7 +5709,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5628,7 +5721,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[57]
+	mi := &file_orrery_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5641,7 +5734,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{57}
+	return file_orrery_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Finish) GetItems() []*FinishItem {
@@ -5663,7 +5756,7 @@ type FinishItem struct {
 
 func (x *FinishItem) Reset() {
 	*x = FinishItem{}
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5675,7 +5768,7 @@ func (x *FinishItem) String() string {
 func (*FinishItem) ProtoMessage() {}
 
 func (x *FinishItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[58]
+	mi := &file_orrery_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5688,7 +5781,7 @@ func (x *FinishItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishItem.ProtoReflect.Descriptor instead.
 func (*FinishItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{58}
+	return file_orrery_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *FinishItem) GetAttempt() *AttemptRef {
@@ -5728,7 +5821,7 @@ type Lost struct {
 
 func (x *Lost) Reset() {
 	*x = Lost{}
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5740,7 +5833,7 @@ func (x *Lost) String() string {
 func (*Lost) ProtoMessage() {}
 
 func (x *Lost) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[59]
+	mi := &file_orrery_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5753,7 +5846,7 @@ func (x *Lost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lost.ProtoReflect.Descriptor instead.
 func (*Lost) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{59}
+	return file_orrery_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Lost) GetItems() []*LostItem {
@@ -5774,7 +5867,7 @@ type LostItem struct {
 
 func (x *LostItem) Reset() {
 	*x = LostItem{}
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5786,7 +5879,7 @@ func (x *LostItem) String() string {
 func (*LostItem) ProtoMessage() {}
 
 func (x *LostItem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[60]
+	mi := &file_orrery_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5799,7 +5892,7 @@ func (x *LostItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostItem.ProtoReflect.Descriptor instead.
 func (*LostItem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{60}
+	return file_orrery_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *LostItem) GetAttempt() *AttemptRef {
@@ -5835,7 +5928,7 @@ type MarkOrphan struct {
 
 func (x *MarkOrphan) Reset() {
 	*x = MarkOrphan{}
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5847,7 +5940,7 @@ func (x *MarkOrphan) String() string {
 func (*MarkOrphan) ProtoMessage() {}
 
 func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[61]
+	mi := &file_orrery_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5860,7 +5953,7 @@ func (x *MarkOrphan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkOrphan.ProtoReflect.Descriptor instead.
 func (*MarkOrphan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{61}
+	return file_orrery_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *MarkOrphan) GetAttempt() *AttemptRef {
@@ -5888,7 +5981,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5900,7 +5993,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[62]
+	mi := &file_orrery_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5913,7 +6006,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{62}
+	return file_orrery_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Resume) GetAttempt() *AttemptRef {
@@ -5943,7 +6036,7 @@ type RerunEarly struct {
 
 func (x *RerunEarly) Reset() {
 	*x = RerunEarly{}
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5955,7 +6048,7 @@ func (x *RerunEarly) String() string {
 func (*RerunEarly) ProtoMessage() {}
 
 func (x *RerunEarly) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[63]
+	mi := &file_orrery_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5968,7 +6061,7 @@ func (x *RerunEarly) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RerunEarly.ProtoReflect.Descriptor instead.
 func (*RerunEarly) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{63}
+	return file_orrery_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *RerunEarly) GetJob() string {
@@ -6013,7 +6106,7 @@ type Acknowledge struct {
 
 func (x *Acknowledge) Reset() {
 	*x = Acknowledge{}
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6025,7 +6118,7 @@ func (x *Acknowledge) String() string {
 func (*Acknowledge) ProtoMessage() {}
 
 func (x *Acknowledge) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[64]
+	mi := &file_orrery_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6038,7 +6131,7 @@ func (x *Acknowledge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledge.ProtoReflect.Descriptor instead.
 func (*Acknowledge) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{64}
+	return file_orrery_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Acknowledge) GetJob() string {
@@ -6099,7 +6192,7 @@ type Undone struct {
 
 func (x *Undone) Reset() {
 	*x = Undone{}
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6111,7 +6204,7 @@ func (x *Undone) String() string {
 func (*Undone) ProtoMessage() {}
 
 func (x *Undone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[65]
+	mi := &file_orrery_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6124,7 +6217,7 @@ func (x *Undone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undone.ProtoReflect.Descriptor instead.
 func (*Undone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{65}
+	return file_orrery_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Undone) GetExecution() uint64 {
@@ -6238,7 +6331,7 @@ type Dismiss struct {
 
 func (x *Dismiss) Reset() {
 	*x = Dismiss{}
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6250,7 +6343,7 @@ func (x *Dismiss) String() string {
 func (*Dismiss) ProtoMessage() {}
 
 func (x *Dismiss) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[66]
+	mi := &file_orrery_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6263,7 +6356,7 @@ func (x *Dismiss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismiss.ProtoReflect.Descriptor instead.
 func (*Dismiss) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{66}
+	return file_orrery_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Dismiss) GetJob() string {
@@ -6313,7 +6406,7 @@ type Stuck struct {
 
 func (x *Stuck) Reset() {
 	*x = Stuck{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6325,7 +6418,7 @@ func (x *Stuck) String() string {
 func (*Stuck) ProtoMessage() {}
 
 func (x *Stuck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6338,7 +6431,7 @@ func (x *Stuck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stuck.ProtoReflect.Descriptor instead.
 func (*Stuck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Stuck) GetExecution() uint64 {
@@ -6423,7 +6516,7 @@ type CountCalls struct {
 
 func (x *CountCalls) Reset() {
 	*x = CountCalls{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6435,7 +6528,7 @@ func (x *CountCalls) String() string {
 func (*CountCalls) ProtoMessage() {}
 
 func (x *CountCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6448,7 +6541,7 @@ func (x *CountCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountCalls.ProtoReflect.Descriptor instead.
 func (*CountCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CountCalls) GetJob() string {
@@ -6484,7 +6577,7 @@ type RefusedCalls struct {
 
 func (x *RefusedCalls) Reset() {
 	*x = RefusedCalls{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6496,7 +6589,7 @@ func (x *RefusedCalls) String() string {
 func (*RefusedCalls) ProtoMessage() {}
 
 func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6509,7 +6602,7 @@ func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedCalls.ProtoReflect.Descriptor instead.
 func (*RefusedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *RefusedCalls) GetCount() uint64 {
@@ -6549,7 +6642,7 @@ type AcknowledgeProblem struct {
 
 func (x *AcknowledgeProblem) Reset() {
 	*x = AcknowledgeProblem{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6561,7 +6654,7 @@ func (x *AcknowledgeProblem) String() string {
 func (*AcknowledgeProblem) ProtoMessage() {}
 
 func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6574,7 +6667,7 @@ func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeProblem.ProtoReflect.Descriptor instead.
 func (*AcknowledgeProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AcknowledgeProblem) GetId() string {
@@ -6638,7 +6731,7 @@ type KnownProblem struct {
 
 func (x *KnownProblem) Reset() {
 	*x = KnownProblem{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6650,7 +6743,7 @@ func (x *KnownProblem) String() string {
 func (*KnownProblem) ProtoMessage() {}
 
 func (x *KnownProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6663,7 +6756,7 @@ func (x *KnownProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownProblem.ProtoReflect.Descriptor instead.
 func (*KnownProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *KnownProblem) GetId() string {
@@ -6704,7 +6797,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6716,7 +6809,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6729,7 +6822,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Acknowledgement) GetKinds() []string {
@@ -6800,7 +6893,7 @@ type AttentionRequest struct {
 
 func (x *AttentionRequest) Reset() {
 	*x = AttentionRequest{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6812,7 +6905,7 @@ func (x *AttentionRequest) String() string {
 func (*AttentionRequest) ProtoMessage() {}
 
 func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6825,7 +6918,7 @@ func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
 func (*AttentionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AttentionRequest) GetConsistent() bool {
@@ -6884,7 +6977,7 @@ type Concern struct {
 
 func (x *Concern) Reset() {
 	*x = Concern{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6896,7 +6989,7 @@ func (x *Concern) String() string {
 func (*Concern) ProtoMessage() {}
 
 func (x *Concern) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6909,7 +7002,7 @@ func (x *Concern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Concern.ProtoReflect.Descriptor instead.
 func (*Concern) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Concern) GetJob() string {
@@ -7105,7 +7198,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7117,7 +7210,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7130,7 +7223,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -7155,7 +7248,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7167,7 +7260,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7180,7 +7273,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Hold) GetPause() string {
@@ -7235,7 +7328,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7247,7 +7340,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7260,7 +7353,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -7283,7 +7376,7 @@ type Approve struct {
 
 func (x *Approve) Reset() {
 	*x = Approve{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7295,7 +7388,7 @@ func (x *Approve) String() string {
 func (*Approve) ProtoMessage() {}
 
 func (x *Approve) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7308,7 +7401,7 @@ func (x *Approve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approve.ProtoReflect.Descriptor instead.
 func (*Approve) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Approve) GetExecution() uint64 {
@@ -7352,7 +7445,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7364,7 +7457,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7377,7 +7470,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -7427,7 +7520,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7439,7 +7532,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7452,7 +7545,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -7535,7 +7628,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7547,7 +7640,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7560,7 +7653,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -7587,7 +7680,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7599,7 +7692,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7612,7 +7705,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -7632,7 +7725,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7644,7 +7737,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7657,7 +7750,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -7685,7 +7778,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7697,7 +7790,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7710,7 +7803,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -7745,7 +7838,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7757,7 +7850,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7770,7 +7863,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -7809,7 +7902,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7821,7 +7914,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7834,7 +7927,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -7883,7 +7976,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7895,7 +7988,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7908,7 +8001,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -7931,7 +8024,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7943,7 +8036,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7956,7 +8049,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PutSecret) GetName() string {
@@ -7997,7 +8090,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8009,7 +8102,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8022,7 +8115,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -8056,7 +8149,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8068,7 +8161,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8081,7 +8174,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -8182,7 +8275,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8194,7 +8287,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8207,7 +8300,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Note) GetAction() string {
@@ -8246,7 +8339,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8258,7 +8351,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8271,7 +8364,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -8318,13 +8411,14 @@ type MovedDue struct {
 	NextNs        int64                  `protobuf:"varint,4,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"`                        // 0: never
 	PausedUntilNs int64                  `protobuf:"varint,5,opt,name=paused_until_ns,json=pausedUntilNs,proto3" json:"paused_until_ns,omitempty"` // version 6, as is the following: see JobState; only if next_ns is due_ns
 	PausedBy      string                 `protobuf:"bytes,6,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`
+	Skip          *MovedSkip             `protobuf:"bytes,500,opt,name=skip,proto3" json:"skip,omitempty"` // version 9; absent: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8336,7 +8430,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8349,7 +8443,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -8394,6 +8488,13 @@ func (x *MovedDue) GetPausedBy() string {
 	return ""
 }
 
+func (x *MovedDue) GetSkip() *MovedSkip {
+	if x != nil {
+		return x.Skip
+	}
+	return nil
+}
+
 // SetClock steps the cluster's time, because most members' clocks differ from it by more than
 // max_clock_skew. Its own command is stamped with the old time, later ones with the new. Open
 // executions keep their elapsed and waiting times.
@@ -8407,7 +8508,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8419,7 +8520,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8432,7 +8533,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -8459,7 +8560,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8471,7 +8572,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8484,7 +8585,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -8522,7 +8623,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8534,7 +8635,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8547,7 +8648,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Answer) GetCode() string {
@@ -8728,7 +8829,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8740,7 +8841,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8753,7 +8854,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -9028,7 +9129,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9040,7 +9141,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9053,7 +9154,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Restored) GetAtNs() int64 {
@@ -9109,7 +9210,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9121,7 +9222,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9134,7 +9235,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -9342,7 +9443,7 @@ type JobState struct {
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9354,7 +9455,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9367,7 +9468,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -9969,7 +10070,7 @@ type UsualItems struct {
 
 func (x *UsualItems) Reset() {
 	*x = UsualItems{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9981,7 +10082,7 @@ func (x *UsualItems) String() string {
 func (*UsualItems) ProtoMessage() {}
 
 func (x *UsualItems) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9994,7 +10095,7 @@ func (x *UsualItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
 func (*UsualItems) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *UsualItems) GetCount() uint32 {
@@ -10023,7 +10124,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10035,7 +10136,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10048,7 +10149,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *FormerName) GetName() string {
@@ -10084,7 +10185,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10096,7 +10197,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10109,7 +10210,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -10148,7 +10249,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10160,7 +10261,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10173,7 +10274,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -10236,7 +10337,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10248,7 +10349,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10261,7 +10362,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Forecast) GetJob() string {
@@ -10340,7 +10441,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10352,7 +10453,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10365,7 +10466,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -10422,7 +10523,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10434,7 +10535,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10447,7 +10548,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -10539,7 +10640,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10551,7 +10652,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10564,7 +10665,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -10648,7 +10749,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10660,7 +10761,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10673,7 +10774,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -10796,7 +10897,7 @@ type ExecutionRecord struct {
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10808,7 +10909,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10821,7 +10922,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -11509,7 +11610,7 @@ type Waiver struct {
 
 func (x *Waiver) Reset() {
 	*x = Waiver{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11521,7 +11622,7 @@ func (x *Waiver) String() string {
 func (*Waiver) ProtoMessage() {}
 
 func (x *Waiver) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11534,7 +11635,7 @@ func (x *Waiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiver.ProtoReflect.Descriptor instead.
 func (*Waiver) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Waiver) GetJobs() []uint64 {
@@ -11578,7 +11679,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11590,7 +11691,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11603,7 +11704,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Item) GetIndex() uint32 {
@@ -11652,7 +11753,7 @@ type ItemRow struct {
 
 func (x *ItemRow) Reset() {
 	*x = ItemRow{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11664,7 +11765,7 @@ func (x *ItemRow) String() string {
 func (*ItemRow) ProtoMessage() {}
 
 func (x *ItemRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11677,7 +11778,7 @@ func (x *ItemRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemRow.ProtoReflect.Descriptor instead.
 func (*ItemRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ItemRow) GetIndex() uint32 {
@@ -11757,7 +11858,7 @@ type ItemTable struct {
 
 func (x *ItemTable) Reset() {
 	*x = ItemTable{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11769,7 +11870,7 @@ func (x *ItemTable) String() string {
 func (*ItemTable) ProtoMessage() {}
 
 func (x *ItemTable) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11782,7 +11883,7 @@ func (x *ItemTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemTable.ProtoReflect.Descriptor instead.
 func (*ItemTable) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ItemTable) GetRows() []*ItemRow {
@@ -11843,7 +11944,7 @@ type Approval struct {
 
 func (x *Approval) Reset() {
 	*x = Approval{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11855,7 +11956,7 @@ func (x *Approval) String() string {
 func (*Approval) ProtoMessage() {}
 
 func (x *Approval) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11868,7 +11969,7 @@ func (x *Approval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approval.ProtoReflect.Descriptor instead.
 func (*Approval) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Approval) GetRule() *ApprovalRule {
@@ -12005,7 +12106,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12017,7 +12118,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12030,7 +12131,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Progress) GetSlots() uint32 {
@@ -12236,7 +12337,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12248,7 +12349,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12261,7 +12362,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -12323,13 +12424,14 @@ type Parent struct {
 	Table         *ItemTable             `protobuf:"bytes,363,opt,name=table,proto3" json:"table,omitempty"`                                      // only in a RunAttempt, and without sealed values
 	TableProblem  string                 `protobuf:"bytes,364,opt,name=table_problem,json=tableProblem,proto3" json:"table_problem,omitempty"`    // only in a RunAttempt: why the table is missing
 	RanOn         []string               `protobuf:"bytes,365,rep,name=ran_on,json=ranOn,proto3" json:"ran_on,omitempty"`                         // the members of its last attempts; at most two
+	MayShorten    bool                   `protobuf:"varint,500,opt,name=may_shorten,json=mayShorten,proto3" json:"may_shorten,omitempty"`         // version 9: a job with earlier rules takes as much of the output as fits among its values
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12341,7 +12443,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12354,7 +12456,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Parent) GetJob() string {
@@ -12504,6 +12606,13 @@ func (x *Parent) GetRanOn() []string {
 	return nil
 }
 
+func (x *Parent) GetMayShorten() bool {
+	if x != nil {
+		return x.MayShorten
+	}
+	return false
+}
+
 type SlotRecord struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	State        uint32                 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"` // StateRunning, StateBackoff, StateClosed; with Progress also StateQueued: it is not due yet
@@ -12532,7 +12641,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12544,7 +12653,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12557,7 +12666,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -12698,7 +12807,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12710,7 +12819,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12723,7 +12832,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -12823,7 +12932,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12835,7 +12944,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12848,7 +12957,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -12949,7 +13058,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12961,7 +13070,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12974,7 +13083,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -13065,7 +13174,7 @@ type Correction struct {
 
 func (x *Correction) Reset() {
 	*x = Correction{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13077,7 +13186,7 @@ func (x *Correction) String() string {
 func (*Correction) ProtoMessage() {}
 
 func (x *Correction) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13090,7 +13199,7 @@ func (x *Correction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Correction.ProtoReflect.Descriptor instead.
 func (*Correction) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Correction) GetUid() uint64 {
@@ -13121,7 +13230,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13133,7 +13242,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13146,7 +13255,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -13219,7 +13328,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13231,7 +13340,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13244,7 +13353,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -13378,7 +13487,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13390,7 +13499,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13403,7 +13512,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -13442,7 +13551,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13454,7 +13563,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13467,7 +13576,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -13536,7 +13645,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13548,7 +13657,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13561,7 +13670,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -13697,7 +13806,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13709,7 +13818,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13722,7 +13831,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Booking) GetKey() string {
@@ -13870,7 +13979,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13882,7 +13991,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13895,7 +14004,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Body) GetContent() []byte {
@@ -13936,7 +14045,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13948,7 +14057,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13961,7 +14070,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -14033,7 +14142,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14045,7 +14154,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14058,7 +14167,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -14110,7 +14219,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14122,7 +14231,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14135,7 +14244,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -14230,7 +14339,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14242,7 +14351,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14255,7 +14364,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -14298,7 +14407,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14310,7 +14419,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14323,7 +14432,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -14350,7 +14459,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14362,7 +14471,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14375,7 +14484,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -14435,7 +14544,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14447,7 +14556,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14460,7 +14569,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -14710,7 +14819,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14722,7 +14831,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14735,7 +14844,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -14829,7 +14938,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14841,7 +14950,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14854,7 +14963,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -15086,7 +15195,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15098,7 +15207,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15111,7 +15220,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -15150,7 +15259,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15162,7 +15271,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15175,7 +15284,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -15268,7 +15377,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15280,7 +15389,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15293,7 +15402,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -15331,7 +15440,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15343,7 +15452,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15356,7 +15465,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *AskHash) GetMember() string {
@@ -15409,7 +15518,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15421,7 +15530,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15434,7 +15543,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -15502,7 +15611,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15514,7 +15623,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15527,7 +15636,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -15641,7 +15750,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15653,7 +15762,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15666,7 +15775,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -15701,7 +15810,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15713,7 +15822,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15726,7 +15835,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -15755,7 +15864,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15767,7 +15876,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15780,7 +15889,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -15808,7 +15917,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15820,7 +15929,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15833,7 +15942,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -15866,7 +15975,7 @@ type CheckRoute struct {
 
 func (x *CheckRoute) Reset() {
 	*x = CheckRoute{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15878,7 +15987,7 @@ func (x *CheckRoute) String() string {
 func (*CheckRoute) ProtoMessage() {}
 
 func (x *CheckRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15891,7 +16000,7 @@ func (x *CheckRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRoute.ProtoReflect.Descriptor instead.
 func (*CheckRoute) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *CheckRoute) GetTerm() uint64 {
@@ -15942,7 +16051,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15954,7 +16063,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15967,7 +16076,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -16006,7 +16115,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16018,7 +16127,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16031,7 +16140,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -16112,7 +16221,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16124,7 +16233,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16137,7 +16246,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -16373,7 +16482,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16385,7 +16494,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16398,7 +16507,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -16449,7 +16558,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16461,7 +16570,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16474,7 +16583,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -16517,7 +16626,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16529,7 +16638,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16542,7 +16651,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *Confinement) GetScope() string {
@@ -16580,7 +16689,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16592,7 +16701,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16605,7 +16714,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -16659,7 +16768,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16671,7 +16780,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16684,7 +16793,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -16742,7 +16851,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16754,7 +16863,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16767,7 +16876,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -16811,7 +16920,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16823,7 +16932,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16836,7 +16945,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -16874,7 +16983,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16886,7 +16995,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16899,7 +17008,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -16947,7 +17056,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16959,7 +17068,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16972,7 +17081,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -17000,7 +17109,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17012,7 +17121,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17025,7 +17134,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -17088,7 +17197,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17100,7 +17209,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17113,7 +17222,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -17219,7 +17328,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17231,7 +17340,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17244,7 +17353,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *Request) GetRequestId() string {
@@ -18281,7 +18390,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18293,7 +18402,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18306,7 +18415,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -18335,7 +18444,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18347,7 +18456,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18360,7 +18469,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -18393,7 +18502,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18405,7 +18514,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18418,7 +18527,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -18483,7 +18592,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18495,7 +18604,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18508,7 +18617,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *Objection) GetKind() string {
@@ -18550,7 +18659,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18562,7 +18671,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18575,7 +18684,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *Detach) GetJob() string {
@@ -18602,13 +18711,14 @@ type RenameJob struct {
 	MovesDue      bool                   `protobuf:"varint,5,opt,name=moves_due,json=movesDue,proto3" json:"moves_due,omitempty"` // its schedule derives values from the name; otherwise the following two are not set
 	Settle        *Decision              `protobuf:"bytes,6,opt,name=settle,proto3" json:"settle,omitempty"`
 	NextNs        int64                  `protobuf:"varint,7,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"`
+	Skip          *MovedSkip             `protobuf:"bytes,500,opt,name=skip,proto3" json:"skip,omitempty"` // version 9; absent: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18620,7 +18730,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18633,7 +18743,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -18685,6 +18795,13 @@ func (x *RenameJob) GetNextNs() int64 {
 	return 0
 }
 
+func (x *RenameJob) GetSkip() *MovedSkip {
+	if x != nil {
+		return x.Skip
+	}
+	return nil
+}
+
 type RenameJobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -18696,7 +18813,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18708,7 +18825,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18721,7 +18838,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -18759,7 +18876,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18771,7 +18888,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18784,7 +18901,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *Pipeline) GetName() string {
@@ -18834,7 +18951,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18846,7 +18963,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18859,7 +18976,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -18895,7 +19012,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18907,7 +19024,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18920,7 +19037,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -18943,14 +19060,14 @@ type PutJobRequest struct {
 	CheckVersion  uint64                 `protobuf:"varint,2,opt,name=check_version,json=checkVersion,proto3" json:"check_version,omitempty"`
 	RunOnCreate   bool                   `protobuf:"varint,3,opt,name=run_on_create,json=runOnCreate,proto3" json:"run_on_create,omitempty"`
 	Tally         *Tally                 `protobuf:"bytes,4,opt,name=tally,proto3" json:"tally,omitempty"`                                // to import if the job is created
-	KnowsRules    bool                   `protobuf:"varint,280,opt,name=knows_rules,json=knowsRules,proto3" json:"knows_rules,omitempty"` // the member that has read the job knows rules, slash and resource_queue; older ones drop them
+	KnowsRules    bool                   `protobuf:"varint,280,opt,name=knows_rules,json=knowsRules,proto3" json:"knows_rules,omitempty"` // the client and the member that has read the job know the keys of version 8; older ones drop them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18962,7 +19079,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18975,7 +19092,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -19023,7 +19140,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19035,7 +19152,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19048,7 +19165,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *JobRequest) GetName() string {
@@ -19079,7 +19196,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19091,7 +19208,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19104,7 +19221,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -19147,7 +19264,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19159,7 +19276,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19172,7 +19289,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *RunRequest) GetName() string {
@@ -19212,7 +19329,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19224,7 +19341,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19237,7 +19354,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -19258,7 +19375,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19270,7 +19387,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19283,7 +19400,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -19325,7 +19442,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19337,7 +19454,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19350,7 +19467,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -19428,7 +19545,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19440,7 +19557,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19453,7 +19570,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -19490,7 +19607,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19502,7 +19619,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19515,7 +19632,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -19549,7 +19666,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19561,7 +19678,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19574,7 +19691,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -19602,7 +19719,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19614,7 +19731,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19627,7 +19744,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -19655,7 +19772,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19667,7 +19784,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19680,7 +19797,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -19716,7 +19833,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19728,7 +19845,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19741,7 +19858,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -19783,7 +19900,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19795,7 +19912,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19808,7 +19925,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -19854,7 +19971,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19866,7 +19983,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19879,7 +19996,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -20035,7 +20152,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20047,7 +20164,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20060,7 +20177,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -20094,7 +20211,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20106,7 +20223,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20119,7 +20236,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -20149,7 +20266,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20161,7 +20278,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20174,7 +20291,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -20220,7 +20337,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20232,7 +20349,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20245,7 +20362,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -20302,7 +20419,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20314,7 +20431,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20327,7 +20444,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -20371,7 +20488,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20383,7 +20500,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20396,7 +20513,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -20431,7 +20548,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20443,7 +20560,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20456,7 +20573,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -20485,7 +20602,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20497,7 +20614,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20510,7 +20627,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -20546,7 +20663,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20558,7 +20675,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20571,7 +20688,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -20626,7 +20743,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20638,7 +20755,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20651,7 +20768,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -20828,7 +20945,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20840,7 +20957,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20853,7 +20970,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -20905,7 +21022,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20917,7 +21034,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20930,7 +21047,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -20994,7 +21111,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21006,7 +21123,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21019,7 +21136,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *BookRequest) GetName() string {
@@ -21148,7 +21265,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21160,7 +21277,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21173,7 +21290,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *PingRequest) GetName() string {
@@ -21294,7 +21411,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21306,7 +21423,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21319,7 +21436,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -21412,7 +21529,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21424,7 +21541,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21437,7 +21554,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -21487,7 +21604,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21499,7 +21616,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21512,7 +21629,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -21595,7 +21712,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21607,7 +21724,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21620,7 +21737,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -21689,7 +21806,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21701,7 +21818,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21714,7 +21831,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -22042,7 +22159,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22054,7 +22171,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22067,7 +22184,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -22138,7 +22255,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22150,7 +22267,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22163,7 +22280,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -22203,7 +22320,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22215,7 +22332,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22228,7 +22345,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *Run) GetId() uint64 {
@@ -22305,7 +22422,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22317,7 +22434,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22330,7 +22447,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -22463,7 +22580,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22475,7 +22592,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22488,7 +22605,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -22523,7 +22640,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22535,7 +22652,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22548,7 +22665,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *SecretView) GetName() string {
@@ -22632,7 +22749,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22644,7 +22761,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22657,7 +22774,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -22738,7 +22855,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22750,7 +22867,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22763,7 +22880,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *Fill) GetOf() string {
@@ -22821,7 +22938,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22833,7 +22950,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22846,7 +22963,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -22900,7 +23017,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22912,7 +23029,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22925,7 +23042,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *TestHold) GetId() string {
@@ -22993,7 +23110,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23005,7 +23122,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23018,7 +23135,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -23106,7 +23223,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23118,7 +23235,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23131,7 +23248,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{221}
+	return file_orrery_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -23181,7 +23298,7 @@ type ArchiveIdentity struct {
 
 func (x *ArchiveIdentity) Reset() {
 	*x = ArchiveIdentity{}
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23193,7 +23310,7 @@ func (x *ArchiveIdentity) String() string {
 func (*ArchiveIdentity) ProtoMessage() {}
 
 func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23206,7 +23323,7 @@ func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveIdentity.ProtoReflect.Descriptor instead.
 func (*ArchiveIdentity) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{222}
+	return file_orrery_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ArchiveIdentity) GetId() string {
@@ -23266,7 +23383,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23278,7 +23395,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23291,7 +23408,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{223}
+	return file_orrery_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -23496,7 +23613,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23508,7 +23625,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23521,7 +23638,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{224}
+	return file_orrery_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -23565,7 +23682,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23577,7 +23694,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23590,7 +23707,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{225}
+	return file_orrery_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -23688,7 +23805,7 @@ type ArchiveLink struct {
 
 func (x *ArchiveLink) Reset() {
 	*x = ArchiveLink{}
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23700,7 +23817,7 @@ func (x *ArchiveLink) String() string {
 func (*ArchiveLink) ProtoMessage() {}
 
 func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23713,7 +23830,7 @@ func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLink.ProtoReflect.Descriptor instead.
 func (*ArchiveLink) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{226}
+	return file_orrery_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *ArchiveLink) GetPrevious() string {
@@ -23748,7 +23865,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23760,7 +23877,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23773,7 +23890,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{227}
+	return file_orrery_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -23852,7 +23969,7 @@ type FormerScope struct {
 
 func (x *FormerScope) Reset() {
 	*x = FormerScope{}
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23864,7 +23981,7 @@ func (x *FormerScope) String() string {
 func (*FormerScope) ProtoMessage() {}
 
 func (x *FormerScope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23877,7 +23994,7 @@ func (x *FormerScope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerScope.ProtoReflect.Descriptor instead.
 func (*FormerScope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{228}
+	return file_orrery_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *FormerScope) GetName() string {
@@ -23922,7 +24039,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23934,7 +24051,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23947,7 +24064,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{229}
+	return file_orrery_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -23987,7 +24104,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23999,7 +24116,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24012,7 +24129,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{230}
+	return file_orrery_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -24073,7 +24190,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24085,7 +24202,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24098,7 +24215,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{231}
+	return file_orrery_proto_rawDescGZIP(), []int{232}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -24110,7 +24227,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24122,7 +24239,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24135,7 +24252,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{232}
+	return file_orrery_proto_rawDescGZIP(), []int{233}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -24147,7 +24264,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24159,7 +24276,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24172,7 +24289,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{233}
+	return file_orrery_proto_rawDescGZIP(), []int{234}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -24188,7 +24305,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24200,7 +24317,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24213,7 +24330,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{234}
+	return file_orrery_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *Archived) GetName() string {
@@ -24262,7 +24379,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24274,7 +24391,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24287,7 +24404,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{235}
+	return file_orrery_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -24367,7 +24484,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24379,7 +24496,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24392,7 +24509,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{236}
+	return file_orrery_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -24444,7 +24561,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24456,7 +24573,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24469,7 +24586,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{237}
+	return file_orrery_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -24519,7 +24636,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24531,7 +24648,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24544,7 +24661,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{238}
+	return file_orrery_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -24587,7 +24704,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24599,7 +24716,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24612,7 +24729,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{239}
+	return file_orrery_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -24748,7 +24865,7 @@ type WorkerCopy struct {
 
 func (x *WorkerCopy) Reset() {
 	*x = WorkerCopy{}
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24760,7 +24877,7 @@ func (x *WorkerCopy) String() string {
 func (*WorkerCopy) ProtoMessage() {}
 
 func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24773,7 +24890,7 @@ func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
 func (*WorkerCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{240}
+	return file_orrery_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *WorkerCopy) GetName() string {
@@ -24828,7 +24945,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24840,7 +24957,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24853,7 +24970,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{241}
+	return file_orrery_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -24967,7 +25084,7 @@ type WorkerRef struct {
 
 func (x *WorkerRef) Reset() {
 	*x = WorkerRef{}
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24979,7 +25096,7 @@ func (x *WorkerRef) String() string {
 func (*WorkerRef) ProtoMessage() {}
 
 func (x *WorkerRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24992,7 +25109,7 @@ func (x *WorkerRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRef.ProtoReflect.Descriptor instead.
 func (*WorkerRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{242}
+	return file_orrery_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *WorkerRef) GetName() string {
@@ -25019,7 +25136,7 @@ type SeenWorkers struct {
 
 func (x *SeenWorkers) Reset() {
 	*x = SeenWorkers{}
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25031,7 +25148,7 @@ func (x *SeenWorkers) String() string {
 func (*SeenWorkers) ProtoMessage() {}
 
 func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25044,7 +25161,7 @@ func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorkers.ProtoReflect.Descriptor instead.
 func (*SeenWorkers) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{243}
+	return file_orrery_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *SeenWorkers) GetWorkers() []*SeenWorker {
@@ -25068,7 +25185,7 @@ type SeenWorker struct {
 
 func (x *SeenWorker) Reset() {
 	*x = SeenWorker{}
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25080,7 +25197,7 @@ func (x *SeenWorker) String() string {
 func (*SeenWorker) ProtoMessage() {}
 
 func (x *SeenWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25093,7 +25210,7 @@ func (x *SeenWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorker.ProtoReflect.Descriptor instead.
 func (*SeenWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{244}
+	return file_orrery_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *SeenWorker) GetName() string {
@@ -25150,7 +25267,7 @@ type ChangeWorker struct {
 
 func (x *ChangeWorker) Reset() {
 	*x = ChangeWorker{}
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25162,7 +25279,7 @@ func (x *ChangeWorker) String() string {
 func (*ChangeWorker) ProtoMessage() {}
 
 func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25175,7 +25292,7 @@ func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeWorker.ProtoReflect.Descriptor instead.
 func (*ChangeWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{245}
+	return file_orrery_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *ChangeWorker) GetName() string {
@@ -25210,7 +25327,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25222,7 +25339,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25235,7 +25352,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{246}
+	return file_orrery_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -25269,7 +25386,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25281,7 +25398,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25294,7 +25411,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{247}
+	return file_orrery_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -25722,7 +25839,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06commit\x18\x03 \x01(\tR\x06commit\"5\n" +
 	"\aJobBase\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion\"\x9c\x02\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\"\xc7\x02\n" +
 	"\x06PutJob\x12 \n" +
 	"\x03job\x18\x01 \x01(\v2\x0e.orrery.v1.JobR\x03job\x12#\n" +
 	"\rcheck_version\x18\x02 \x01(\x04R\fcheckVersion\x12&\n" +
@@ -25731,7 +25848,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\anext_ns\x18\x05 \x01(\x03R\x06nextNs\x12&\n" +
 	"\x05tally\x18\x06 \x01(\v2\x10.orrery.v1.TallyR\x05tally\x12\x18\n" +
 	"\asecrets\x18\a \x03(\tR\asecrets\x12\x1b\n" +
-	"\tkeeps_due\x18\b \x01(\bR\bkeepsDue\"\x89\x01\n" +
+	"\tkeeps_due\x18\b \x01(\bR\bkeepsDue\x12)\n" +
+	"\x04skip\x18\xf4\x03 \x01(\v2\x14.orrery.v1.MovedSkipR\x04skip\"\x8b\x01\n" +
+	"\tMovedSkip\x12\x14\n" +
+	"\x05pause\x18\x01 \x01(\tR\x05pause\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x17\n" +
+	"\afrom_ns\x18\x03 \x01(\x03R\x06fromNs\x12\x19\n" +
+	"\buntil_ns\x18\x04 \x01(\x03R\auntilNs\x12\x1a\n" +
+	"\btimezone\x18\x05 \x01(\tR\btimezone\"\x89\x01\n" +
 	"\n" +
 	"WriteNamed\x12&\n" +
 	"\x05named\x18\x01 \x01(\v2\x10.orrery.v1.NamedR\x05named\x12#\n" +
@@ -25751,7 +25875,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rcheck_version\x18\x02 \x01(\x04R\fcheckVersion\x12&\n" +
 	"\x04base\x18\x03 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12+\n" +
-	"\x06settle\x18\x04 \x01(\v2\x13.orrery.v1.DecisionR\x06settle\"\xcd\x01\n" +
+	"\x06settle\x18\x04 \x01(\v2\x13.orrery.v1.DecisionR\x06settle\"\xf8\x01\n" +
 	"\n" +
 	"SetEnabled\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
@@ -25759,7 +25883,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\rcheck_version\x18\x03 \x01(\x04R\fcheckVersion\x12&\n" +
 	"\x04base\x18\x04 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12+\n" +
 	"\x06settle\x18\x05 \x01(\v2\x13.orrery.v1.DecisionR\x06settle\x12\x17\n" +
-	"\anext_ns\x18\x06 \x01(\x03R\x06nextNs\"1\n" +
+	"\anext_ns\x18\x06 \x01(\x03R\x06nextNs\x12)\n" +
+	"\x04skip\x18\xf4\x03 \x01(\v2\x14.orrery.v1.MovedSkipR\x04skip\"1\n" +
 	"\x04Fire\x12)\n" +
 	"\x05items\x18\x01 \x03(\v2\x13.orrery.v1.FireItemR\x05items\"\xaf\x01\n" +
 	"\bFireItem\x12\x10\n" +
@@ -26077,14 +26202,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05zones\x18\x02 \x01(\tR\x05zones\x12\x19\n" +
 	"\bzone_set\x18\x03 \x01(\x04R\azoneSet\x12\x12\n" +
 	"\x04walk\x18\x04 \x01(\tR\x04walk\x12\x16\n" +
-	"\x06walked\x18\x05 \x01(\x04R\x06walked\"\xab\x01\n" +
+	"\x06walked\x18\x05 \x01(\x04R\x06walked\"\xd6\x01\n" +
 	"\bMovedDue\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x15\n" +
 	"\x06due_ns\x18\x03 \x01(\x03R\x05dueNs\x12\x17\n" +
 	"\anext_ns\x18\x04 \x01(\x03R\x06nextNs\x12&\n" +
 	"\x0fpaused_until_ns\x18\x05 \x01(\x03R\rpausedUntilNs\x12\x1b\n" +
-	"\tpaused_by\x18\x06 \x01(\tR\bpausedBy\"<\n" +
+	"\tpaused_by\x18\x06 \x01(\tR\bpausedBy\x12)\n" +
+	"\x04skip\x18\xf4\x03 \x01(\v2\x14.orrery.v1.MovedSkipR\x04skip\"<\n" +
 	"\bSetClock\x12\x13\n" +
 	"\x05by_ns\x18\x01 \x01(\x03R\x04byNs\x12\x1b\n" +
 	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"-\n" +
@@ -26556,7 +26682,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x15\n" +
 	"\x06for_ns\x18\x03 \x01(\x03R\x05forNs\x12\x14\n" +
 	"\x05usual\x18\x04 \x01(\bR\x05usual\x12\x12\n" +
-	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xbd\x05\n" +
+	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xdf\x05\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x18\n" +
@@ -26579,7 +26705,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\trows_done\x18\xea\x02 \x01(\rR\browsDone\x12+\n" +
 	"\x05table\x18\xeb\x02 \x01(\v2\x14.orrery.v1.ItemTableR\x05table\x12$\n" +
 	"\rtable_problem\x18\xec\x02 \x01(\tR\ftableProblem\x12\x16\n" +
-	"\x06ran_on\x18\xed\x02 \x03(\tR\x05ranOn\x1a:\n" +
+	"\x06ran_on\x18\xed\x02 \x03(\tR\x05ranOn\x12 \n" +
+	"\vmay_shorten\x18\xf4\x03 \x01(\bR\n" +
+	"mayShorten\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x04\n" +
@@ -27183,7 +27311,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04text\x18\x04 \x01(\tR\x04text\"0\n" +
 	"\x06Detach\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
-	"\x05scope\x18\x02 \x01(\tR\x05scope\"\xdd\x01\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"\x88\x02\n" +
 	"\tRenameJob\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12#\n" +
@@ -27191,7 +27319,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04base\x18\x04 \x01(\v2\x12.orrery.v1.JobBaseR\x04base\x12\x1b\n" +
 	"\tmoves_due\x18\x05 \x01(\bR\bmovesDue\x12+\n" +
 	"\x06settle\x18\x06 \x01(\v2\x13.orrery.v1.DecisionR\x06settle\x12\x17\n" +
-	"\anext_ns\x18\a \x01(\x03R\x06nextNs\"[\n" +
+	"\anext_ns\x18\a \x01(\x03R\x06nextNs\x12)\n" +
+	"\x04skip\x18\xf4\x03 \x01(\v2\x14.orrery.v1.MovedSkipR\x04skip\"[\n" +
 	"\x10RenameJobRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12#\n" +
@@ -27853,7 +27982,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 290)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 291)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
@@ -27888,707 +28017,712 @@ var file_orrery_proto_goTypes = []any{
 	(*PipelineRun)(nil),            // 30: orrery.v1.PipelineRun
 	(*JobBase)(nil),                // 31: orrery.v1.JobBase
 	(*PutJob)(nil),                 // 32: orrery.v1.PutJob
-	(*WriteNamed)(nil),             // 33: orrery.v1.WriteNamed
-	(*WriteJobs)(nil),              // 34: orrery.v1.WriteJobs
-	(*Tally)(nil),                  // 35: orrery.v1.Tally
-	(*DeleteJob)(nil),              // 36: orrery.v1.DeleteJob
-	(*SetEnabled)(nil),             // 37: orrery.v1.SetEnabled
-	(*Fire)(nil),                   // 38: orrery.v1.Fire
-	(*FireItem)(nil),               // 39: orrery.v1.FireItem
-	(*Place)(nil),                  // 40: orrery.v1.Place
-	(*Trigger)(nil),                // 41: orrery.v1.Trigger
-	(*Boot)(nil),                   // 42: orrery.v1.Boot
-	(*Manual)(nil),                 // 43: orrery.v1.Manual
-	(*Backfill)(nil),               // 44: orrery.v1.Backfill
-	(*StartBackfill)(nil),          // 45: orrery.v1.StartBackfill
-	(*CancelBackfill)(nil),         // 46: orrery.v1.CancelBackfill
-	(*Repair)(nil),                 // 47: orrery.v1.Repair
-	(*CheckFinish)(nil),            // 48: orrery.v1.CheckFinish
-	(*Book)(nil),                   // 49: orrery.v1.Book
-	(*Ping)(nil),                   // 50: orrery.v1.Ping
-	(*CancelBooking)(nil),          // 51: orrery.v1.CancelBooking
-	(*SettleHeld)(nil),             // 52: orrery.v1.SettleHeld
-	(*OutboxKey)(nil),              // 53: orrery.v1.OutboxKey
-	(*Assign)(nil),                 // 54: orrery.v1.Assign
-	(*AssignItem)(nil),             // 55: orrery.v1.AssignItem
-	(*SlotAssignment)(nil),         // 56: orrery.v1.SlotAssignment
-	(*Finish)(nil),                 // 57: orrery.v1.Finish
-	(*FinishItem)(nil),             // 58: orrery.v1.FinishItem
-	(*Lost)(nil),                   // 59: orrery.v1.Lost
-	(*LostItem)(nil),               // 60: orrery.v1.LostItem
-	(*MarkOrphan)(nil),             // 61: orrery.v1.MarkOrphan
-	(*Resume)(nil),                 // 62: orrery.v1.Resume
-	(*RerunEarly)(nil),             // 63: orrery.v1.RerunEarly
-	(*Acknowledge)(nil),            // 64: orrery.v1.Acknowledge
-	(*Undone)(nil),                 // 65: orrery.v1.Undone
-	(*Dismiss)(nil),                // 66: orrery.v1.Dismiss
-	(*Stuck)(nil),                  // 67: orrery.v1.Stuck
-	(*CountCalls)(nil),             // 68: orrery.v1.CountCalls
-	(*RefusedCalls)(nil),           // 69: orrery.v1.RefusedCalls
-	(*AcknowledgeProblem)(nil),     // 70: orrery.v1.AcknowledgeProblem
-	(*KnownProblem)(nil),           // 71: orrery.v1.KnownProblem
-	(*Acknowledgement)(nil),        // 72: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),       // 73: orrery.v1.AttentionRequest
-	(*Concern)(nil),                // 74: orrery.v1.Concern
-	(*Holds)(nil),                  // 75: orrery.v1.Holds
-	(*Hold)(nil),                   // 76: orrery.v1.Hold
-	(*Release)(nil),                // 77: orrery.v1.Release
-	(*Approve)(nil),                // 78: orrery.v1.Approve
-	(*Cancel)(nil),                 // 79: orrery.v1.Cancel
-	(*Forget)(nil),                 // 80: orrery.v1.Forget
-	(*ExpiredJob)(nil),             // 81: orrery.v1.ExpiredJob
-	(*Slow)(nil),                   // 82: orrery.v1.Slow
-	(*SetClusterConfig)(nil),       // 83: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),              // 84: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),           // 85: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),           // 86: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),           // 87: orrery.v1.ClearHistory
-	(*PutSecret)(nil),              // 88: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),           // 89: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),             // 90: orrery.v1.WriteToken
-	(*Note)(nil),                   // 91: orrery.v1.Note
-	(*MoveDue)(nil),                // 92: orrery.v1.MoveDue
-	(*MovedDue)(nil),               // 93: orrery.v1.MovedDue
-	(*SetClock)(nil),               // 94: orrery.v1.SetClock
-	(*Drained)(nil),                // 95: orrery.v1.Drained
-	(*Answer)(nil),                 // 96: orrery.v1.Answer
-	(*StateMeta)(nil),              // 97: orrery.v1.StateMeta
-	(*Restored)(nil),               // 98: orrery.v1.Restored
-	(*JobRecord)(nil),              // 99: orrery.v1.JobRecord
-	(*JobState)(nil),               // 100: orrery.v1.JobState
-	(*UsualItems)(nil),             // 101: orrery.v1.UsualItems
-	(*FormerName)(nil),             // 102: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 103: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 104: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 105: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 106: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 107: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 108: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 109: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 110: orrery.v1.ExecutionRecord
-	(*Waiver)(nil),                 // 111: orrery.v1.Waiver
-	(*Item)(nil),                   // 112: orrery.v1.Item
-	(*ItemRow)(nil),                // 113: orrery.v1.ItemRow
-	(*ItemTable)(nil),              // 114: orrery.v1.ItemTable
-	(*Approval)(nil),               // 115: orrery.v1.Approval
-	(*Progress)(nil),               // 116: orrery.v1.Progress
-	(*Watch)(nil),                  // 117: orrery.v1.Watch
-	(*Parent)(nil),                 // 118: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 119: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 120: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 121: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 122: orrery.v1.TreeRecord
-	(*Correction)(nil),             // 123: orrery.v1.Correction
-	(*RequestRecord)(nil),          // 124: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 125: orrery.v1.Notification
-	(*DayCount)(nil),               // 126: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 127: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 128: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 129: orrery.v1.Booking
-	(*Body)(nil),                   // 130: orrery.v1.Body
-	(*NamedRecord)(nil),            // 131: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 132: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 133: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 134: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 135: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 136: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 137: orrery.v1.Event
-	(*Envelope)(nil),               // 138: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 139: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 140: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 141: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 142: orrery.v1.Watches
-	(*AskHash)(nil),                // 143: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 144: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 145: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 146: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 147: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 148: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 149: orrery.v1.AskLeader
-	(*CheckRoute)(nil),             // 150: orrery.v1.CheckRoute
-	(*OfferAttempts)(nil),          // 151: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 152: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 153: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 154: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 155: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 156: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 157: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 158: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 159: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 160: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 161: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 162: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 163: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 164: orrery.v1.ClientReply
-	(*Request)(nil),                // 165: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 166: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 167: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 168: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 169: orrery.v1.Objection
-	(*Detach)(nil),                 // 170: orrery.v1.Detach
-	(*RenameJob)(nil),              // 171: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 172: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 173: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 174: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 175: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 176: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 177: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 178: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 179: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 180: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 181: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 182: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 183: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 184: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 185: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 186: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 187: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 188: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 189: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 190: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 191: orrery.v1.ListPart
-	(*ListRest)(nil),               // 192: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 193: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 194: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 195: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 196: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 197: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 198: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 199: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 200: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 201: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 202: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 203: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 204: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 205: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 206: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 207: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 208: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 209: orrery.v1.Response
-	(*JobRuns)(nil),                // 210: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 211: orrery.v1.Streak
-	(*Run)(nil),                    // 212: orrery.v1.Run
-	(*Count)(nil),                  // 213: orrery.v1.Count
-	(*ReadyJob)(nil),               // 214: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 215: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 216: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 217: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 218: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 219: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 220: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 221: orrery.v1.ArchiveLocation
-	(*ArchiveIdentity)(nil),        // 222: orrery.v1.ArchiveIdentity
-	(*ArchiveState)(nil),           // 223: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 224: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 225: orrery.v1.ArchiveRow
-	(*ArchiveLink)(nil),            // 226: orrery.v1.ArchiveLink
-	(*ArchiveGap)(nil),             // 227: orrery.v1.ArchiveGap
-	(*FormerScope)(nil),            // 228: orrery.v1.FormerScope
-	(*ArchiveFile)(nil),            // 229: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 230: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 231: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 232: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 233: orrery.v1.Seal
-	(*Archived)(nil),               // 234: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 235: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 236: orrery.v1.NamedView
-	(*JobView)(nil),                // 237: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 238: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 239: orrery.v1.WorkerRecord
-	(*WorkerCopy)(nil),             // 240: orrery.v1.WorkerCopy
-	(*WriteWorker)(nil),            // 241: orrery.v1.WriteWorker
-	(*WorkerRef)(nil),              // 242: orrery.v1.WorkerRef
-	(*SeenWorkers)(nil),            // 243: orrery.v1.SeenWorkers
-	(*SeenWorker)(nil),             // 244: orrery.v1.SeenWorker
-	(*ChangeWorker)(nil),           // 245: orrery.v1.ChangeWorker
-	(*AdmitWorker)(nil),            // 246: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 247: orrery.v1.ListWorkersRequest
-	nil,                            // 248: orrery.v1.Job.TagsEntry
-	nil,                            // 249: orrery.v1.Job.MetadataEntry
-	nil,                            // 250: orrery.v1.Job.LabelsEntry
-	nil,                            // 251: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 252: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 253: orrery.v1.Job.ParamsEntry
-	nil,                            // 254: orrery.v1.Job.UsesEntry
-	nil,                            // 255: orrery.v1.Each.ParamsEntry
-	nil,                            // 256: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 257: orrery.v1.Values.PlainEntry
-	nil,                            // 258: orrery.v1.Values.SealedEntry
-	nil,                            // 259: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 260: orrery.v1.Processor.ConfigEntry
-	nil,                            // 261: orrery.v1.Scope.MembersEntry
-	nil,                            // 262: orrery.v1.Scope.QuotasEntry
-	nil,                            // 263: orrery.v1.Pause.MembersEntry
-	nil,                            // 264: orrery.v1.Result.ResultsEntry
-	nil,                            // 265: orrery.v1.Handed.SealedEntry
-	nil,                            // 266: orrery.v1.Repair.ResultsEntry
-	nil,                            // 267: orrery.v1.Repair.SealedEntry
-	nil,                            // 268: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 269: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 270: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 271: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 272: orrery.v1.Parent.ResultsEntry
-	nil,                            // 273: orrery.v1.Notification.SecretsEntry
-	nil,                            // 274: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 275: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 276: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 277: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 278: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 279: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 280: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 281: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 282: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 283: orrery.v1.Confinement.MembersEntry
-	nil,                            // 284: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 285: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 286: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 287: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 288: orrery.v1.TestHold.UsesEntry
-	nil,                            // 289: orrery.v1.WorkerRecord.TagsEntry
+	(*MovedSkip)(nil),              // 33: orrery.v1.MovedSkip
+	(*WriteNamed)(nil),             // 34: orrery.v1.WriteNamed
+	(*WriteJobs)(nil),              // 35: orrery.v1.WriteJobs
+	(*Tally)(nil),                  // 36: orrery.v1.Tally
+	(*DeleteJob)(nil),              // 37: orrery.v1.DeleteJob
+	(*SetEnabled)(nil),             // 38: orrery.v1.SetEnabled
+	(*Fire)(nil),                   // 39: orrery.v1.Fire
+	(*FireItem)(nil),               // 40: orrery.v1.FireItem
+	(*Place)(nil),                  // 41: orrery.v1.Place
+	(*Trigger)(nil),                // 42: orrery.v1.Trigger
+	(*Boot)(nil),                   // 43: orrery.v1.Boot
+	(*Manual)(nil),                 // 44: orrery.v1.Manual
+	(*Backfill)(nil),               // 45: orrery.v1.Backfill
+	(*StartBackfill)(nil),          // 46: orrery.v1.StartBackfill
+	(*CancelBackfill)(nil),         // 47: orrery.v1.CancelBackfill
+	(*Repair)(nil),                 // 48: orrery.v1.Repair
+	(*CheckFinish)(nil),            // 49: orrery.v1.CheckFinish
+	(*Book)(nil),                   // 50: orrery.v1.Book
+	(*Ping)(nil),                   // 51: orrery.v1.Ping
+	(*CancelBooking)(nil),          // 52: orrery.v1.CancelBooking
+	(*SettleHeld)(nil),             // 53: orrery.v1.SettleHeld
+	(*OutboxKey)(nil),              // 54: orrery.v1.OutboxKey
+	(*Assign)(nil),                 // 55: orrery.v1.Assign
+	(*AssignItem)(nil),             // 56: orrery.v1.AssignItem
+	(*SlotAssignment)(nil),         // 57: orrery.v1.SlotAssignment
+	(*Finish)(nil),                 // 58: orrery.v1.Finish
+	(*FinishItem)(nil),             // 59: orrery.v1.FinishItem
+	(*Lost)(nil),                   // 60: orrery.v1.Lost
+	(*LostItem)(nil),               // 61: orrery.v1.LostItem
+	(*MarkOrphan)(nil),             // 62: orrery.v1.MarkOrphan
+	(*Resume)(nil),                 // 63: orrery.v1.Resume
+	(*RerunEarly)(nil),             // 64: orrery.v1.RerunEarly
+	(*Acknowledge)(nil),            // 65: orrery.v1.Acknowledge
+	(*Undone)(nil),                 // 66: orrery.v1.Undone
+	(*Dismiss)(nil),                // 67: orrery.v1.Dismiss
+	(*Stuck)(nil),                  // 68: orrery.v1.Stuck
+	(*CountCalls)(nil),             // 69: orrery.v1.CountCalls
+	(*RefusedCalls)(nil),           // 70: orrery.v1.RefusedCalls
+	(*AcknowledgeProblem)(nil),     // 71: orrery.v1.AcknowledgeProblem
+	(*KnownProblem)(nil),           // 72: orrery.v1.KnownProblem
+	(*Acknowledgement)(nil),        // 73: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 74: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 75: orrery.v1.Concern
+	(*Holds)(nil),                  // 76: orrery.v1.Holds
+	(*Hold)(nil),                   // 77: orrery.v1.Hold
+	(*Release)(nil),                // 78: orrery.v1.Release
+	(*Approve)(nil),                // 79: orrery.v1.Approve
+	(*Cancel)(nil),                 // 80: orrery.v1.Cancel
+	(*Forget)(nil),                 // 81: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 82: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 83: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 84: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),              // 85: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 86: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 87: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 88: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 89: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 90: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 91: orrery.v1.WriteToken
+	(*Note)(nil),                   // 92: orrery.v1.Note
+	(*MoveDue)(nil),                // 93: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 94: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 95: orrery.v1.SetClock
+	(*Drained)(nil),                // 96: orrery.v1.Drained
+	(*Answer)(nil),                 // 97: orrery.v1.Answer
+	(*StateMeta)(nil),              // 98: orrery.v1.StateMeta
+	(*Restored)(nil),               // 99: orrery.v1.Restored
+	(*JobRecord)(nil),              // 100: orrery.v1.JobRecord
+	(*JobState)(nil),               // 101: orrery.v1.JobState
+	(*UsualItems)(nil),             // 102: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 103: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 104: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 105: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 106: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 107: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 108: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 109: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 110: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 111: orrery.v1.ExecutionRecord
+	(*Waiver)(nil),                 // 112: orrery.v1.Waiver
+	(*Item)(nil),                   // 113: orrery.v1.Item
+	(*ItemRow)(nil),                // 114: orrery.v1.ItemRow
+	(*ItemTable)(nil),              // 115: orrery.v1.ItemTable
+	(*Approval)(nil),               // 116: orrery.v1.Approval
+	(*Progress)(nil),               // 117: orrery.v1.Progress
+	(*Watch)(nil),                  // 118: orrery.v1.Watch
+	(*Parent)(nil),                 // 119: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 120: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 121: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 122: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 123: orrery.v1.TreeRecord
+	(*Correction)(nil),             // 124: orrery.v1.Correction
+	(*RequestRecord)(nil),          // 125: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 126: orrery.v1.Notification
+	(*DayCount)(nil),               // 127: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 128: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 129: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 130: orrery.v1.Booking
+	(*Body)(nil),                   // 131: orrery.v1.Body
+	(*NamedRecord)(nil),            // 132: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 133: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 134: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 135: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 136: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 137: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 138: orrery.v1.Event
+	(*Envelope)(nil),               // 139: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 140: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 141: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 142: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 143: orrery.v1.Watches
+	(*AskHash)(nil),                // 144: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 145: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 146: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 147: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 148: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 149: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 150: orrery.v1.AskLeader
+	(*CheckRoute)(nil),             // 151: orrery.v1.CheckRoute
+	(*OfferAttempts)(nil),          // 152: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 153: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 154: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 155: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 156: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 157: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 158: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 159: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 160: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 161: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 162: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 163: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 164: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 165: orrery.v1.ClientReply
+	(*Request)(nil),                // 166: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 167: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 168: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 169: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 170: orrery.v1.Objection
+	(*Detach)(nil),                 // 171: orrery.v1.Detach
+	(*RenameJob)(nil),              // 172: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 173: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 174: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 175: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 176: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 177: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 178: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 179: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 180: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 181: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 182: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 183: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 184: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 185: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 186: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 187: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 188: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 189: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 190: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 191: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 192: orrery.v1.ListPart
+	(*ListRest)(nil),               // 193: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 194: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 195: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 196: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 197: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 198: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 199: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 200: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 201: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 202: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 203: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 204: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 205: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 206: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 207: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 208: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 209: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 210: orrery.v1.Response
+	(*JobRuns)(nil),                // 211: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 212: orrery.v1.Streak
+	(*Run)(nil),                    // 213: orrery.v1.Run
+	(*Count)(nil),                  // 214: orrery.v1.Count
+	(*ReadyJob)(nil),               // 215: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 216: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 217: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 218: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 219: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 220: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 221: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 222: orrery.v1.ArchiveLocation
+	(*ArchiveIdentity)(nil),        // 223: orrery.v1.ArchiveIdentity
+	(*ArchiveState)(nil),           // 224: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 225: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 226: orrery.v1.ArchiveRow
+	(*ArchiveLink)(nil),            // 227: orrery.v1.ArchiveLink
+	(*ArchiveGap)(nil),             // 228: orrery.v1.ArchiveGap
+	(*FormerScope)(nil),            // 229: orrery.v1.FormerScope
+	(*ArchiveFile)(nil),            // 230: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 231: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 232: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 233: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 234: orrery.v1.Seal
+	(*Archived)(nil),               // 235: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 236: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 237: orrery.v1.NamedView
+	(*JobView)(nil),                // 238: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 239: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 240: orrery.v1.WorkerRecord
+	(*WorkerCopy)(nil),             // 241: orrery.v1.WorkerCopy
+	(*WriteWorker)(nil),            // 242: orrery.v1.WriteWorker
+	(*WorkerRef)(nil),              // 243: orrery.v1.WorkerRef
+	(*SeenWorkers)(nil),            // 244: orrery.v1.SeenWorkers
+	(*SeenWorker)(nil),             // 245: orrery.v1.SeenWorker
+	(*ChangeWorker)(nil),           // 246: orrery.v1.ChangeWorker
+	(*AdmitWorker)(nil),            // 247: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 248: orrery.v1.ListWorkersRequest
+	nil,                            // 249: orrery.v1.Job.TagsEntry
+	nil,                            // 250: orrery.v1.Job.MetadataEntry
+	nil,                            // 251: orrery.v1.Job.LabelsEntry
+	nil,                            // 252: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 253: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 254: orrery.v1.Job.ParamsEntry
+	nil,                            // 255: orrery.v1.Job.UsesEntry
+	nil,                            // 256: orrery.v1.Each.ParamsEntry
+	nil,                            // 257: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 258: orrery.v1.Values.PlainEntry
+	nil,                            // 259: orrery.v1.Values.SealedEntry
+	nil,                            // 260: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 261: orrery.v1.Processor.ConfigEntry
+	nil,                            // 262: orrery.v1.Scope.MembersEntry
+	nil,                            // 263: orrery.v1.Scope.QuotasEntry
+	nil,                            // 264: orrery.v1.Pause.MembersEntry
+	nil,                            // 265: orrery.v1.Result.ResultsEntry
+	nil,                            // 266: orrery.v1.Handed.SealedEntry
+	nil,                            // 267: orrery.v1.Repair.ResultsEntry
+	nil,                            // 268: orrery.v1.Repair.SealedEntry
+	nil,                            // 269: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 270: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 271: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 272: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 273: orrery.v1.Parent.ResultsEntry
+	nil,                            // 274: orrery.v1.Notification.SecretsEntry
+	nil,                            // 275: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 276: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 277: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 278: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 279: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 280: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 281: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 282: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 283: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 284: orrery.v1.Confinement.MembersEntry
+	nil,                            // 285: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 286: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 287: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 288: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 289: orrery.v1.TestHold.UsesEntry
+	nil,                            // 290: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	248, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	249, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	250, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	249, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	250, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	251, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	9,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	10,  // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	251, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	252, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	252, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	253, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	11,  // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	8,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	10,  // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	253, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	254, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	5,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	254, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	255, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	3,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
 	1,   // 14: orrery.v1.Job.canary:type_name -> orrery.v1.CanaryStep
 	2,   // 15: orrery.v1.Job.approval:type_name -> orrery.v1.ApprovalRule
-	255, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	256, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	257, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	258, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	256, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	257, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	258, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	259, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	12,  // 20: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	12,  // 21: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	259, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	260, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	260, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	261, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	17,  // 24: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	15,  // 25: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	261, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	262, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	16,  // 27: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	173, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	262, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	174, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	263, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	8,   // 30: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	263, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	264, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	20,  // 32: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	264, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	265, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	24,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
 	22,  // 35: orrery.v1.Result.cost:type_name -> orrery.v1.Cost
-	265, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	266, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	27,  // 37: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	28,  // 38: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	29,  // 39: orrery.v1.Command.author:type_name -> orrery.v1.Author
 	32,  // 40: orrery.v1.Command.put_job:type_name -> orrery.v1.PutJob
-	36,  // 41: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
-	37,  // 42: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
-	38,  // 43: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
-	41,  // 44: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
-	54,  // 45: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
-	57,  // 46: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
-	59,  // 47: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	79,  // 48: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	80,  // 49: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	83,  // 50: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	84,  // 51: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	85,  // 52: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	95,  // 53: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	87,  // 54: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	88,  // 55: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	89,  // 56: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	91,  // 57: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	92,  // 58: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	82,  // 59: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
-	34,  // 60: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	94,  // 61: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
-	33,  // 62: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
-	45,  // 63: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
-	46,  // 64: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	48,  // 65: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
-	49,  // 66: orrery.v1.Command.book:type_name -> orrery.v1.Book
-	51,  // 67: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
-	47,  // 68: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	90,  // 69: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
-	50,  // 70: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	170, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	171, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
-	61,  // 73: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
-	63,  // 74: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	75,  // 75: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	77,  // 76: orrery.v1.Command.release:type_name -> orrery.v1.Release
-	64,  // 77: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	230, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	231, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	232, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	233, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	234, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	241, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	220, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
-	52,  // 85: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
-	66,  // 86: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
-	67,  // 87: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
-	68,  // 88: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
-	70,  // 89: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	62,  // 90: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
-	78,  // 91: orrery.v1.Command.approve:type_name -> orrery.v1.Approve
+	37,  // 41: orrery.v1.Command.delete_job:type_name -> orrery.v1.DeleteJob
+	38,  // 42: orrery.v1.Command.set_enabled:type_name -> orrery.v1.SetEnabled
+	39,  // 43: orrery.v1.Command.fire:type_name -> orrery.v1.Fire
+	42,  // 44: orrery.v1.Command.trigger:type_name -> orrery.v1.Trigger
+	55,  // 45: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
+	58,  // 46: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
+	60,  // 47: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
+	80,  // 48: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	81,  // 49: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	84,  // 50: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	85,  // 51: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	86,  // 52: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	96,  // 53: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	88,  // 54: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	89,  // 55: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	90,  // 56: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	92,  // 57: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	93,  // 58: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	83,  // 59: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	35,  // 60: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
+	95,  // 61: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	34,  // 62: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
+	46,  // 63: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
+	47,  // 64: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	49,  // 65: orrery.v1.Command.check_finish:type_name -> orrery.v1.CheckFinish
+	50,  // 66: orrery.v1.Command.book:type_name -> orrery.v1.Book
+	52,  // 67: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
+	48,  // 68: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
+	91,  // 69: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	51,  // 70: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
+	171, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	172, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	62,  // 73: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
+	64,  // 74: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
+	76,  // 75: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	78,  // 76: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	65,  // 77: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
+	231, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	232, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	233, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	234, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	235, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	242, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	221, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	53,  // 85: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
+	67,  // 86: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
+	68,  // 87: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
+	69,  // 88: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
+	71,  // 89: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	63,  // 90: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
+	79,  // 91: orrery.v1.Command.approve:type_name -> orrery.v1.Approve
 	29,  // 92: orrery.v1.Author.maker:type_name -> orrery.v1.Author
 	30,  // 93: orrery.v1.Author.run:type_name -> orrery.v1.PipelineRun
 	0,   // 94: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
 	31,  // 95: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
 	19,  // 96: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	35,  // 97: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	14,  // 98: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	32,  // 99: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	36,  // 100: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	31,  // 101: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	19,  // 102: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	31,  // 103: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	19,  // 104: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	39,  // 105: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	19,  // 106: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	40,  // 107: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	43,  // 108: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	53,  // 109: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	44,  // 110: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	42,  // 111: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	40,  // 112: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	31,  // 113: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	6,   // 114: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	6,   // 115: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	44,  // 116: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	182, // 117: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	266, // 118: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	6,   // 119: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	267, // 120: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	105, // 121: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	104, // 122: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	203, // 123: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	31,  // 124: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	204, // 125: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	31,  // 126: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	19,  // 127: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	55,  // 128: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	56,  // 129: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	40,  // 130: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	58,  // 131: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	25,  // 132: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 133: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	60,  // 134: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	25,  // 135: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 136: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 137: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
-	40,  // 138: orrery.v1.Resume.place:type_name -> orrery.v1.Place
-	31,  // 139: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	45,  // 140: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	6,   // 141: orrery.v1.Undone.values:type_name -> orrery.v1.Values
-	72,  // 142: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	211, // 143: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	105, // 144: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	72,  // 145: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	65,  // 146: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
-	67,  // 147: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
-	115, // 148: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
-	76,  // 149: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	81,  // 150: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	18,  // 151: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	18,  // 152: orrery.v1.SetClusterConfig.replaces:type_name -> orrery.v1.ClusterConfig
-	86,  // 153: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 154: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	31,  // 155: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	128, // 156: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	93,  // 157: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	18,  // 158: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	223, // 159: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	199, // 160: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	199, // 161: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	219, // 162: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
-	98,  // 163: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
-	0,   // 164: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	29,  // 165: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	146, // 166: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	29,  // 167: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
-	109, // 168: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	109, // 169: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	104, // 170: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	105, // 171: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	103, // 172: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	103, // 173: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	72,  // 174: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	199, // 175: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	102, // 176: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	101, // 177: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	67,  // 178: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
-	69,  // 179: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
-	106, // 180: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	182, // 181: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	108, // 182: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	46,  // 183: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	29,  // 184: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	118, // 185: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	119, // 186: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	117, // 187: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	6,   // 188: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	6,   // 189: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	29,  // 190: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	268, // 191: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	269, // 192: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	23,  // 193: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	270, // 194: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	7,   // 195: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	116, // 196: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	112, // 197: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	111, // 198: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	271, // 199: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
-	113, // 200: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
-	115, // 201: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
-	6,   // 202: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
-	113, // 203: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
-	6,   // 204: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
-	113, // 205: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
-	2,   // 206: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
-	29,  // 207: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
-	29,  // 208: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	22,  // 209: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
-	272, // 210: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	6,   // 211: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	114, // 212: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
-	120, // 213: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	24,  // 214: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	112, // 215: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	22,  // 216: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
-	21,  // 217: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	53,  // 218: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	118, // 219: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	6,   // 220: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	118, // 221: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	6,   // 222: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	110, // 223: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
-	123, // 224: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
-	29,  // 225: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
-	114, // 226: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
-	6,   // 227: orrery.v1.Correction.values:type_name -> orrery.v1.Values
-	96,  // 228: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	12,  // 229: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	110, // 230: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	273, // 231: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	105, // 232: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	67,  // 233: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
-	29,  // 234: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	29,  // 235: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	274, // 236: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	6,   // 237: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	29,  // 238: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	130, // 239: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	14,  // 240: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	29,  // 241: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	131, // 242: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	18,  // 243: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	29,  // 244: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	25,  // 245: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	219, // 246: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	140, // 247: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	275, // 248: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	276, // 249: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	25,  // 250: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	145, // 251: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	5,   // 252: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	277, // 253: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	278, // 254: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	146, // 255: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	156, // 256: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	5,   // 257: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	25,  // 258: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	279, // 259: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	280, // 260: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	118, // 261: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	281, // 262: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	6,   // 263: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	156, // 264: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	23,  // 265: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	155, // 266: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	282, // 267: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	156, // 268: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	283, // 269: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	25,  // 270: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 271: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 272: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 273: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 274: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 275: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	165, // 276: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	209, // 277: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	29,  // 278: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	176, // 279: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	177, // 280: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	178, // 281: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	179, // 282: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	185, // 283: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	186, // 284: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	83,  // 285: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	187, // 286: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	190, // 287: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	200, // 288: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	208, // 289: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	181, // 290: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	188, // 291: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	180, // 292: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	189, // 293: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	88,  // 294: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	89,  // 295: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	201, // 296: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	91,  // 297: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	207, // 298: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	190, // 299: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	196, // 300: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	197, // 301: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	198, // 302: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	174, // 303: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	175, // 304: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	33,  // 305: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	202, // 306: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	179, // 307: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	182, // 308: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	46,  // 309: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	183, // 310: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	184, // 311: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	203, // 312: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	51,  // 313: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	205, // 314: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	206, // 315: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	47,  // 316: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	90,  // 317: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	166, // 318: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	167, // 319: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	168, // 320: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	170, // 321: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	172, // 322: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	204, // 323: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	177, // 324: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	77,  // 325: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	73,  // 326: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	64,  // 327: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	230, // 328: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	231, // 329: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	235, // 330: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	194, // 331: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	241, // 332: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	247, // 333: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	220, // 334: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	52,  // 335: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	66,  // 336: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	67,  // 337: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	68,  // 338: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	70,  // 339: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	78,  // 340: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	179, // 341: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	185, // 342: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	47,  // 343: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	284, // 344: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 345: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	34,  // 346: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	31,  // 347: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 348: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	285, // 349: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	176, // 350: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	177, // 351: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 352: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	35,  // 353: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 354: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 355: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	286, // 356: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	287, // 357: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	191, // 358: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	193, // 359: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	193, // 360: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	99,  // 361: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	191, // 362: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 363: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	130, // 364: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	96,  // 365: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	237, // 366: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	110, // 367: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 368: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	126, // 369: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	215, // 370: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	133, // 371: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	210, // 372: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	213, // 373: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	236, // 374: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	107, // 375: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	105, // 376: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	129, // 377: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	216, // 378: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 379: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	128, // 380: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 381: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	169, // 382: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	86,  // 383: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	74,  // 384: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	192, // 385: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	195, // 386: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	217, // 387: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	217, // 388: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	223, // 389: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	225, // 390: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	239, // 391: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	71,  // 392: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	228, // 393: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	212, // 394: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	211, // 395: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	214, // 396: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	29,  // 397: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	218, // 398: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	218, // 399: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	288, // 400: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	219, // 401: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	219, // 402: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	222, // 403: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	221, // 404: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	229, // 405: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	227, // 406: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	224, // 407: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	222, // 408: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	227, // 409: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	110, // 410: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	133, // 411: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	227, // 412: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	226, // 413: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	221, // 414: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	221, // 415: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	131, // 416: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	131, // 417: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	99,  // 418: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	100, // 419: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	99,  // 420: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	153, // 421: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 422: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	289, // 423: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	240, // 424: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	246, // 425: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	243, // 426: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	242, // 427: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	245, // 428: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	240, // 429: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	244, // 430: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 431: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 432: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 433: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 434: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 435: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 436: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	437, // [437:437] is the sub-list for method output_type
-	437, // [437:437] is the sub-list for method input_type
-	437, // [437:437] is the sub-list for extension type_name
-	437, // [437:437] is the sub-list for extension extendee
-	0,   // [0:437] is the sub-list for field type_name
+	36,  // 97: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	33,  // 98: orrery.v1.PutJob.skip:type_name -> orrery.v1.MovedSkip
+	14,  // 99: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	32,  // 100: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	37,  // 101: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	31,  // 102: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	19,  // 103: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	31,  // 104: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	19,  // 105: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	33,  // 106: orrery.v1.SetEnabled.skip:type_name -> orrery.v1.MovedSkip
+	40,  // 107: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	19,  // 108: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	41,  // 109: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	44,  // 110: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	54,  // 111: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	45,  // 112: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	43,  // 113: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	41,  // 114: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	31,  // 115: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	6,   // 116: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	6,   // 117: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	45,  // 118: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	183, // 119: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	267, // 120: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	6,   // 121: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	268, // 122: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	106, // 123: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	105, // 124: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	204, // 125: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	31,  // 126: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	205, // 127: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	31,  // 128: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	19,  // 129: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	56,  // 130: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	57,  // 131: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	41,  // 132: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	59,  // 133: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	25,  // 134: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 135: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	61,  // 136: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	25,  // 137: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 138: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 139: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
+	41,  // 140: orrery.v1.Resume.place:type_name -> orrery.v1.Place
+	31,  // 141: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	46,  // 142: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	6,   // 143: orrery.v1.Undone.values:type_name -> orrery.v1.Values
+	73,  // 144: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	212, // 145: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	106, // 146: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	73,  // 147: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	66,  // 148: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
+	68,  // 149: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
+	116, // 150: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
+	77,  // 151: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	82,  // 152: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	18,  // 153: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	18,  // 154: orrery.v1.SetClusterConfig.replaces:type_name -> orrery.v1.ClusterConfig
+	87,  // 155: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 156: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	31,  // 157: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	129, // 158: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	94,  // 159: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	33,  // 160: orrery.v1.MovedDue.skip:type_name -> orrery.v1.MovedSkip
+	18,  // 161: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	224, // 162: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	200, // 163: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	200, // 164: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	220, // 165: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	99,  // 166: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
+	0,   // 167: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	29,  // 168: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	147, // 169: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	29,  // 170: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
+	110, // 171: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	110, // 172: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	105, // 173: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	106, // 174: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	104, // 175: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	104, // 176: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	73,  // 177: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	200, // 178: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	103, // 179: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	102, // 180: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	68,  // 181: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
+	70,  // 182: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
+	107, // 183: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	183, // 184: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	109, // 185: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	47,  // 186: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	29,  // 187: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	119, // 188: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	120, // 189: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	118, // 190: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	6,   // 191: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	6,   // 192: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	29,  // 193: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	269, // 194: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	270, // 195: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	23,  // 196: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	271, // 197: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	7,   // 198: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	117, // 199: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	113, // 200: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	112, // 201: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
+	272, // 202: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	114, // 203: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
+	116, // 204: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
+	6,   // 205: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
+	114, // 206: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
+	6,   // 207: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
+	114, // 208: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
+	2,   // 209: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
+	29,  // 210: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
+	29,  // 211: orrery.v1.Approval.by:type_name -> orrery.v1.Author
+	22,  // 212: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
+	273, // 213: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	6,   // 214: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	115, // 215: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
+	121, // 216: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	24,  // 217: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	113, // 218: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	22,  // 219: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
+	21,  // 220: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	54,  // 221: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	119, // 222: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	6,   // 223: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	119, // 224: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	6,   // 225: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	111, // 226: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	124, // 227: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	29,  // 228: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
+	115, // 229: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
+	6,   // 230: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	97,  // 231: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	12,  // 232: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	111, // 233: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	274, // 234: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	106, // 235: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	68,  // 236: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	29,  // 237: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	29,  // 238: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	275, // 239: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	6,   // 240: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	29,  // 241: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	131, // 242: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	14,  // 243: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	29,  // 244: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	132, // 245: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	18,  // 246: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	29,  // 247: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	25,  // 248: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	220, // 249: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	141, // 250: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	276, // 251: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	277, // 252: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	25,  // 253: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	146, // 254: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	5,   // 255: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	278, // 256: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	279, // 257: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	147, // 258: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	157, // 259: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	5,   // 260: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	25,  // 261: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	280, // 262: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	281, // 263: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	119, // 264: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	282, // 265: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 266: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	157, // 267: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	23,  // 268: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	156, // 269: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	283, // 270: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	157, // 271: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	284, // 272: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	25,  // 273: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 274: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 275: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 276: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 277: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 278: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	166, // 279: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	210, // 280: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	29,  // 281: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	177, // 282: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	178, // 283: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	179, // 284: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	180, // 285: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	186, // 286: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	187, // 287: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	84,  // 288: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	188, // 289: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	191, // 290: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	201, // 291: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	209, // 292: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	182, // 293: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	189, // 294: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	181, // 295: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	190, // 296: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	89,  // 297: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	90,  // 298: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	202, // 299: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	92,  // 300: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	208, // 301: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	191, // 302: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	197, // 303: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	198, // 304: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	199, // 305: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	175, // 306: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	176, // 307: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	34,  // 308: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	203, // 309: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	180, // 310: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	183, // 311: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	47,  // 312: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	184, // 313: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	185, // 314: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	204, // 315: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	52,  // 316: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	206, // 317: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	207, // 318: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	48,  // 319: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	91,  // 320: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	167, // 321: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	168, // 322: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	169, // 323: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	171, // 324: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	173, // 325: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	205, // 326: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	178, // 327: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	78,  // 328: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	74,  // 329: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	65,  // 330: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	231, // 331: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	232, // 332: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	236, // 333: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	195, // 334: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	242, // 335: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	248, // 336: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	221, // 337: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	53,  // 338: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	67,  // 339: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	68,  // 340: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	69,  // 341: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	71,  // 342: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	79,  // 343: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	180, // 344: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	186, // 345: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	48,  // 346: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	285, // 347: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 348: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	35,  // 349: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	31,  // 350: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 351: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	33,  // 352: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
+	286, // 353: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	177, // 354: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	178, // 355: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 356: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	36,  // 357: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 358: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 359: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	287, // 360: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	288, // 361: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	192, // 362: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	194, // 363: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	194, // 364: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	100, // 365: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	192, // 366: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 367: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	131, // 368: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	97,  // 369: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	238, // 370: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	111, // 371: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 372: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	127, // 373: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	216, // 374: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	134, // 375: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	211, // 376: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	214, // 377: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	237, // 378: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	108, // 379: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	106, // 380: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	130, // 381: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	217, // 382: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 383: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	129, // 384: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 385: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	170, // 386: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	87,  // 387: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	75,  // 388: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	193, // 389: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	196, // 390: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	218, // 391: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	218, // 392: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	224, // 393: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	226, // 394: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	240, // 395: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	72,  // 396: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	229, // 397: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	213, // 398: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	212, // 399: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	215, // 400: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 401: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	219, // 402: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	219, // 403: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	289, // 404: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	220, // 405: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	220, // 406: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	223, // 407: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	222, // 408: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	230, // 409: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	228, // 410: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	225, // 411: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	223, // 412: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	228, // 413: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	111, // 414: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	134, // 415: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	228, // 416: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	227, // 417: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	222, // 418: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	222, // 419: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	132, // 420: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	132, // 421: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	100, // 422: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	101, // 423: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	100, // 424: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	154, // 425: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 426: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	290, // 427: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	241, // 428: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	247, // 429: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	244, // 430: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	243, // 431: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	246, // 432: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	241, // 433: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	245, // 434: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 435: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 436: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 437: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 438: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 439: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 440: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	441, // [441:441] is the sub-list for method output_type
+	441, // [441:441] is the sub-list for method input_type
+	441, // [441:441] is the sub-list for extension type_name
+	441, // [441:441] is the sub-list for extension extendee
+	0,   // [0:441] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -28651,20 +28785,20 @@ func file_orrery_proto_init() {
 		(*Command_Resume)(nil),
 		(*Command_Approve)(nil),
 	}
-	file_orrery_proto_msgTypes[41].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[42].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
 		(*Trigger_Chain)(nil),
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[90].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[91].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[165].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[166].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -28731,23 +28865,23 @@ func file_orrery_proto_init() {
 		(*Request_CancelItems)(nil),
 		(*Request_RepairItems)(nil),
 	}
-	file_orrery_proto_msgTypes[204].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[205].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[220].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[221].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[225].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[226].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[241].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[242].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 		(*WriteWorker_Seen)(nil),
@@ -28755,14 +28889,14 @@ func file_orrery_proto_init() {
 		(*WriteWorker_Set)(nil),
 		(*WriteWorker_Copied)(nil),
 	}
-	file_orrery_proto_msgTypes[245].OneofWrappers = []any{}
+	file_orrery_proto_msgTypes[246].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   290,
+			NumMessages:   291,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -122,6 +122,7 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 		ns.ref.Upgraded = ns.ref.Upgraded || (a.GetChanged() && body.RaiseVersion.GetVersion() < versionReservedUsers)
 		ns.version = max(ns.version, int(body.RaiseVersion.GetVersion()))
 		ns.ref.Former = ns.version < version
+		ns.ref.RetriesAbandoned = ns.version < versionAbandoned
 	case *orrerypb.Command_SetPaused:
 		ns.setPaused(body.SetPaused)
 	case *orrerypb.Command_WriteNamed:

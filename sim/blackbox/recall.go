@@ -16,6 +16,9 @@ const (
 
 	// latestRules are those of a definition that names none, in that version and all later ones.
 	latestRules = 8
+
+	// versionAbandoned is the first that does not retry an attempt with on_lost: wait when its member is gone.
+	versionAbandoned = 9
 )
 
 // recall is the state of a judge that only tells the reference what happened: until the state has the latest version

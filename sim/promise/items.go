@@ -60,7 +60,8 @@ func parallelRespected(t *checker) {
 		for _, p := range l.processes[x.id] {
 			t.checks++
 			running = append(slices.DeleteFunc(running, func(o *Process) bool {
-				return o.until() <= p.Started || t.mayOverlap(o, p.Started)
+				isUncounted := x.version.hasEarlierRules() && t.lostBy(o, p.Started)
+				return o.until() <= p.Started || t.mayOverlap(o, p.Started) || isUncounted
 			}), p)
 			if limit, _ := t.parallelAt(x, t.pointAt(p.Started)); limit > 0 && len(running) > limit {
 				t.violation(p.Started,
@@ -121,9 +122,7 @@ func (t *checker) stoppedAt(x *execution) point {
 	def := x.version.def
 	var ends []point
 	for _, a := range x.attempts {
-		retried := def.Retry.Again(a.id.N, a.outcome) &&
-			!(a.outcome == orrery.OutcomeLost && def.OnLost == orrery.OnLostFail)
-		if isFailure(a.outcome) && !retried && !a.cancelled {
+		if isFailure(a.outcome) && !t.mayRetry(a) && !a.cancelled {
 			ends = append(ends, a.over())
 		}
 	}

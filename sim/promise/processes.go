@@ -192,7 +192,7 @@ func (t *checker) excused(y *execution, other, p *Process) bool {
 	if !t.lostBy(other, max(other.Started, p.Started)) {
 		return false
 	}
-	return !other.Exclusive || (limitOf(y.version) == 0 && !t.couldLearnOfLimit(t.ledger().assignmentOf(other)))
+	return !other.Exclusive || (!limitsLost(y.version) && !t.couldLearnOfLimit(t.ledger().assignmentOf(other)))
 }
 
 // couldLearnOfLimit reports whether a leader could reach the member of a lost attempt for a heartbeat, between the
@@ -202,7 +202,7 @@ func (t *checker) couldLearnOfLimit(a *attempt) bool {
 	for _, v := range a.x.job.versions {
 		switch {
 		case a.firstLost.before(v.point):
-		case limitOf(v) == 0:
+		case !limitsLost(v):
 			edited = forever
 		default:
 			edited = min(edited, v.at)
@@ -225,6 +225,18 @@ func limitOf(v *version) int {
 		return 1
 	}
 	return v.def.MaxParallel
+}
+
+// latestRules are those of a job that names none. Under earlier ones, max_parallel and parallel do not count a lost
+// attempt, which runs on.
+const latestRules = 8
+
+// hasEarlierRules reports whether a version was stored before the latest rules, or names earlier ones.
+func (v *version) hasEarlierRules() bool { return v.def.Rules != 0 && v.def.Rules < latestRules }
+
+// limitsLost reports whether a version has a limit of concurrent executions that also counts lost attempts.
+func limitsLost(v *version) bool {
+	return limitOf(v) > 0 && (v.def.Overlap != orrery.OverlapAllow || !v.hasEarlierRules())
 }
 
 // everLimited reports whether any version of a job limits overlap.

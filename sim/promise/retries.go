@@ -46,8 +46,7 @@ func (t *checker) checkRetry(x *execution, a *attempt) {
 		fail("without an attempt %d before it", a.id.N-1)
 	case !former.over().before(a.assigned):
 		fail("before attempt %v had ended or was declared lost", former.id)
-	case !retry.Again(former.id.N, former.outcome),
-		former.outcome == orrery.OutcomeLost && x.version.def.OnLost == orrery.OnLostFail:
+	case !t.mayRetry(former):
 		fail("although attempt %v had %s", former.id, outcomeText(former.outcome))
 	case x.closed.before(a.assigned):
 		fail("after the execution had closed")
@@ -239,4 +238,18 @@ func (w stallCheck) free(x *execution, from, to time.Duration) bool {
 			(m.Remote == nil || (x.version != nil && w.suits(m, x.version, w.orEnd()))) &&
 			!hits.touch(from, to) && w.pausedBetween(m.coveredBy, from, to) == nil
 	})
+}
+
+// abandonedFrom is the first version that does not retry an attempt with on_lost: wait when its member is gone.
+const abandonedFrom = 9
+
+// mayRetry reports whether the policies of a job allow another attempt after one that is over.
+func (t *checker) mayRetry(a *attempt) bool {
+	def := a.x.version.def
+	isAbandoned := def.OnLost == orrery.OnLostWait && a.lostFor == orrery.ReasonShutdown &&
+		a.lost.at >= t.raised(abandonedFrom)
+	if a.outcome == orrery.OutcomeLost && (def.OnLost == orrery.OnLostFail || isAbandoned) {
+		return false
+	}
+	return def.Retry.Again(a.id.N, a.outcome)
 }

@@ -55,20 +55,26 @@ func (j *Job) Cautions(stored, w orrery.Job, cfg orrery.ClusterConfig) (all []st
 	return append(all, ruleCautions(stored, w)...)
 }
 
-// ruleCautions describes what changes its meaning if a job that names no rules replaces one with earlier rules.
+// ruleCautions describes the keys that an edit of a job with earlier rules gives an unexpected meaning. If the job gets
+// the current rules without naming them, those are the edited keys. If it keeps its rules, they are the new ones.
 func ruleCautions(stored, w orrery.Job) (all []string) {
-	if w.Rules != 0 || !jobs.KeepsRules(stored) {
+	if !jobs.KeepsRules(stored) {
 		return nil
 	}
 	had := jobs.RuleChanges(stored, stored.Rules)
 	for _, change := range jobs.RuleChanges(w, stored.Rules) {
-		keep := fmt.Sprintf("rules: %d", stored.Rules)
-		if change.Keep != "" {
-			keep = change.Keep + ", or " + keep
-		}
-		if slices.Contains(had, change) {
+		isNew := !slices.ContainsFunc(had, func(c jobs.RuleChange) bool { return c.Now == change.Now })
+		switch {
+		case w.Rules == 0 && !isNew:
+			keep := fmt.Sprintf("rules: %d", stored.Rules)
+			if change.Keep != "" {
+				keep = change.Keep + ", or " + keep
+			}
 			all = append(all, fmt.Sprintf("%s: gets the current rules: %s; to keep its meaning, write %s",
 				change.Key, change.Now, keep))
+		case w.Rules == stored.Rules && isNew:
+			all = append(all, fmt.Sprintf("%s: is read by the job's rules %d; only with rules: %d, %s",
+				change.Key, w.Rules, change.Since, change.Now))
 		}
 	}
 	return all

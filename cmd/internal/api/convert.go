@@ -118,6 +118,7 @@ func (j *Job) convert(cfg orrery.ClusterConfig) (orrery.Job, []error) {
 		ResourceQueue:  j.ResourceQueue,
 		MemberOf:       j.MemberOf,
 		Approval:       c.approval(j.Approval),
+		Former:         c.formerRules(j.FormerRules),
 	}
 	c.rules(&w, j.Rules)
 	c.scope(&w, j.Scope)
@@ -440,6 +441,7 @@ func FromDomain(w orrery.Job) Job {
 		ResourceQueue:  w.ResourceQueue,
 		MemberOf:       w.MemberOf,
 		Approval:       fromApproval(w.Approval),
+		FormerRules:    fromFormerRules(w.Former),
 	}
 	if w.OnLost != jobs.DefaultOnLost(&w) {
 		j.OnLost = w.OnLost.String()

@@ -377,7 +377,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonSilent:        "%s was unreachable for too long",
 	orrery.ReasonRestarted:     "%s or its supervisor restarted and lost track of it",
 	orrery.ReasonRefused:       "%s refused to start it",
-	orrery.ReasonShutdown:      "%s was stopped",
+	orrery.ReasonShutdown:      "%s was stopped or deleted",
 	orrery.ReasonStartFailed:   "its process could not be started",
 	orrery.ReasonOver:          "its job had expired or completed",
 	orrery.ReasonRestored:      "an earlier state was restored or recovered; if that had it, it may have run since",

@@ -94,6 +94,7 @@ type Job struct {
 	Approval         *ApprovalRule `json:"approval,omitempty" doc:"each execution waits until a person approves it: 'true', or these settings"`
 	Canary           []Amount      `json:"canary,omitempty" doc:"how the API returns the steps of parallel before the last"`
 	StopAfterPercent int           `json:"stop_after_percent,omitempty" minimum:"0" doc:"how the API returns a percentage in stop_after"`
+	FormerRules      *FormerRules  `json:"former_rules,omitempty" doc:"set by Orrery when a job that counts working days gets other rules, so that no month runs twice. It is read only when the job is created, as from an export"`
 
 	SkipCount    uint64 `json:"skip_count,omitempty" readOnly:"true" doc:"number of skipped due times"`
 	LastSkip     Time   `json:"last_skip,omitzero" readOnly:"true" doc:"time of the last skip"`

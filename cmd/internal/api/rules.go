@@ -2,28 +2,54 @@ package api
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/orrery-scheduler/orrery"
-	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// noChange are the fields whose change leaves a job its rules: they say who looks after it, not what it does.
-var noChange = []string{"disabled", "scope", "metadata", "labels", "rules", "legacy"}
+// FormerRules says until when a job counts working days by the rules that it had before.
+type FormerRules struct {
+	Rules int    `json:"rules" minimum:"6" maximum:"8" doc:"number of those rules"`
+	Until string `json:"until" doc:"first day of the first month under the job's own rules, such as 2027-02-01"`
+}
 
-// WithKeptRules returns a job that replaces a stored one, with the rules of that if it names none and does the same.
-func WithKeptRules(job, stored orrery.Job, cfg orrery.ClusterConfig) orrery.Job {
-	if job.Rules != 0 || !jobs.KeepsRules(stored) {
-		return job
+func fromFormerRules(w orrery.FormerRules) *FormerRules {
+	if w.Rules == 0 {
+		return nil
 	}
-	before, after := stored, job
-	before.Params, after.Params = WithoutOrder(stored.Params), WithoutOrder(job.Params)
-	changes := func(field string) bool { return !slices.Contains(noChange, field) }
-	if !slices.ContainsFunc(Differing(WithExplicitDefaults(before, cfg), WithExplicitDefaults(after, cfg)), changes) {
-		job.Rules = stored.Rules
-		job.Former = stored.Former
+	return &FormerRules{Rules: int(w.Rules), Until: w.Until.String()}
+}
+
+func (c *conversion) formerRules(f *FormerRules) orrery.FormerRules {
+	if f == nil {
+		return orrery.FormerRules{}
 	}
-	return job
+	if f.Rules < int(schedule.Rules6) || f.Rules > int(schedule.CurrentRules) {
+		c.fail(check.Valuef("former_rules.rules", "%d: expected 6, 7 or 8", f.Rules))
+	}
+	until, err := orrery.ParseDate(f.Until)
+	if err != nil || until != schedule.MonthAfter(until, 0) {
+		c.fail(check.Valuef("former_rules.until", "%q: expected the first day of a month, such as 2027-02-01", f.Until))
+	}
+	return orrery.FormerRules{Rules: orrery.Rules(f.Rules), Until: until}
+}
+
+// Amend passes the job, which need not be valid, to change, and takes over the fields in which the result differs. The
+// other fields keep their spelling. Amend does nothing if change reports false, or if a value cannot be converted.
+func (j *Job) Amend(cfg orrery.ClusterConfig, change func(orrery.Job) (orrery.Job, bool)) {
+	before, errs := j.convert(cfg)
+	if errs != nil {
+		return
+	}
+	after, changed := change(before)
+	if !changed {
+		return
+	}
+	amended := FromDomain(after)
+	for _, field := range Differing(FromDomain(before), amended) {
+		*j = j.WithField(field, amended.Field(field))
+	}
 }
 
 // WithExplicitDefaults returns a job with its defaults filled in, but with its executor options as written, since

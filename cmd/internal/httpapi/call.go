@@ -76,6 +76,7 @@ func (c *call) client() *gateway.Client {
 	r := gateway.Request{
 		Caller: c.who.Caller, From: cmp.Or(c.proxiedFrom(), auth.HostOf(c.r.RemoteAddr)),
 		Key: c.params.Key, Issued: c.params.Issued, Freshness: &c.freshness, Listener: listener{c},
+		OldClient: c.r.UserAgent() == unversionedAgent,
 	}
 	if c.op.narrows() {
 		r.Role = c.op.needs.role

@@ -266,8 +266,8 @@ func removeRemote(c *call, m api.Member, w *orrerypb.WorkerRecord) error {
 }
 
 func warnOfLostAttempts(c *call, member string) {
-	c.warn("open attempts on " + member + " are given up as lost, but may have done their work: " +
-		"a retry, automatic or yours, would repeat it")
+	c.warn("open attempts on " + member + " are given up as lost, but may have done their work or still run: " +
+		"those with on_lost: wait are left for you to retry, and others follow their job's retries")
 }
 
 // removeAbsent removes a member of the gossip that is not alive, and ends the wait of its attempts. unknown is the

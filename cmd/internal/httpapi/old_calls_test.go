@@ -29,6 +29,7 @@ func TestOlderRelease(t *testing.T) {
 	for agent, want := range map[string]string{
 		"orrery":             "1.1.0 or earlier",
 		"orrery/1.9.3+devel": "1.9.3+devel",
+		"orrery/1.1.0+devel": "1.2.0+devel",
 		"orrery/1.10.0":      "",
 		"orrery/2.0.0":       "",
 		"orrery/x":           "",

@@ -94,6 +94,9 @@ func olderRelease(userAgent, own string) string {
 	if !named {
 		return ""
 	}
+	if build, misnamed := strings.CutPrefix(release, "1.1.0"); misnamed { // the real 1.1.0 sends no number
+		release = "1.2.0" + build
+	}
 	var theirs, ours [2]int // patch releases change no format
 	_, invalid := fmt.Sscanf(release, "%d.%d", &theirs[0], &theirs[1])
 	_, _ = fmt.Sscanf(own, "%d.%d", &ours[0], &ours[1]) // then no client is older

@@ -83,8 +83,8 @@ func TestWhichRulesADefinitionHas(t *testing.T) {
 	}
 }
 
-func TestAJobKeepsItsRulesUntilItIsChanged(t *testing.T) {
-	w := upgradedThrough(t, 6, 8)
+func TestAJobKeepsItsRulesThroughOtherEdits(t *testing.T) {
+	w := upgradedThrough(t, 6, store.Version)
 	w.a.ask("POST", "/v1/jobs/locked/toggle", "").want(200, `"rules":6`)
 	w.a.ask("POST", "/v1/jobs/locked/toggle", "").want(200, `"rules":6`)
 	w.a.ask("POST", "/v1/jobs:move", `{"jobs":["locked"],"by_minutes":5}`).want(200, "")
@@ -93,25 +93,125 @@ func TestAJobKeepsItsRulesUntilItIsChanged(t *testing.T) {
 	exported, _ := json.Marshal(copied.Definition())
 	w.a.ask("POST", "/v1/jobs", string(exported)).want(201, `"rules":6`)
 
-	for j, caution := range map[string]string{
-		payroll:  "schedule: gets the current rules: W counts the working days in the month of the date that a run is for; to keep its meaning, write rules: 6",
-		dispatch: "params.repo: gets the current rules: a value with / fails its run, as it is in the middle of the url's path; to keep its meaning, write slash: allow, or rules: 6",
-		locked:   "uses: gets the current rules: at most 10 due times wait for resources, and further ones are missed; to keep its meaning, write a higher resource_queue, or rules: 6",
-		freeze:   "holds: gets the current rules: it also holds runs that have not started, chained ones included; to keep its meaning, write holds: due",
-	} {
-		change := w.planOf(edited(j))
-		if !slices.Contains(change.Cautions, caution) {
-			t.Errorf("%s: cautions %q", change.Name, change.Cautions)
+	for _, j := range []string{payroll, dispatch, locked, freeze} {
+		if change := w.planOf(edited(j)); change.Cautions != nil || slices.Contains(change.Fields, "holds") {
+			t.Errorf("an edit of the description: %+v", change)
 		}
 		w.a.ask("POST", "/v1/jobs:apply", "["+edited(j)+"]").want(200, `"action":"update"`)
 		if again := w.planOf(edited(j)); again.Action != api.ActionNone {
-			t.Errorf("%s after its change: %+v", change.Name, again)
+			t.Errorf("%s after its change: %+v", again.Name, again)
 		}
 	}
-	if got := []int{w.rulesOf("payroll"), w.rulesOf("dispatch"), w.rulesOf("locked")}; slices.Max(got) != 0 {
-		t.Errorf("after their changes, the jobs have the rules %v", got)
+	got := []int{w.rulesOf("payroll"), w.rulesOf("dispatch"), w.rulesOf("locked")}
+	if !slices.Equal(got, []int{6, 6, 6}) {
+		t.Errorf("after their edits, the jobs have the rules %v", got)
 	}
-	w.a.ask("GET", "/v1/pauses/freeze", "").want(200, `"rules":8`)
+	w.a.ask("GET", "/v1/pauses/freeze", "").want(200, `"holds":"due"`)
+}
+
+func TestEveryWayToWriteKeepsTheRules(t *testing.T) {
+	definitions := map[string]string{
+		"report":  `{"name":"report","needs":["plain"],"params":{"log":{"from":"plain.output"}},"command":"true"}`,
+		"limited": job("limited", "true", `"max_parallel":5`),
+		"rolled":  job("rolled", "true", `"each":8,"parallel":2`),
+		"shards":  job("shards", "true", `"each":8`),
+	}
+	w := upgradedThrough(t, 7)
+	for _, j := range definitions {
+		w.a.ask("POST", "/v1/jobs", j).want(201, "")
+	}
+	w.Raise(store.Version)
+	for path, form := range map[string]string{"/v1/jobs": "%s", "/v1/jobs:apply": "[%s]", "/v1/restore": "[%s]"} {
+		for name, j := range definitions {
+			w.a.ask("POST", path, fmt.Sprintf(form, strings.Replace(j, "{", `{"owner":"`+path+`",`, 1)))
+			if got := as[api.Job](w.a.ask("GET", "/v1/jobs/"+name, "")); got.Owner != path || got.Rules != 7 {
+				t.Errorf("%s through %s: owner %q, rules %d", name, path, got.Owner, got.Rules)
+			}
+		}
+	}
+	got := w.planOf(job("limited", "true", `"max_parallel":6,"each":3`)).Cautions
+	if len(got) != 1 || !strings.HasPrefix(got[0], "each: is read by the job's rules 7") {
+		t.Errorf("a new key beside an old one: cautions %q", got)
+	}
+}
+
+func TestRevertingAFileBringsItsRulesBack(t *testing.T) {
+	w := upgradedThrough(t, 7, store.Version)
+	moved := strings.Replace(payroll, "W#5", "W#6", 1)
+	const caution = "schedule: gets the current rules: W counts the working days in the month of the date that a run is for; to keep its meaning, write rules: 7"
+	if got := w.planOf(moved).Cautions; !slices.Contains(got, caution) {
+		t.Errorf("cautions %q", got)
+	}
+	for i, step := range []struct {
+		file  string
+		rules int
+	}{
+		{moved, 0},
+		{edited(moved), 0},
+		{payroll, 7},
+		{strings.Replace(moved, "{", `{"rules":8,`, 1), 0},
+		{payroll, 0}, // a person has chosen the current rules since
+	} {
+		w.a.ask("POST", "/v1/jobs:apply", "["+step.file+"]").want(200, `"action":"update"`)
+		if got := w.rulesOf("payroll"); got != step.rules {
+			t.Errorf("step %d: rules %d, want %d", i, got, step.rules)
+		}
+	}
+}
+
+func TestAnExportKeepsTheMonthsOfFormerRules(t *testing.T) {
+	w := upgradedThrough(t, 7, store.Version)
+	current := strings.Replace(payroll, "{", `{"rules":8,`, 1)
+	before := as[api.Job](w.a.ask("POST", "/v1/jobs", current).want(201, `"former_rules":{"rules":7`))
+	if got := w.planOf(current); got.Action != api.ActionNone {
+		t.Errorf("a file without the key: %+v", got)
+	}
+	exported, _ := json.Marshal(before.Definition())
+	after := as[api.Job](newWorld(t).a.ask("POST", "/v1/jobs", string(exported)).want(201, `"former_rules"`))
+	if *after.FormerRules != *before.FormerRules {
+		t.Errorf("imported %+v, want %+v", after.FormerRules, before.FormerRules)
+	}
+	midMonth := strings.Replace(payroll, "{", `{"former_rules":{"rules":7,"until":"2027-02-03"},`, 1)
+	w.a.ask("POST", "/v1/jobs?strict", midMonth).want(400, "expected the first day of a month")
+}
+
+const oldClient = "User-Agent: orrery"
+
+func TestAnOldClientWritesTheRulesOfItsRelease(t *testing.T) {
+	w := newWorld(t)
+	w.a.ask("POST", "/v1/jobs", payroll, oldClient).want(201, `"rules":7`)
+	w.a.ask("POST", "/v1/jobs", strings.Replace(payroll, "W#5", "W#6", 1), oldClient).want(201, `"rules":7`)
+	w.a.ask("POST", "/v1/jobs", job("new", "true", `"each":8`)).want(201, "")
+	list := "[" + job("new", "false", `"each":8`) + "," + job("old", "true", `"each":8`) + "]"
+	w.a.ask("POST", "/v1/jobs:apply", list, oldClient).want(200, "")
+	if edited, created := w.rulesOf("new"), w.rulesOf("old"); edited != 0 || created != 7 {
+		t.Errorf("the job that it has edited has rules %d, and its own has %d", edited, created)
+	}
+}
+
+func TestAnOldClientRemovesNoKeyThatItDoesNotKnow(t *testing.T) {
+	const (
+		known = `{"name":"a","schedule":"@yearly","needs":["parent"],"uses":{"slots":1},"each":4,"parallel":2,"command":"true",`
+		whole = known + `"params":{"repo":{"default":"","slash":"allow"}},
+			"approval":true,"canary":[1],"stop_after_percent":50,"member_of":"parent","resource_queue":20}`
+		exported = known + `"params":{"repo":{"default":""}}}`
+	)
+	holding := strings.Replace(freeze, "{", `{"holds":"due",`, 1)
+	w := newWorld(t)
+	w.a.ask("POST", "/v1/jobs:apply?strict", "["+job("parent", "true")+","+whole+","+holding+"]").want(200, "")
+	for before, after := range map[string]string{whole: exported, holding: freeze} {
+		if got := w.planOf(after, oldClient); got.Action != api.ActionNone {
+			t.Errorf("its own export: %+v", got)
+		}
+		w.a.ask("POST", "/v1/jobs:apply", "["+edited(after)+"]", oldClient).want(200, `"action":"update"`)
+		if got := w.planOf(edited(before)); got.Action != api.ActionNone {
+			t.Errorf("its edit has lost %v", got.Fields)
+		}
+	}
+	w.a.ask("PUT", "/v1/jobs/a", exported, oldClient).want(201, `"approval"`)
+	if got := w.planOf(exported); !slices.Contains(got.Fields, "approval") {
+		t.Errorf("a current client cannot remove the approval: %+v", got)
+	}
 }
 
 func TestAFileThatUndoesADisableKeepsTheRules(t *testing.T) {

@@ -15,7 +15,7 @@ func TestAStrayIsIgnoredWithAWarning(t *testing.T) {
 	for _, stray := range []string{
 		`"env":"production"`, `"env":"A=1","executor_config":{"env":"A=2"}`, `"shell":{"a":[]}`, `"payload":"?"`,
 		`"mem_limit":"plenty"`, `"keep_children":"some"`, `"su":"a","executor_config":{"su":"b"}`,
-		`"http":true`, `"docker":{"image":"alpine"}`, `"kubernetes":null`, `"rules":["a"]`, `"rules":99`,
+		`"http":true`, `"docker":{"team":"ops"}`, `"former_rules":"none"`, `"kubernetes":null`, `"rules":["a"]`, `"rules":99`,
 		`"approval":"CHG-1234"`, `"approval":{"ticket":7}`, `"member_of":"billing"`, `"resource_queue":3`,
 		`"canary":true`, `"stop_after_percent":500`, `"rules":"a","env":"production","http":1`,
 	} {
@@ -61,6 +61,7 @@ func TestAMistakeInAGuardIsNoStray(t *testing.T) {
 		commandWith(`"env":{"PASSWORD":"[redacted]"}`),
 		commandWith(`"env":"production","timeout":"soon"`),
 		`{"name":"a","schedule":"@manually","http":{"url":"http://a.test"},"docker":{"image":"alpine"}}`,
+		`{"name":"a","schedule":"@manually","command":"true","docker":{"image":"alpine"}}`,
 	} {
 		if r := w.a.ask("POST", "/v1/jobs", body); r.status != 400 {
 			t.Errorf("%s: %d %s", body, r.status, r.body)

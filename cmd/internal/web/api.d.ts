@@ -874,6 +874,13 @@ export interface Finish {
   date?: string;
 }
 
+export interface FormerRules {
+  /** number of those rules */
+  rules: number;
+  /** first day of the first month under the job's own rules, such as 2027-02-01 */
+  until: string;
+}
+
 export interface Grant {
   /** * is the whole cluster */
   scope: string;
@@ -1095,6 +1102,8 @@ export interface Job {
   canary?: Array<string>;
   /** how the API returns a percentage in stop_after */
   stop_after_percent?: number;
+  /** set by Orrery when a job that counts working days gets other rules, so that no month runs twice. It is read only when the job is created, as from an export */
+  former_rules?: FormerRules | null;
   /** number of skipped due times */
   skip_count?: number;
   /** time of the last skip */

@@ -30,6 +30,8 @@ const (
 	currentRules    = 8
 )
 
+func (v *Version) hasCurrentRules() bool { return v.Rules == 0 || v.Rules == currentRules }
+
 // FormerRules are those by which W counts in the months before a date, such as 2027-01-01. The zero value is none.
 type FormerRules struct {
 	Rules int

@@ -7,8 +7,10 @@ import "maps"
 // headroom returns how many slots of a member, or runs of a quota, are left free.
 func headroom(of int) int { return min(of-1, max(1, of/4)) }
 
-// leavesHeadroom reports whether a run has items and no parallel.
-func (r *Run) leavesHeadroom() bool { return r.hasItems() && r.Def.Parallel.N == 0 }
+// leavesHeadroom reports whether a run has items and no parallel, under the current rules.
+func (r *Run) leavesHeadroom() bool {
+	return r.hasItems() && r.Def.Parallel.N == 0 && r.Def.hasCurrentRules()
+}
 
 // leavesHeadroom is false for the first item, which starts like any run.
 func (c claim) leavesHeadroom() bool { return c.Part != nil && c.Run.leavesHeadroom() }

@@ -5,12 +5,17 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // Lose records that an attempt is lost without a word from its member. That is provisional: see
 // [Scheduler.ResumeAttempt]. It fails if nothing explains the loss.
 func (s *Scheduler) Lose(p *Part, reason string) error {
 	retried := p.retried
+	if reason == "shutdown" && p.Run.Def.OnLost == scenario.LostWaits && !s.RetriesAbandoned {
+		p.final = true // its member is gone, but its process may not be
+	}
 	err := s.Report(p, Result{Reason: reason})
 	p.provisional = true
 	p.retriedBefore = retried

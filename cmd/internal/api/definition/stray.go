@@ -16,7 +16,7 @@ import (
 // [Definition.mayHaveLaterKeys].
 var laterKeys = slices.Concat(
 	executorKeys, commandKeys,
-	[]string{"rules", "approval", "member_of", "resource_queue", "canary", "stop_after_percent"},
+	[]string{"rules", "approval", "member_of", "resource_queue", "canary", "stop_after_percent", "former_rules"},
 )
 
 // strays are the keys that a [Source] leaves out.
@@ -74,7 +74,7 @@ func (d *Definition) mayHaveLaterKeys() bool {
 	hasBadValue := d.Errors != nil && d.value != nil // a job that is too large was not parsed, and must not be
 	return hasBadValue || used.executors != nil || used.options != nil ||
 		j.Rules != 0 || j.Approval != nil || j.MemberOf != "" ||
-		j.ResourceQueue != 0 || j.Canary != nil || j.StopAfterPercent != 0
+		j.ResourceQueue != 0 || j.Canary != nil || j.StopAfterPercent != 0 || j.FormerRules != nil
 }
 
 // suspectsIn returns the keys of a job that may be strays.
@@ -109,6 +109,8 @@ func isMeant(job *yaml.Value, key string, value *yaml.Value) bool {
 		return asksForApproval(value)
 	case key == "su": // the job would run as the agent's user
 		return !hasText(child(job, "executor_config"), "su")
+	case slices.Contains(executorKeys, key) && value.Kind == yaml.Map && hasText(value, "image"):
+		return true // the command would run outside its container
 	case slices.Contains(executorKeys, key): // nothing else says what runs
 		return value.Kind == yaml.Map && !hasText(job, "executor") && !hasText(job, "command")
 	}

@@ -17,7 +17,8 @@ const maxRepairs = 20
 
 // Losses is what is known of the lost attempts of an execution, and of those whose work it has taken over as a repair.
 type Losses struct {
-	Away string // a disconnected worker that may come back with one; "": none
+	Away    string // a disconnected worker that may come back with one; "": none
+	Deleted string // a member that was deleted without reporting the end of one; "": none
 
 	// Attempts that have ended after their loss was final. Stopped: by the leader, when its member came back.
 	Succeeded, Failed, Stopped LateEnd
@@ -49,6 +50,9 @@ func (c Cluster) Losses(r *orrerypb.ExecutionRecord) Losses {
 			}
 			if l.Away == "" && r.GetRepairedBy() == 0 && c.isLostInSilence(s) {
 				l.Away = s.GetMember()
+			}
+			if x == r && r.GetRepairedBy() == 0 && isLostFor(s, orrery.ReasonShutdown) {
+				l.Deleted = s.GetMember()
 			}
 			for _, a := range s.GetAttempts() {
 				l.add(x, a)
@@ -131,12 +135,17 @@ func (c Cluster) LastRepair(r *orrerypb.ExecutionRecord) *orrerypb.ExecutionReco
 
 // isLostInSilence reports whether a slot has ended as lost on a remote worker that has been silent since.
 func (c Cluster) isLostInSilence(s *orrerypb.SlotRecord) bool {
+	return isLostFor(s, orrery.ReasonSilent) &&
+		slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
+}
+
+// isLostFor reports whether a slot has ended as lost for a reason, and its member has sent no result.
+func isLostFor(s *orrerypb.SlotRecord, reason orrery.Reason) bool {
 	if len(s.GetAttempts()) == 0 || orrery.Outcome(s.GetOutcome()) != orrery.OutcomeLost {
 		return false
 	}
 	last := s.GetAttempts()[len(s.GetAttempts())-1]
-	return orrery.Reason(last.GetReason()) == orrery.ReasonSilent && last.GetResult() == nil &&
-		slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
+	return orrery.Reason(last.GetReason()) == reason && last.GetResult() == nil
 }
 
 // AboutRetry says why a retry may repeat work, in a sentence each.
@@ -144,6 +153,10 @@ func (l Losses) AboutRetry() (sentences []string) {
 	if l.Away != "" {
 		sentences = append(sentences,
 			l.Away+" is disconnected, and may still come back with the result: a retry could repeat its work.")
+	}
+	if l.Deleted != "" {
+		sentences = append(sentences,
+			l.Deleted+" was deleted, and may have done the work or still run it: check there before a retry.")
 	}
 	if l.Succeeded.Attempt != nil {
 		sentences = append(sentences, l.describe(l.Succeeded, "has succeeded"))

@@ -85,7 +85,7 @@ func PodsContinue(member string) string {
 
 // DeleteWithPods says in a clause how to delete a member that has pods.
 func DeleteWithPods(member string) string {
-	return "look at orrery pod list first, since finished work may run again, and then run orrery member delete " + member
+	return "look at orrery pod list first, to see which pods have finished, and then run orrery member delete " + member
 }
 
 // aboutUnseenEnd returns what to add to the loss of an attempt whose pod nobody has seen end, or "".

@@ -42,8 +42,8 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job orrery.Job) (text st
 		}
 		switch {
 		case list == queue.Bounded && int64(r.GetProgress().GetParallel())*room.perItem >= room.size:
-			text += fmt.Sprintf(" With parallel: %v, its items can take all of %s, and other runs then wait.",
-				job.Parallel, room.name)
+			text += fmt.Sprintf(" With %s, its items can take all of %s, and other runs then wait.",
+				boundOfList(job), room.name)
 		case list == queue.Unbounded && tight && room.headroom > 0:
 			text += fmt.Sprintf(" Its items leave %d free for other runs; set parallel to use more.", room.headroom)
 		case tight:
@@ -51,6 +51,14 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job orrery.Job) (text st
 		}
 	}
 	return text
+}
+
+// boundOfList returns the key, with its value, that lets the items of a job leave no headroom.
+func boundOfList(job orrery.Job) string {
+	if job.Parallel.N == 0 {
+		return fmt.Sprintf("rules: %d", job.Rules)
+	}
+	return fmt.Sprintf("parallel: %v", job.Parallel)
 }
 
 // waitsForRoom reports whether an execution could start an attempt now, if it had a member and its resources.
@@ -121,7 +129,7 @@ func (c Cluster) aboutLargestHolder(r *orrerypb.ExecutionRecord, in room) string
 	full := in.use.GetUsed() >= in.size
 	switch list := queue.ListOf(&other); {
 	case list == queue.Bounded && full:
-		return fmt.Sprintf(" The job %s sets parallel: %v, so its items leave none free.", other.Name, other.Parallel)
+		return fmt.Sprintf(" The job %s sets %s, so its items leave none free.", other.Name, boundOfList(other))
 	case list == queue.Unbounded && !full && x.GetProgress().GetDue() > 0 && x.GetRank() < r.GetRank():
 		return fmt.Sprintf(" While items of %s wait, the rest is kept for runs of priority %d or higher.",
 			other.Name, other.Priority)

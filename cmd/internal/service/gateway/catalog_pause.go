@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -42,7 +41,7 @@ func (k Catalog) window(p *orrery.PausePlan, w orrery.PauseWindow) api.Window {
 		}
 	}
 	if shown.Cause == api.PauseBySkip {
-		shown.Last = lastSkipped(p.Pause).UTC()
+		shown.Last = pause.LastSkipped(&p.Pause).UTC()
 	}
 	return shown
 }
@@ -50,28 +49,17 @@ func (k Catalog) window(p *orrery.PausePlan, w orrery.PauseWindow) api.Window {
 // causeOf returns why Orrery wrote a pause of one job, or "" if a person defined it. Such a pause is named after its
 // cause and its job. One that was edited into something else counts as a person's.
 func (k Catalog) causeOf(p orrery.Pause) string {
-	if len(p.Jobs) != 1 || strings.ContainsAny(p.Jobs[0], "*?") || p.Schedule != "" || p.From.IsZero() {
-		return ""
-	}
-	named := func(prefix string) bool {
-		const maxName = 128 // a longer name is shortened
-		return pause.IsNamed(p.Name, prefix+p.Jobs[0]) ||
-			(len(prefix+p.Jobs[0]) > maxName && strings.HasPrefix(p.Name, prefix))
-	}
 	record, skips := k.Record(api.KindPause, p.Name), p.Missed == orrery.MissedSkip && !p.Until.IsZero()
 	switch {
-	case named("failing-") && record != nil && record.GetAuthor().GetWho() == "" && p.Until.IsZero():
+	case pause.IsWrittenFor(&p, "failing") && record != nil && record.GetAuthor().GetWho() == "" && p.Until.IsZero():
 		return api.PauseByFailures
-	case named("skip-") && skips:
+	case pause.IsSkip(&p):
 		return api.PauseBySkip
-	case named("disable-") && skips:
+	case pause.IsWrittenFor(&p, "disable") && skips:
 		return api.PauseByDisable
 	}
 	return ""
 }
-
-// lastSkipped returns the last due time in a pause of job skip, which ends a second later.
-func lastSkipped(p orrery.Pause) time.Time { return p.Until.Add(-time.Second) }
 
 // describePause says whom a pause holds, and when. A skip lasts a second, so it is described by what it skips.
 func (k Catalog) describePause(p *orrery.PausePlan) string {
@@ -85,8 +73,8 @@ func (k Catalog) describePause(p *orrery.PausePlan) string {
 			break
 		}
 		const layout = "2006-01-02 15:04 MST"
-		first, last := p.From.In(zone).Format(layout), lastSkipped(p.Pause).In(zone).Format(layout)
-		if p.From.Equal(lastSkipped(p.Pause)) {
+		first, last := p.From.In(zone).Format(layout), pause.LastSkipped(&p.Pause).In(zone).Format(layout)
+		if p.From.Equal(pause.LastSkipped(&p.Pause)) {
 			return p.Jobs[0] + " skips the run of " + first
 		}
 		return p.Jobs[0] + " skips the runs from " + first + " to " + last

@@ -97,6 +97,10 @@ type Request struct {
 	From   string      // the caller's address, for the audit log
 	Role   orrery.Role // reads show only the scopes in which the caller has this role; at least read
 
+	// OldClient is set for the command lines and Go clients up to release 1.1.0, which know neither rules nor the keys
+	// that came with them.
+	OldClient bool
+
 	Key    string // writes with the same key take effect once; "": each call counts
 	Issued string // RFC 3339: when the write was first sent; equal in every retry. "": now
 
@@ -139,6 +143,9 @@ type Client struct {
 
 // Context returns the context of the request.
 func (c *Client) Context() context.Context { return c.ctx }
+
+// IsOld returns [Request.OldClient].
+func (c *Client) IsOld() bool { return c.request.OldClient }
 
 // WithContext returns a client whose reads and writes end with ctx.
 func (c Client) WithContext(ctx context.Context) *Client {

@@ -131,7 +131,7 @@ func SkipNext(c *gateway.Client, job string) (api.NamedView, error) {
 		if from = s.Next(cmp.Or(skipped, time.Now()).Add(-1)); from.IsZero() {
 			err = orrery.Errorf(orrery.Conflict, "job %q has no further due time to skip", job)
 		}
-		return from, from.Add(time.Second), err
+		return from, from.Add(pause.SkipLength), err
 	})
 }
 

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -45,15 +44,16 @@ func (l *List) decode(j *listedJob) change {
 	return l.compare(read, job)
 }
 
-// read returns the definition of a job, with the rules that it keeps of the existing one.
+// read returns the definition of a job, with what it inherits from the existing one.
 func (l *List) read(j *listedJob) *definition.Definition {
 	read := j.source.Read()
-	l.chooseKubernetes(&read.Job)
-	if l.existing[j.name].keepsRules() {
-		job, _ := read.Job.ToDomain(l.catalog.Config) // validated by addJob
-		read.Job.Rules = cmp.Or(read.Job.Rules, int(keptRules(l.existing[j.name].view(), job, l.catalog)))
-	}
+	l.complete(&read.Job)
 	return read
+}
+
+func (l *List) complete(j *api.Job) {
+	w := writer{client: l.client, catalog: l.catalog, members: l.members, ofFile: true}
+	w.complete(j, l.existing[j.Name].view)
 }
 
 func (l *List) decodeAll(some []*listedJob) (all []change) {
@@ -96,7 +96,8 @@ func (l *List) describe(j *listedJob) api.Change {
 	if ch.action == api.ActionUpdate {
 		view := l.existing[job.Name].view()
 		stored := gateway.DefinitionOf(view)
-		leftBehind = append(triggerWarnings(stored, ch.job), l.chainWarnings(stored, ch.job)...)
+		leftBehind = slices.Concat(triggerWarnings(stored, ch.job), l.chainWarnings(stored, ch.job),
+			skipWarnings(l.catalog, l.existing[job.Name].view, ch.job, l.now))
 		if read.Job.MayNeedCaution() {
 			shown.Cautions = append(read.Job.Cautions(stored, job, cfg), movedDates(view, job, cfg, l.now)...)
 		}

@@ -48,6 +48,7 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 		api.KeepEmptyConcurrency(&ch.job)
 	}
 	desired := ch.job
+	desired.Former = current.Former // the leader maintains it
 	if !secrets {
 		hide, redacted := orrery.Job.Redacted, desired.CheckShown() != nil
 		if redacted { // it was read without secrets
@@ -65,11 +66,8 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 	}
 	ch.fields = api.Differing(api.WithExplicitDefaults(current, cfg), api.WithExplicitDefaults(desired, cfg))
 	ch.action = api.ActionUpdate
-	if omitsOnlyRules(ch.fields, current, job) {
+	if len(ch.fields) == 0 {
 		ch.action = api.ActionNone
-		ch.fields = nil
-		ch.job.Legacy = current.Legacy
-		ch.job.Rules = current.Rules
 		ch.job.Former = current.Former
 		return ch
 	}
@@ -123,7 +121,6 @@ type existingJob struct {
 	uid, version uint64
 	createdNs    int64
 	legacyKnown  bool // as in its record
-	hasRules     bool // its job names some
 	job          []byte
 
 	open, bookings int32             // its executions that have not ended, and its bookings that wait
@@ -162,13 +159,9 @@ func newExistingJob(v *orrerypb.JobView) *existingJob {
 		e.formerNames = append(e.formerNames, former.GetName())
 	}
 	e.legacyKnown = v.GetRecord().GetLegacyKnown()
-	e.hasRules = job.GetRules() != 0
 	e.job, _ = proto.Marshal(job) // it was decoded from the same format
 	return e
 }
-
-// keepsRules reports whether the job exists, and may have earlier rules.
-func (e *existingJob) keepsRules() bool { return e != nil && e.hasRules }
 
 // view returns the definition, version and creation time of the job, or nil if e is nil.
 func (e *existingJob) view() *orrerypb.JobView {

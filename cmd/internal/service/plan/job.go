@@ -37,10 +37,9 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	j.source, j.tally = read.Source, importedTally(&read.Job)
 	var warnings []string
 	members := rosterOf(c)
-	if mayMeanPlugin(&read.Job) {
-		stored, _ := c.PeekJob(read.Job.Name) // a new job has none
-		read.Job.Rules = rulesOfKubernetes(&read.Job, stored, members, k)
-	}
+	w := writer{client: c, catalog: k, members: members}
+	stored := w.peek(read.Job.Name)
+	w.complete(&read.Job, stored)
 	j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
 	if err != nil {
 		current := c.Catalog
@@ -56,16 +55,6 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		mistakes := mistakesOf(read, problemsOf(members, &read.Job, k.Config, err))
 		return j, invalidJob(read.Job.Name, errors.New(read.Respell(err.Error())), check.FieldOf(err), mistakes)
 	}
-	if mayKeepRules(j.Job) {
-		stored, _ := c.PeekJob(j.Name) // a new job has none
-		if rules := keptRules(stored, j.Job, k); rules != 0 {
-			read.Job.Rules = int(rules)
-			j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
-			if err != nil {
-				return j, invalidJob(j.Name, err, check.FieldOf(err), mistakesOf(read, []error{err}))
-			}
-		}
-	}
 	c.Warn(j.Name, slices.Concat(
 		read.RespellAll(warnings), useWarnings(k, j.Job),
 		agenda.WaitWarnings(c, j.Job, k.Config), agenda.PauseWarnings(k, j.Job),
@@ -78,6 +67,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 		return j, err
 	}
 	c.Warn(j.Name, read.RespellAll(cautions(c, &read.Job, j.Job, k.Config))...)
+	c.Warn(j.Name, skipWarnings(k, stored, j.Job, time.Now())...)
 	c.Warn(j.Name, slices.Concat(scopeWarnings(members, k, j.Job), workerWarnings(members, k, j.Job))...)
 	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, members.alive).Warnings(c, j.Job)...)
 	return j, nil
@@ -114,7 +104,7 @@ func (j Job) Put(
 		CheckVersion: version,
 		RunOnCreate:  run,
 		Tally:        j.tally,
-		KnowsRules:   true,
+		KnowsRules:   !c.IsOld(), // this member may have read an outdated version of the job
 	}
 	switch features := gateway.FeaturesOf(j.Job, j.tally); {
 	case invalid != nil && j.Name == "":
@@ -203,6 +193,7 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 	versions := make([]api.Version, len(records))
 	for i, record := range records {
 		job := wire.ToJob(record.GetJob())
+		job.Former = orrery.FormerRules{} // nobody has written it
 		if !c.SeesSecrets(job.Scope()) {
 			job = job.ForReaders()
 		}

@@ -20,12 +20,13 @@ func mayMeanPlugin(j *api.Job) bool { return j.Executor == orrery.ExecutorKubern
 
 // rulesOfKubernetes returns the rules for a definition that [mayMeanPlugin]. stored is the job that it replaces, or
 // nil. The result is never 0: an older state must refuse a job for pods, not store it under its own rules.
-func rulesOfKubernetes(j *api.Job, stored *orrerypb.JobView, members roster, k gateway.Catalog) int {
+func (w writer) rulesOfKubernetes(j *api.Job, stored *orrerypb.JobView) int {
 	if former := stored.GetRecord().GetJob(); former.GetExecutor() == j.Executor {
 		return int(schedule.OrCurrent(orrery.Rules(former.GetRules())))
 	}
-	hasPlugin, hasBuiltIn := false, false
-	for _, m := range members.alive {
+	hasPlugin := w.client.IsOld() // its members may be away
+	hasBuiltIn := false
+	for _, m := range w.members.alive {
 		switch {
 		case !slices.Contains(m.Executors, j.Executor):
 		case jobs.HasKubernetesPlugin(m.Executors), m.Missing&placement.Pods != 0:
@@ -35,7 +36,7 @@ func rulesOfKubernetes(j *api.Job, stored *orrerypb.JobView, members roster, k g
 		}
 	}
 	if hasPlugin && (!hasBuiltIn || !suitsPods(j)) {
-		return rulesOfPlugin(k)
+		return rulesOfPlugin(w.catalog)
 	}
 	return int(schedule.CurrentRules)
 }
@@ -51,23 +52,4 @@ func rulesOfPlugin(k gateway.Catalog) int {
 		return int(schedule.Rules7)
 	}
 	return int(schedule.Rules6)
-}
-
-// chooseKubernetes gives a job of the list its [rulesOfKubernetes], if it needs them.
-func (l *List) chooseKubernetes(j *api.Job) {
-	if mayMeanPlugin(j) {
-		j.Rules = rulesOfKubernetes(j, l.existing[j.Name].view(), l.members, l.catalog)
-	}
-}
-
-// chooseKubernetes is the same for a restored job. Its plugin may be installed later, like any other.
-func (r *restorer) chooseKubernetes(j *api.Job) {
-	switch {
-	case !mayMeanPlugin(j):
-	case suitsPods(j):
-		stored, _ := r.client.PeekJob(j.Name) // a new job has none
-		j.Rules = rulesOfKubernetes(j, stored, r.members, r.catalog)
-	default:
-		j.Rules = rulesOfPlugin(r.catalog)
-	}
 }

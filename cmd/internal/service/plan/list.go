@@ -179,7 +179,7 @@ func (l *List) add(read *definition.Definition) error {
 }
 
 func (l *List) addJob(read *definition.Definition, position int) error {
-	l.chooseKubernetes(&read.Job)
+	l.complete(&read.Job)
 	job, _, err := l.validate(&read.Job)
 	switch {
 	case err != nil && l.acceptsRedacted(&read.Job):

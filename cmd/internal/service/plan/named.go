@@ -81,6 +81,7 @@ func (p *Planner) validateNamed(
 	for _, read := range all {
 		kind := read.Named.Kind()
 		name := read.Name()
+		inheritHolds(c, k, read.Named)
 		problems := read.Problems(cfg)
 		if isStoredCalendar(k, *read.Named) {
 			problems = nil
@@ -145,12 +146,6 @@ func (p *Planner) compareNamed(
 		if current != nil {
 			ch.Changes = api.FromNamed(k.Redact(current.GetNamed())).ChangesTo(view.Definition)
 			ch.Action = api.ActionNone
-		}
-		if keepsHolds(current, view.Definition) && len(ch.Changes) == 1 {
-			ch.Changes = nil
-		} else if keepsHolds(current, view.Definition) && view.Definition.Members == nil {
-			ch.Cautions = []string{holdsCaution}
-			ch.Warnings = append(ch.Warnings, holdsCaution)
 		}
 		if ch.Changes != nil {
 			before := api.KeysOrrery.Named(api.FromNamed(k.Redact(current.GetNamed())))

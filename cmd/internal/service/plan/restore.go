@@ -29,7 +29,11 @@ type Report interface {
 // version if nothing changes. One job's failure does not affect the others. The error is that of the file, unless the
 // request has ended; then no job was written, although some may have been reported.
 func Restore(c *gateway.Client, k gateway.Catalog, file Text, report Report) error {
-	r := restorer{client: c, members: rosterOf(c), catalog: k, report: report, strict: file.Strict}
+	w := writer{client: c, members: rosterOf(c), catalog: k, ofFile: true}
+	r := restorer{writer: w, report: report, strict: file.Strict}
+	if _, err := c.LatestSettings(); err == nil {
+		r.existing, _ = existingJobs(c)
+	}
 	if err := definition.EachElement(file.Bytes, r.add); err != nil {
 		return err
 	}
@@ -39,14 +43,13 @@ func Restore(c *gateway.Client, k gateway.Catalog, file Text, report Report) err
 
 // restorer is the state of a restore.
 type restorer struct {
-	client  *gateway.Client
-	catalog gateway.Catalog
-	members roster
-	report  Report
-	strict  bool // as in [Text]
+	writer
+	report Report
+	strict bool // as in [Text]
 
-	wanted  jobSet[json.RawMessage]
-	tallies bool // some job has counters
+	existing map[string]*existingJob // none if they cannot be read: the writes report the error
+	wanted   jobSet[json.RawMessage]
+	tallies  bool // some job has counters
 }
 
 // add checks one job of the file.
@@ -88,7 +91,10 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 		return change{name: named.Name}, err
 	}
 	j := read.Job
-	r.chooseKubernetes(&j)
+	if mayMeanPlugin(&j) && !suitsPods(&j) { // the plugin may be installed later, like any other
+		j.Rules = rulesOfPlugin(r.catalog)
+	}
+	r.complete(&j, r.existing[j.Name].view)
 	job, notes, err := validateImported(r.client, r.members, &j, r.catalog.Config)
 	if err != nil {
 		return change{name: j.Name}, err
@@ -125,16 +131,12 @@ func validateImported(
 func (r *restorer) write() {
 	c, features := r.client, gateway.Features{Tally: r.tallies}
 	dropTallies := r.tallies && !c.Await(features).Supports(features)
-	var current map[string]*existingJob // none if they cannot be read: the writes report the error
-	if _, err := c.LatestSettings(); err == nil {
-		current, _ = existingJobs(c)
-	}
 	all := inOrder(r.wanted.byName)
 	r.wanted.byName = nil
 	var unavailable error
 	decode := func(some []*compactJob[json.RawMessage]) (changes []change) {
 		for _, j := range some {
-			ch, err := r.compare(j, current[j.name].view())
+			ch, err := r.compare(j, r.existing[j.name].view())
 			if err != nil {
 				r.report.Failed(j.name, err)
 				continue

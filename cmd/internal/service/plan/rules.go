@@ -1,7 +1,10 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
+	"sync"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -10,40 +13,76 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// A definition keeps the rules that it was written under until it is changed. Its file does not have to name them.
+// A definition keeps the rules that it was written under, although its file does not name them. It also keeps the keys
+// that its client cannot know. Every write of a job gets both from [writer.complete], before it is validated.
 
-// omitsOnlyRules reports whether a job differs from the stored one only in that it does not name its rules. fields are
-// those that differ.
-func omitsOnlyRules(fields []string, stored, job orrery.Job) bool {
-	for _, field := range fields {
-		omitsRules := field == "rules" && job.Rules == 0
-		omitsLegacy := field == "legacy" && stored.Legacy && (job.Rules == 0 || job.Rules == stored.Rules)
-		if !omitsRules && !omitsLegacy {
-			return false
+// writer is the source of some definitions, and the cluster that they are written to.
+type writer struct {
+	client  *gateway.Client
+	catalog gateway.Catalog
+	members roster
+
+	ofFile bool // the definitions are a list, in which a job without the key legacy keeps that of the stored job
+}
+
+// complete adds to a definition what it inherits. stored returns the job that it replaces, or nil, and is called only
+// if that matters.
+func (w writer) complete(j *api.Job, stored func() *orrerypb.JobView) {
+	stored = sync.OnceValue(stored)
+	if mayMeanPlugin(j) {
+		j.Rules = w.rulesOfKubernetes(j, stored())
+	}
+	j.Amend(w.catalog.Config, func(sent orrery.Job) (orrery.Job, bool) {
+		job := sent
+		if w.client.IsOld() {
+			job = jobs.WithNewerKeys(job, gateway.DefinitionOf(stored()))
+		}
+		if w.ofFile && !job.Legacy && stored().GetRecord().GetJob().GetLegacy() {
+			job.Legacy = jobs.InheritsLegacy(job, gateway.DefinitionOf(stored()))
+		}
+		job.Rules = w.rulesOf(job, stored)
+		return job, w.client.IsOld() || job.Legacy != sent.Legacy || job.Rules != sent.Rules
+	})
+}
+
+// rulesOf returns the rules that a job gets; 0: the current ones, or they make no difference.
+func (w writer) rulesOf(job orrery.Job, stored func() *orrerypb.JobView) orrery.Rules {
+	var fresh orrery.Rules
+	switch {
+	case !w.catalog.Has(feature.Rules): // the state has only the rules of its oldest server to give
+		return cmp.Or(job.Rules, gateway.DefinitionOf(stored()).Rules)
+	case w.client.IsOld():
+		fresh = schedule.Rules7
+	}
+	return jobs.InheritedRules(job, w.versions(stored), fresh)
+}
+
+// versions yields the versions of a stored job, latest first. It reads the former ones only when they are asked for.
+func (w writer) versions(stored func() *orrerypb.JobView) iter.Seq[orrery.Job] {
+	return func(yield func(orrery.Job) bool) {
+		view := stored()
+		if view == nil || !yield(gateway.DefinitionOf(view)) || view.GetState().GetVersion() == 1 {
+			return
+		}
+		view, _ = w.client.JobWithFormer(view.GetState().GetName()) // if the job is gone, it has none
+		for _, record := range view.GetFormer() {
+			if !yield(wire.ToJob(record.GetJob())) {
+				return
+			}
 		}
 	}
-	return true
 }
 
-// keptRules returns the rules that a job keeps of the stored one, which may be nil, or else its own. Until all servers
-// are upgraded it keeps them in any case: the state could not give it the current ones.
-func keptRules(view *orrerypb.JobView, job orrery.Job, k gateway.Catalog) orrery.Rules {
-	if view == nil || job.Rules != 0 {
-		return job.Rules
+// peek returns a function that reads a stored job, or nil for a new one.
+func (w writer) peek(name string) func() *orrerypb.JobView {
+	return func() *orrerypb.JobView {
+		view, _ := w.client.PeekJob(name)
+		return view
 	}
-	stored := gateway.DefinitionOf(view)
-	if jobs.KeepsRules(stored) && !k.Has(feature.Of(uint32(schedule.CurrentRules))) {
-		return stored.Rules
-	}
-	return api.WithKeptRules(job, stored, k.Config).Rules
-}
-
-// mayKeepRules reports whether the meaning of a job depends on a stored one.
-func mayKeepRules(job orrery.Job) bool {
-	return job.Rules == 0 && len(jobs.RuleChanges(job, schedule.Rules6)) > 0
 }
 
 // movedDates describes the first due time that moves because a job gets other rules, if there is one.
@@ -60,18 +99,20 @@ func movedDates(stored *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConf
 	if !differs {
 		return nil
 	}
-	return []string{
-		fmt.Sprintf("schedule: with these rules, the execution of %s moves to %s; a pause or a skip of that day does not move with it", before, after),
+	return []string{fmt.Sprintf("schedule: with these rules, the execution of %s moves to %s", before, after)}
+}
+
+// inheritHolds gives a pause of jobs that does not say what it holds the value of the stored pause, if that is of
+// release 1.0.0 or the client does not know the key.
+func inheritHolds(c *gateway.Client, k gateway.Catalog, n *api.Named) {
+	stored := k.Record(api.KindPause, n.Pause)
+	if stored == nil || n.Holds != "" || len(n.Members) > 0 {
+		return
+	}
+	if c.IsOld() || stored.GetRules() == uint32(schedule.Rules6) {
+		n.Holds = api.FromNamed(stored.GetNamed()).Holds
 	}
 }
-
-// keepsHolds reports whether a pause is the stored one of release 1.0.0, except that it does not say what it holds.
-func keepsHolds(stored *orrerypb.NamedRecord, pause api.Named) bool {
-	return stored.GetRules() == uint32(schedule.Rules6) &&
-		stored.GetNamed().GetPause().GetHolds() != 0 && pause.Holds == ""
-}
-
-const holdsCaution = "holds: gets the current rules: it also holds runs that have not started, chained ones included; to keep its meaning, write holds: due"
 
 // isStoredCalendar reports whether a definition is a calendar as it is stored, apart from its scope. That stays valid,
 // even if today's rules would refuse one of its dates.

@@ -17,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -475,7 +476,7 @@ func (r Rehearsal) PutAll(jobs []orrery.Job) Rehearsal {
 		return depths[a.Name] - depths[b.Name]
 	}) {
 		if i, ok := index[job.Name]; ok {
-			r.Jobs[i].Job = api.WithKeptRules(job, r.Jobs[i].Job, r.Config)
+			r.Jobs[i].Job = replacing(job, r.Jobs[i].Job)
 		} else {
 			r.Jobs = append(r.Jobs, Job{Job: job})
 		}
@@ -531,4 +532,14 @@ func offsetChanges(from, to time.Time) bool {
 	_, before := from.Zone()
 	_, after := to.Zone()
 	return before != after
+}
+
+// replacing returns a job of a file with the rules that it inherits from the stored job.
+func replacing(job, stored orrery.Job) orrery.Job {
+	job.Legacy = job.Legacy || jobs.InheritsLegacy(job, stored)
+	job.Rules = jobs.InheritedRules(job, slices.Values([]orrery.Job{stored}), 0)
+	if job.Rules == stored.Rules {
+		job.Former = stored.Former
+	}
+	return job
 }

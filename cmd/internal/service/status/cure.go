@@ -116,8 +116,8 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return cautionForPods(job, x)
 	case orrery.Reason(x.GetReason()) == orrery.ReasonSilent:
 		return "its member went silent, and may have done the work; only if it has not, retry"
-	case slices.ContainsFunc(x.GetSlots(), lostWithItsWorker):
-		return "its worker was deleted, and may have done the work or still run it; only if it has not, retry"
+	case losses.Deleted != "":
+		return "its member was deleted, and may have done the work or still run it; only if it has not, retry"
 	case callCautions[orrery.Reason(x.GetReason())] == "":
 		return ""
 	}

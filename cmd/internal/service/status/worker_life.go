@@ -6,12 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/placement"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 const (
@@ -108,14 +106,4 @@ func addDisplaced(c *gateway.Client, s *api.Status) error {
 			api.ListNames(names)+"; make that member leave, or remove the worker with orrery member delete NAME")
 	}
 	return nil
-}
-
-// lostWithItsWorker reports whether a slot has ended because its remote worker was removed. Unlike a member that
-// leaves, that need not have stopped its attempts.
-func lostWithItsWorker(slot *orrerypb.SlotRecord) bool {
-	if len(slot.GetAttempts()) == 0 {
-		return false
-	}
-	last := slot.Attempts[len(slot.Attempts)-1]
-	return last.Admission != 0 && last.Result == nil && orrery.Reason(last.Reason) == orrery.ReasonShutdown
 }

@@ -1,0 +1,43 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+)
+
+func TestASkipFollowsItsDueTime(t *testing.T) {
+	w := newWorld(t)
+	await := func(name, due string) {
+		t.Helper()
+		eventually(t, name+" skips "+due, func() bool {
+			return as[api.NamedView](w.a.ask("GET", "/v1/pauses/skip-"+name, "")).Text == name+" skips the run of "+due
+		})
+	}
+	monthly := func(day int) string {
+		return scheduled("a", fmt.Sprintf("0 0 7 %d * * 2100", day), `"days":{"except":["closed"],"instead":"next"}`)
+	}
+	w.a.ask("PUT", "/v1/calendars/closed", `{"dates":["12-24"]}`).want(200, "")
+	w.a.ask("POST", "/v1/jobs", monthly(3)).want(201, "")
+	w.a.ask("POST", "/v1/jobs/a/skip", "").want(200, "2100-01-03")
+
+	if got := fmt.Sprint(w.planOf(monthly(4)).Warnings); !strings.Contains(got, "moves to 2100-01-04 07:00 UTC") {
+		t.Errorf("the plan warns %s", got)
+	}
+	w.a.ask("POST", "/v1/jobs:apply", "["+monthly(4)+"]").want(200, "")
+	await("a", "2100-01-04 07:00 UTC")
+	w.a.ask("POST", "/v1/jobs", monthly(2)).want(201, "")
+	await("a", "2100-01-02 07:00 UTC")
+	w.a.ask("PUT", "/v1/calendars/closed", `{"dates":["01-02"]}`).want(200, "")
+	await("a", "2100-01-03 07:00 UTC")
+
+	w.a.ask("POST", "/v1/jobs/a/toggle", "").want(200, "")
+	w.a.ask("PUT", "/v1/calendars/closed", `{"dates":["01-02","01-03"]}`).want(200, "")
+	w.a.ask("POST", "/v1/jobs/a/toggle", "").want(200, "")
+	await("a", "2100-01-04 07:00 UTC")
+
+	w.a.ask("PUT", "/v1/cluster/config", `{"timezone":"Europe/Berlin"}`).want(200, "")
+	await("a", "2100-01-04 07:00 CET")
+}

@@ -1,0 +1,49 @@
+package plan
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// skipWarnings says what becomes of a job's skip if an edit takes away the due times that it covers. stored returns the
+// job that is replaced, or nil.
+func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery.Job, now time.Time) []string {
+	skip := pause.PendingSkip(k.Pauses, job.Name, job.Scope(), now)
+	if skip == nil {
+		return nil
+	}
+	view := stored()
+	if view == nil {
+		return nil
+	}
+	former, before, err := k.Schedule(view)
+	if err != nil {
+		return nil
+	}
+	job.Former = jobs.Replacing(job, former, k.Config, now)
+	after, err := orrery.ParseSchedule(job.ScheduleSpec(k.Config, wire.Time(view.GetRecord().GetCreatedNs())))
+	if err != nil {
+		return nil
+	}
+	const layout = "2006-01-02 15:04 MST"
+	skipped := pause.LastSkipped(skip)
+	subject := "schedule: the skipped due time " + skipped.In(before.Zone()).Format(layout)
+	switch _, last, _ := pause.MoveSkip(skip, before, after, now); {
+	case !before.Prev(skipped).Equal(skipped), after.Prev(skipped).Equal(skipped):
+		return nil
+	case last.Equal(skipped), !k.Has(feature.MovedSkips):
+		return []string{fmt.Sprintf("%s is gone, and no other is skipped in its place; check orrery job next %s",
+			subject, job.Name)}
+	default:
+		return []string{fmt.Sprintf("%s moves to %s, and stays skipped; orrery resume %s undoes that",
+			subject, last.In(after.Zone()).Format(layout), skip.Name)}
+	}
+}

@@ -1,0 +1,121 @@
+package store
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+)
+
+// A restore takes back the edits since its backup. That moves due times as any edit does, so it needs the same care:
+// a month ends under the rules by which it began, and a skip follows its due time.
+
+// timingOf returns the current version of a job of a replaced state, if a restore may have to move the job's month or
+// its skip, and otherwise nil. Decoding all versions would take too much memory.
+func (s *State) timingOf(t *tx, j *orrerypb.JobState) *Definition {
+	skip := pause.PendingSkip(s.catalog.orEmpty().jobs, j.Name, j.Scope, wire.Time(s.meta.LastAtNs))
+	if skip == nil && !mayCountWorkingDates(t, j) {
+		return nil
+	}
+	return s.definition(t, j.Uid, j.Version)
+}
+
+func mayCountWorkingDates(t *tx, j *orrerypb.JobState) bool {
+	definition, _ := t.Get(records.Definitions.Key(j.Uid, j.Version))
+	return !j.Deleted && hasForDate(jobRow{definition: definition})
+}
+
+// keepMonths has the jobs that count working days finish a month by the rules that they have had since the backup.
+func (c backupTransaction) keepMonths() {
+	if !c.Has(feature.Rules) {
+		return
+	}
+	for _, uid := range records.AllIDs(c.Tx, records.Jobs.Prefix) {
+		if mayCountWorkingDates(c.Tx, loadJob(c.Tx, uid)) {
+			c.keepMonth(c.job(uid))
+		}
+	}
+}
+
+func (c backupTransaction) keepMonth(j *job) {
+	since, known := c.jobSinceBackup(j)
+	if !known {
+		return
+	}
+	former := jobs.Replacing(j.def.Job, since, c.s.Config(), c.as.Floor)
+	if former == j.def.Job.Former {
+		return
+	}
+	record := loadDefinition(c.Tx, j.Uid, j.Version)
+	record.Job.FormerRules = uint32(former.Rules)
+	record.Job.FormerUntil = int32(former.Until)
+	c.Tx.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
+	c.s.versions.clear()
+	j.def = c.s.withSchedule(c.Tx, j.Uid, j.Version)
+	if j.NextNs == 0 || j.def.Schedule == nil {
+		return
+	}
+	decided := max(j.LastDecidedNs, c.lastRun(j), record.UpdatedNs)
+	c.setHead(j, wire.Nanos(j.def.Schedule.Next(wire.Time(decided))))
+	c.saveJob(j)
+}
+
+// jobSinceBackup returns what has become of a job that counts working days. If only the archive is left, the latest due
+// time that has run shows whether the job got other rules.
+func (c backupTransaction) jobSinceBackup(j *job) (since orrery.Job, known bool) {
+	if !jobs.CountsWorkingDates(j.def.Job) {
+		return since, false
+	}
+	if c.plan.Own && c.as.Work.isSame(c.Tx, j.JobState) {
+		replaced := c.as.Work.jobs[j.Uid].timing
+		if replaced == nil {
+			return since, false
+		}
+		return replaced.Job, true
+	}
+	ran := c.lastRun(j)
+	if ran <= j.LastDecidedNs || c.isDueTime(j.def.Job, j.def.Record, wire.Time(ran)) {
+		return since, false
+	}
+	since = j.def.Job
+	since.Former = orrery.FormerRules{}
+	for since.Rules = schedule.CurrentRules; since.Rules >= schedule.Rules6; since.Rules-- {
+		if c.isDueTime(since, j.def.Record, wire.Time(ran)) {
+			return since, true
+		}
+	}
+	return since, false
+}
+
+func (c backupTransaction) isDueTime(job orrery.Job, record *orrerypb.JobRecord, at time.Time) bool {
+	times, err := orrery.ParseSchedule(job.ScheduleSpec(c.s.Config(), wire.Time(record.CreatedNs)))
+	return err == nil && times.Prev(at).Equal(at)
+}
+
+// followSkips moves the skips that were kept of the replaced state to the due times of the restored jobs.
+func (c backupTransaction) followSkips() {
+	for _, uid := range slices.Sorted(maps.Keys(c.as.Work.jobs)) {
+		replaced := c.as.Work.jobs[uid]
+		if replaced.timing == nil {
+			continue
+		}
+		j := c.jobNamed(replaced.names[0])
+		if j == nil {
+			continue
+		}
+		restored := func() *orrery.Schedule { return c.s.withSchedule(c.Tx, j.Uid, j.Version).Schedule }
+		moved := c.as.Work.catalog.moveSkipTo(replaced.timing, restored, c.as.Floor)
+		if moved != nil {
+			moved.Version = c.s.catalog.current(refOf(wire.KindPause, moved.Pause)).GetVersion()
+			c.moveSkip(moved)
+		}
+	}
+}

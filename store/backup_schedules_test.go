@@ -1,0 +1,82 @@
+package store
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/restore"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+func januaryAt2(day int) time.Time { return time.Date(2026, time.January, day, 2, 0, 0, 0, time.UTC) }
+
+// payday has the due time of the payroll in January under some rules.
+var payday = map[orrery.Rules]time.Time{6: januaryAt2(30), 8: januaryAt2(31)}
+
+// withPayrollMoved returns a cluster whose payroll has got other rules, and its backup from before.
+func withPayrollMoved(t *testing.T, from, to orrery.Rules) (*script, *restoring) {
+	s := scripted(t)
+	s.run(fmt.Sprint("raise-version ", Version))
+	put := func(rules orrery.Rules, base *orrerypb.JobBase) {
+		days := orrery.Days{Except: []string{"SAT,SUN"}}
+		job := orrery.Job{Name: "pay", Schedule: "0 2 LW * *", ForDate: orrery.ForPrevious, Days: days, Rules: rules}
+		command := &orrerypb.PutJob{Job: wire.FromJob(job), Base: base, NextNs: wire.Nanos(payday[rules])}
+		s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: command}})
+	}
+	s.run("at 48h")
+	put(from, nil)
+	backup := backUp(t, s)
+	put(to, &orrerypb.JobBase{Uid: 1, Version: 1})
+	return s, backup
+}
+
+func TestARestoreEndsAMonthUnderTheRulesThatBeganIt(t *testing.T) {
+	february := time.Date(2026, time.February, 28, 2, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		from, to orrery.Rules
+		rebuild  bool
+		next     time.Time
+	}{
+		"not twice":             {from: 8, to: 6, next: february},
+		"not twice, by archive": {from: 8, to: 6, rebuild: true, next: february},
+		"not lost":              {from: 6, to: 8, next: payday[8]},
+	} {
+		s, backup := withPayrollMoved(t, c.from, c.to)
+		backup.at = januaryAt2(30).Add(time.Hour).Sub(epoch)
+		cluster := "OLD"
+		if c.rebuild {
+			ran := wire.Nanos(payday[c.to])
+			backup.with.Archived = restore.NewEvidence(backup.meta, nil)
+			x := &orrerypb.ExecutionRecord{
+				Id: 1, Root: 1, Uid: 1, JobName: "pay", Cause: uint32(orrery.CauseScheduled), Slots: []*orrerypb.SlotRecord{{N: 1}},
+				DueNs: ran, CreatedNs: ran, Outcome: uint32(orrery.OutcomeSucceeded),
+			}
+			backup.with.Archived.Add(&orrerypb.ArchiveRow{AtNs: ran, Body: &orrerypb.ArchiveRow_Execution{Execution: x}})
+			cluster, s = "NEW", scripted(t)
+		}
+		restored, _ := backup.into(cluster, s)
+		restored.state.kv.View(func(view *tx) {
+			if got := wire.Time(loadJob(view, 1).NextNs); !got.Equal(c.next) {
+				t.Errorf("%s: next due at %v, want %v", name, got, c.next)
+			}
+		})
+	}
+}
+
+func TestASkipFollowsARestoredSchedule(t *testing.T) {
+	s, backup := withPayrollMoved(t, 6, 8)
+	skip := orrery.Pause{
+		Name: "skip-pay", Jobs: []string{"pay"}, Missed: orrery.MissedSkip,
+		From: payday[8], Until: payday[8].Add(time.Second),
+	}
+	s.send(nil, writeNamed(options{}, wire.FromPause(skip), &orrerypb.WriteNamed{}))
+	backup.at = 72 * time.Hour
+	restored, _ := backup.into("OLD", s)
+	got := wire.ToPause(restored.state.catalog.current(refOf(wire.KindPause, skip.Name)).Named)
+	if !got.From.Equal(payday[6]) {
+		t.Errorf("it skips %v, want %v", got.From, payday[6])
+	}
+}
