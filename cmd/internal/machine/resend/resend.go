@@ -3,114 +3,91 @@
 // If a reused connection breaks, [http.Transport] repeats a GET, and any request with an Idempotency-Key, on each of
 // its idle connections in turn. Over HTTP/2 it repeats any method, also after PROTOCOL_ERROR, which does not say that
 // the request had no effect. It has no option against either, and reports neither.
+//
+// Only [Send] repeats a request. A pool of connections, such as [Transport], makes single tries and reports their fate.
 package resend
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptrace"
-	"net/url"
-	"strings"
-	"sync/atomic"
 )
 
 // ErrNoResponse means that the server may have carried out a request, but has closed its connection or reset its
 // stream.
 var ErrNoResponse = errors.New("the server closed the connection without a response")
 
-// Transport sends requests. One that was never written moves to another connection as often as needed. One that was
-// is sent once more at most, on a new connection, if it may have failed only because its connection was not new.
-// It is safe for concurrent use.
-type Transport struct {
-	// Pool has the shared connections. Use it to open and close connections, but not to send.
-	Pool *http.Transport
-
-	fresh *http.Transport // opens a connection for each request
+// Try is the result of writing a request once at most. It has either a response or an error.
+type Try struct {
+	Response *http.Response
+	Err      error
+	Fate     Fate
 }
 
-// New returns a Transport with the settings of pool, which it modifies and keeps.
-func New(pool *http.Transport) *Transport {
-	proxy := pool.Proxy
-	pool.Proxy = func(r *http.Request) (*url.URL, error) { // net/http asks before each try, except within HTTP/2
-		if t, ok := r.Context().Value(tryKey{}).(*try); ok && t.stopIfWritten() {
-			return nil, ErrNoResponse
-		}
-		if proxy == nil {
-			return nil, nil
-		}
-		return proxy(r)
-	}
-	fresh := pool.Clone()
-	fresh.DisableKeepAlives = true
-	return &Transport{Pool: pool, fresh: fresh}
+// Fate says how far a try has come.
+type Fate int
+
+// The fates of a try.
+const (
+	Final       Fate = iota // it has a response, or an error that a new connection would not cure
+	Unconnected             // it got no connection
+	Unsent                  // its connection failed before the request was written
+	Refused                 // an HTTP/2 server said that it had not begun the request
+	Unanswered              // the request may have arrived, and a new connection may bring a response
+)
+
+// Repeat says whether a request was written a second time, and why.
+type Repeat int
+
+// The reasons for a repeat.
+const (
+	NotRepeated     Repeat = iota
+	AfterRefusal           // the first try had no effect
+	AfterNoResponse        // the request may have arrived twice
+)
+
+// Tries says how to send a request.
+type Tries struct {
+	First  func(*http.Request) Try // may reuse a connection
+	Second func(*http.Request) Try // must open its own
+
+	// MayArriveTwice allows a second try even if the first may have had an effect.
+	MayArriveTwice bool
 }
 
-// Send is like [http.RoundTripper]. repeated reports whether the server may have got the request twice, also with an
-// error. The request's context must be cancelled after use, and a body needs GetBody to be sent again.
-func (t *Transport) Send(r *http.Request) (response *http.Response, repeated bool, err error) {
-	first := send(t.Pool, r)
-	if first.err == nil {
-		return first.response, false, nil
-	}
-	stale := first.stopped.Load() || closedAsIdle(first.err)
-	if !stale {
-		return nil, false, first.err
+// Send is like [http.RoundTripper], with two tries at most. It reports a repeat also with an error. A request has only
+// one try if it is cancelled, or has a body without GetBody.
+func Send(r *http.Request, tries Tries) (*http.Response, Repeat, error) {
+	first := tries.First(r)
+	var repeat Repeat
+	switch {
+	case first.Fate == Unsent:
+		repeat = NotRepeated
+	case first.Fate == Refused:
+		repeat = AfterRefusal
+	case first.Fate == Unanswered && tries.MayArriveTwice:
+		repeat = AfterNoResponse
+	default:
+		return first.Response, NotRepeated, first.Err
 	}
 	again := rewound(r)
 	if again == nil {
-		return nil, false, first.err
+		return nil, NotRepeated, first.Err
 	}
-	second := send(t.fresh, again)
-	if second.err != nil && !second.written.Load() { // its error alone would suggest that nothing has arrived
-		return nil, false, fmt.Errorf("%w, and then: %w", ErrNoResponse, second.err)
+	second := tries.Second(again)
+	written := second.Fate != Unconnected && second.Fate != Unsent
+	if !written {
+		repeat = NotRepeated
 	}
-	return second.response, true, second.err
-}
-
-// SendOnce is like [Transport.Send], but never repeats a request that was written.
-func (t *Transport) SendOnce(r *http.Request) (*http.Response, error) {
-	only := send(t.Pool, r)
-	return only.response, only.err
-}
-
-// try is one use of net/http, in which a request is written once at most.
-type try struct {
-	written atomic.Bool // its headers are complete, if only in a buffer: a server may act on it
-	stopped atomic.Bool // net/http was about to write it again
-	cancel  context.CancelFunc
-
-	response *http.Response
-	err      error
-}
-
-// tryKey finds the try in the context of its request.
-type tryKey struct{}
-
-func send(through http.RoundTripper, r *http.Request) *try {
-	t := &try{}
-	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), tryKey{}, t))
-	t.cancel = cancel
-	t.response, t.err = through.RoundTrip(r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		// HTTP/2 calls this before each of its own tries, and looks at the context before it writes.
-		GotConn:      func(httptrace.GotConnInfo) { t.stopIfWritten() },
-		WroteHeaders: func() { t.written.Store(true) },
-	})))
-	if t.err != nil && t.stopped.Load() {
-		t.err = ErrNoResponse
+	if first.Fate == Unanswered { // the second error must not suggest that nothing has arrived
+		switch {
+		case !written:
+			second.Err = fmt.Errorf("%w, and then: %w", ErrNoResponse, second.Err)
+		case second.Fate == Refused:
+			second.Err = ErrNoResponse
+		}
 	}
-	return t
-}
-
-// stopIfWritten ends the try if its request has been written, and reports that.
-func (t *try) stopIfWritten() bool {
-	if !t.written.Load() {
-		return false
-	}
-	t.stopped.Store(true)
-	t.cancel()
-	return true
+	return second.Response, repeat, second.Err
 }
 
 // rewound returns a request for sending it again, or nil if it was cancelled or its body cannot be read twice.
@@ -130,11 +107,4 @@ func rewound(r *http.Request) *http.Request {
 	again := *r
 	again.Body = body
 	return &again
-}
-
-// closedAsIdle reports whether [http.Transport] has lost a response without a body: it counts the connection as idle
-// before it hands that over, and its timer can close it in between.
-func closedAsIdle(err error) bool {
-	const idlePhrase = "http: idle connection timeout" // net/http does not export this error
-	return strings.HasSuffix(err.Error(), idlePhrase)
 }

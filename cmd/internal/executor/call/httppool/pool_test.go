@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
 )
 
 func TestWhenAPostReusesAConnection(t *testing.T) {
@@ -174,7 +176,7 @@ func TestOnlyAPostThatHTTP2HasRefusedIsSentAgain(t *testing.T) {
 			s := newReceiver(t, withFrames(c.misbehave))
 			s.call()
 			got, again := s.send(s.post("/", body)), c.arrived == 2
-			if got.arrived != c.arrived || (got.err == nil) != again || (got.repeat == Refused) != again {
+			if got.arrived != c.arrived || (got.err == nil) != again || (got.repeat == resend.AfterRefusal) != again {
 				t.Errorf("%s with %q: %+v", name, body, got)
 			}
 		}
@@ -189,7 +191,7 @@ func TestARequestOnAClosedConnectionIsUnsent(t *testing.T) {
 		to := s.pool.serverOf(r)
 		u, _ := to.acquire(t.Context(), always)
 		u.Close()
-		if got := to.send(r, u); got.fate != unsent {
+		if got := to.send(r, u); got.Fate != resend.Unsent {
 			t.Errorf("%s: %+v", protocol, got)
 		}
 	}

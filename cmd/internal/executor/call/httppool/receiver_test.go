@@ -15,6 +15,7 @@ import (
 	"golang.org/x/net/http2"
 
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
 )
 
 // receiver is an HTTPS server that counts, with a pool whose clock moves only by pass.
@@ -112,7 +113,7 @@ type result struct {
 	opened, arrived int32
 	resumed         bool
 	body            string
-	repeat          Repeat
+	repeat          resend.Repeat
 	err             error
 }
 
@@ -133,7 +134,7 @@ func (s *receiver) send(r *http.Request) result {
 func (s *receiver) call() result {
 	s.t.Helper()
 	got := s.send(s.post("/", "b"))
-	if got.err != nil || got.arrived != 1 || got.repeat != NotRepeated {
+	if got.err != nil || got.arrived != 1 || got.repeat != resend.NotRepeated {
 		s.t.Fatalf("%+v", got)
 	}
 	return got
