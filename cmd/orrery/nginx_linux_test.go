@@ -37,35 +37,20 @@ func recipes(t *testing.T, page string, n int) (blocks []string) {
 	return blocks
 }
 
-// proxied is a cluster with nginx in front of its worker.
-type proxied struct {
-	staffed
-	url     string
-	visitor http.Client // connects from visitorAddress
-}
-
-// visitorAddress is on loopback, but is not that of the proxy.
-const visitorAddress = "127.0.49.4"
-
-// newProxied runs nginx with a recipe, in which only the token and the addresses are replaced.
-func newProxied(t *testing.T, identity, recipe, standIn string) proxied {
+// startNginx runs nginx in the session's folder until the test ends. server has the directives of its only server,
+// which must listen on address.
+func startNginx(t *testing.T, s session, address, server string) {
 	if _, err := os.Stat(nginxProgram); err != nil {
 		longtest.Missing(t, "nginx", err)
 	}
-	s := newStaffed(t, map[string]any{"trusted-proxies": []string{"127.0.0.1"}, "proxy-identity": identity})
-	address := networktest.Address(t)
-	recipe = strings.NewReplacer(
-		"http://10.0.0.1:8080", s.worker, "http://127.0.0.1:4180", standIn, "http://127.0.0.1:9091", standIn,
-		"TOKEN", s.id("token create gate --role proxy"),
-	).Replace(recipe)
 	s.write("nginx.conf", fmt.Sprintf(`daemon off; master_process off; pid nginx.pid; events {}
 http {
 	access_log access.log;
 	client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;
-	server { listen %s;
+	server {
 %s
 	}
-}`, address, recipe))
+}`, server))
 	nginx := exec.CommandContext(t.Context(), nginxProgram, "-p", s.dir, "-c", "nginx.conf", "-e", "stderr")
 	nginx.Stderr = t.Output()
 	nginx.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -80,6 +65,27 @@ http {
 		}
 		return err
 	})
+}
+
+// proxied is a cluster with nginx in front of its worker.
+type proxied struct {
+	staffed
+	url     string
+	visitor http.Client // connects from visitorAddress
+}
+
+// visitorAddress is on loopback, but is not that of the proxy.
+const visitorAddress = "127.0.49.4"
+
+// newProxied runs nginx with a recipe, in which only the token and the addresses are replaced.
+func newProxied(t *testing.T, identity, recipe, standIn string) proxied {
+	s := newStaffed(t, map[string]any{"trusted-proxies": []string{"127.0.0.1"}, "proxy-identity": identity})
+	address := networktest.Address(t)
+	recipe = strings.NewReplacer(
+		"http://10.0.0.1:8080", s.worker, "http://127.0.0.1:4180", standIn, "http://127.0.0.1:9091", standIn,
+		"TOKEN", s.id("token create gate --role proxy"),
+	).Replace(recipe)
+	startNginx(t, s.session, address, "listen "+address+";\n"+recipe)
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(visitorAddress)}}
 	return proxied{
 		s,

@@ -3,8 +3,10 @@ package httppool
 import (
 	"context"
 	"net/http"
-	"sync"
+	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -22,50 +24,46 @@ func (p *Pool) Prepare(r *http.Request, n int, due time.Time) {
 	defer cancel()
 	s, until := p.serverOf(r), due.Add(burstFor)
 	missing := min(n, maxWaiting) - s.retain(until)
-	for atOnce := 1; missing > 0 && ctx.Err() == nil; atOnce = maxDialing { // with HTTP/2, the first may do for all
-		capacities := make([]int, min(missing, atOnce))
-		var dials sync.WaitGroup
-		for i := range capacities {
-			dials.Go(func() { capacities[i] = s.prepare(ctx, until) })
+	for atOnce := 1; missing > 0; atOnce = maxDialing { // the others may resume the TLS session of the first
+		var dials errgroup.Group
+		for range min(missing, atOnce) {
+			dials.Go(func() error { return s.prepare(ctx, until) })
 		}
-		dials.Wait()
-		for _, capacity := range capacities {
-			if capacity == 0 {
-				return
-			}
-			missing -= capacity
+		if dials.Wait() != nil {
+			return
 		}
+		missing -= atOnce
 	}
 }
 
-// retain keeps the connections that can wait until a time, and returns for how many requests they suffice.
-func (s *server) retain(until time.Time) (requests int) {
+// retain keeps the idle connections that can wait until a time, and returns their number.
+func (s *server) retain(until time.Time) (kept int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	lists := []*[]*conn{&s.unused}
-	if s.safe {
-		lists = append(lists, &s.reusable)
-	}
-	now := s.now()
-	for _, list := range lists {
-		for _, c := range *list {
-			if capacity := c.capacity(now); capacity > 0 && c.retireAt.After(until) {
-				s.keep(list, c, until)
-				requests += capacity
-			}
+	candidates := slices.Clone(s.unused)
+	for _, c := range s.reusable {
+		if s.mayAwaitBurst(c) {
+			candidates = append(candidates, c)
 		}
 	}
-	return requests
+	now := s.now()
+	for _, c := range candidates {
+		if c.usable(now) && c.retireAt.After(until) {
+			s.setExpiry(c, until)
+			kept++
+		}
+	}
+	return kept
 }
 
-// prepare opens a connection that waits until a time, and returns for how many requests it suffices; 0: it failed.
-func (s *server) prepare(ctx context.Context, until time.Time) (requests int) {
+// prepare opens a connection that waits until a time.
+func (s *server) prepare(ctx context.Context, until time.Time) error {
 	c, err := s.dialer.dial(ctx, s.now())
 	if err != nil {
-		return 0
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.keep(&s.unused, c, until)
-	return c.Available()
+	return c.Err()
 }

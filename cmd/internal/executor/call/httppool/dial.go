@@ -48,7 +48,7 @@ func (d *dialer) dial(ctx context.Context, now time.Time) (c *conn, err error) {
 	rejected := false
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		TLSHandshakeDone: func(state tls.ConnectionState, err error) {
-			c.multiplexed = state.NegotiatedProtocol == http2.NextProtoTLS
+			c.isHTTP2 = state.NegotiatedProtocol == http2.NextProtoTLS
 			rejected = err != nil && !os.IsTimeout(err)
 		},
 	})

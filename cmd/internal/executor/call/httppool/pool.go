@@ -3,9 +3,12 @@
 // [http.Transport] only dials here. Its own pool repeats any request with an Idempotency-Key, cannot connect in
 // advance, and keeps a busy connection forever. An [http.ClientConn] never repeats a request.
 //
-// A request has two tries at most. The first may share a connection, and the second has a new one to itself. An unsafe
-// request, which may change something, gets the second only if the first cannot have had an effect. So it fails if
-// the server closes a connection while the request is on its way. A server of HTTP/1 does that to idle connections
+// A connection carries one request at a time, also over HTTP/2. A server may answer one bad request by closing the
+// connection, as nginx does for a long header, and that must not fail the calls of other jobs.
+//
+// [resend.Send] gives a request two tries at most. The first may reuse a connection, and the second has a new one. An
+// unsafe request, which may change something, gets the second only if the first cannot have had an effect. So it fails
+// if the server closes a connection while the request is on its way. A server of HTTP/1 does that to idle connections
 // without saying which requests it has read, so an unsafe request reuses those only if it asks to.
 package httppool
 
@@ -41,8 +44,8 @@ type target struct {
 
 func (t target) address() string { return net.JoinHostPort(t.host, t.port) }
 
-// sharing says when a request shares its connection. It is not part of the target, since the forecast of a burst lacks
-// it.
+// sharing says when a request shares its connection with earlier and later ones. It is not part of the target, since
+// the forecast of a burst lacks it.
 type sharing int
 
 const (
@@ -61,7 +64,7 @@ func sharingOf(r *http.Request, keepAlive bool) sharing {
 	return overHTTP2
 }
 
-func (s sharing) allows(c *conn) bool { return s == always || (s == overHTTP2 && c.multiplexed) }
+func (s sharing) allows(c *conn) bool { return s == always || (s == overHTTP2 && c.isHTTP2) }
 
 // New returns a Pool with the proxy and timeouts of [http.DefaultTransport]. It keeps config, which must not be nil.
 func New(config *tls.Config) *Pool {
@@ -99,7 +102,7 @@ func (p *Pool) serverOf(r *http.Request) *server {
 		}
 		delete(p.servers, other)
 	}
-	s := &server{safe: to.safe, dialer: newDialer(p.settings, to), now: p.now, expectsHTTP2: to.scheme == "https"}
+	s := &server{safe: to.safe, dialer: newDialer(p.settings, to), now: p.now}
 	p.servers[to] = s
 	return s
 }

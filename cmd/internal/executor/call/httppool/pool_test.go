@@ -104,26 +104,44 @@ func TestABodyThatCannotBeReadAgainHasOneTry(t *testing.T) {
 	}
 }
 
-func TestSlowPostsOverHTTP2WaitForOneDial(t *testing.T) {
-	const calls = 40
-	var inProgress sync.WaitGroup
-	s := newReceiver(t, withHTTP2, func(s *receiver) {
-		s.Config.Handler = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-			inProgress.Done()
-			inProgress.Wait()
-		})
-	})
-	eventually(t, "one connection does for all", func() bool { // a loaded machine can exceed maxOpening
-		s.pass(maxAge)
-		before := s.opened.Load()
-		inProgress.Add(calls)
-		var all sync.WaitGroup
+func TestAConnectionCarriesOneCallAtATime(t *testing.T) {
+	const calls = 3
+	for _, method := range []string{http.MethodGet, http.MethodPost} {
+		s := newReceiver(t, withHTTP2)
 		for range calls {
-			all.Go(func() { s.send(s.post("/", "")) })
+			defer s.stall(method).Close()
 		}
-		all.Wait()
-		return s.opened.Load() == before+1
-	})
+		if s.opened.Load() != calls {
+			t.Errorf("%s: %d connections, want %d", method, s.opened.Load(), calls)
+		}
+	}
+}
+
+func TestAPostDoesNotInheritTheConnectionOfAFailedCall(t *testing.T) {
+	for name, fail := range map[string]func(*receiver){
+		"unanswered": func(s *receiver) { s.send(s.post("/die", "b")) },
+		"rejected":   func(s *receiver) { s.send(s.post("/reject", "b")) },
+		"abandoned":  func(s *receiver) { s.stall(http.MethodPost).Close() },
+	} {
+		for protocol, option := range protocols {
+			s := newReceiver(t, option, withKeepAlive)
+			fail(s)
+			if got := s.call(); got.opened != 1 {
+				t.Errorf("%s over %s: %+v", name, protocol, got)
+			}
+		}
+	}
+}
+
+func TestAPostAvoidsAnIdleConnectionThatTheServerHasClosed(t *testing.T) {
+	for _, option := range protocols {
+		s := newReceiver(t, option, withKeepAlive)
+		s.call()
+		idle := s.pool.serverOf(s.post("/", "")).reusable[0]
+		s.CloseClientConnections()
+		eventually(t, "the close has arrived", func() bool { return idle.Err() != nil })
+		s.call()
+	}
 }
 
 func TestABurstWithKeepAliveUsesItsConnections(t *testing.T) {
@@ -189,7 +207,7 @@ func TestARequestOnAClosedConnectionIsUnsent(t *testing.T) {
 		s.call()
 		r := s.post("/", "b")
 		to := s.pool.serverOf(r)
-		u, _ := to.acquire(t.Context(), always)
+		u, _ := to.take(always)
 		u.Close()
 		if got := to.send(r, u); got.Fate != resend.Unsent {
 			t.Errorf("%s: %+v", protocol, got)
@@ -222,18 +240,18 @@ func TestConcurrentPostsArriveOnceAndLeaveNoConnection(t *testing.T) {
 	}
 }
 
-func TestABurstOverHTTP2SharesOneConnection(t *testing.T) {
+func TestABurstOverHTTP2OpensOnlyTheMissingConnections(t *testing.T) {
+	const calls = 4
 	s := newReceiver(t, withHTTP2)
-	s.pool.Prepare(s.post("/", ""), 40, time.Now().Add(time.Hour))
-	for range 40 {
-		response, _, err := s.pool.Send(s.post("/", "b"), false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer response.Body.Close()
+	s.call()
+	s.pool.Prepare(s.post("/", ""), calls, time.Now().Add(maxAge/2))
+	prepared := s.opened.Load()
+	s.pass(unsafeIdle)
+	for range calls {
+		defer s.stall(http.MethodPost).Close()
 	}
-	if s.opened.Load() != 1 {
-		t.Errorf("%d connections", s.opened.Load())
+	if prepared != calls || s.opened.Load() != calls {
+		t.Errorf("%d connections before the burst and %d in it, want %d", prepared, s.opened.Load(), calls)
 	}
 }
 

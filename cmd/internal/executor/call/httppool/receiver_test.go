@@ -31,7 +31,7 @@ type receiver struct {
 	opened, closed, arrived atomic.Int32
 }
 
-// newReceiver starts a receiver that echoes, except at /die. Options change it before that.
+// newReceiver starts a receiver that echoes, except at /die, /reject and /stall. Options change it before that.
 func newReceiver(t *testing.T, options ...func(*receiver)) *receiver {
 	s := &receiver{t: t, pool: New(&tls.Config{InsecureSkipVerify: true})}
 	began := time.Now()
@@ -39,8 +39,14 @@ func newReceiver(t *testing.T, options ...func(*receiver)) *receiver {
 	s.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		s.arrived.Add(1)
-		if r.URL.Path == "/die" {
+		switch r.URL.Path {
+		case "/die":
 			panic(http.ErrAbortHandler)
+		case "/reject":
+			w.WriteHeader(http.StatusBadRequest)
+		case "/stall":
+			w.(http.Flusher).Flush()
+			<-r.Context().Done()
 		}
 		_, _ = w.Write(body)
 	}))
@@ -138,6 +144,18 @@ func (s *receiver) call() result {
 		s.t.Fatalf("%+v", got)
 	}
 	return got
+}
+
+// stall sends a request whose response begins, and does not end until its body is closed.
+func (s *receiver) stall(method string) io.Closer {
+	s.t.Helper()
+	r := s.post("/stall", "")
+	r.Method = method
+	response, _, err := s.pool.Send(r, s.keepAlive)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return response.Body
 }
 
 func eventually(t *testing.T, what string, holds func() bool) {

@@ -14,7 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
 )
 
-// ErrLost means that a shared connection ended under an unsafe request.
+// ErrLost means that a reused connection ended under an unsafe request.
 var ErrLost = errors.New("the server closed a reused connection without a response, and may have carried out the call")
 
 var errRefused = errors.New("the server refused the call, and has not begun it")
@@ -31,25 +31,26 @@ func (p *Pool) Send(r *http.Request, keepAlive bool) (*http.Response, resend.Rep
 	}
 	s := p.serverOf(r)
 	return resend.Send(r, resend.Tries{
-		First: func(r *http.Request) resend.Try {
-			u, err := s.acquire(r.Context(), sharingOf(r, keepAlive))
-			if err != nil {
-				return resend.Try{Fate: resend.Unconnected, Err: err}
-			}
-			return s.send(r, u)
-		},
-		Second:         s.sendAlone,
+		First:          func(r *http.Request) resend.Try { return s.sendOnAny(r, sharingOf(r, keepAlive)) },
+		Second:         func(r *http.Request) resend.Try { return s.sendOnNew(r, never) },
 		MayArriveTwice: s.safe,
 	})
 }
 
-// sendAlone is the second try of a request.
-func (s *server) sendAlone(r *http.Request) resend.Try {
-	u, err := s.open(r.Context(), never, nil)
+// sendOnAny sends a request on an idle connection, or else on a new one.
+func (s *server) sendOnAny(r *http.Request, share sharing) resend.Try {
+	if u, ok := s.take(share); ok {
+		return s.send(r, u)
+	}
+	return s.sendOnNew(r, share)
+}
+
+func (s *server) sendOnNew(r *http.Request, share sharing) resend.Try {
+	c, err := s.dialer.dial(r.Context(), s.now())
 	if err != nil {
 		return resend.Try{Fate: resend.Unconnected, Err: err}
 	}
-	return s.send(r, u)
+	return s.send(r, use{conn: c, last: !share.allows(c)})
 }
 
 // progress is how far a request has come.
@@ -68,7 +69,11 @@ func (s *server) send(r *http.Request, u use) resend.Try {
 	r.Close = u.last
 	response, err := u.RoundTrip(r)
 	if err == nil {
-		if u.multiplexed || !r.Close { // or else net/http closes the connection
+		// A server that rejects a request may hang up without notice, and the next unsafe one could not be sent again.
+		if !s.safe && response.StatusCode >= http.StatusBadRequest {
+			u.last = true
+		}
+		if u.isHTTP2 || !r.Close { // or else net/http closes the connection
 			response.Body = &body{ReadCloser: response.Body, server: s, use: u}
 		}
 		return resend.Try{Response: response}
@@ -77,7 +82,7 @@ func (s *server) send(r *http.Request, u use) resend.Try {
 	if r.Context().Err() == nil && !p.answered.Load() {
 		failed = s.diagnose(err, u, p.written.Load())
 	}
-	s.release(u.conn, true)
+	s.release(u.conn, false)
 	return failed
 }
 
@@ -109,24 +114,34 @@ func (s *server) diagnose(err error, u use, written bool) resend.Try {
 
 // lostError returns ErrLost, with the way to avoid it.
 func lostError(c *conn) error {
-	if c.multiplexed {
+	if c.isHTTP2 {
 		return fmt.Errorf(`%w; with the header "Connection: close", each call has its own connection`, ErrLost)
 	}
 	return fmt.Errorf("%w; without keepAlive, each call has its own connection", ErrLost)
 }
 
-// body releases its connection when it is closed.
+// body releases its connection when it is closed. Only a complete response leaves the connection reusable: after a
+// timeout, it may be dead or still busy.
 type body struct {
 	io.ReadCloser
-	server *server
-	use    use
-	closed atomic.Bool
+	server   *server
+	use      use
+	complete atomic.Bool
+	closed   atomic.Bool
+}
+
+func (b *body) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if err == io.EOF {
+		b.complete.Store(true)
+	}
+	return n, err
 }
 
 func (b *body) Close() error {
 	err := b.ReadCloser.Close()
 	if !b.closed.Swap(true) {
-		b.server.release(b.use.conn, b.use.last)
+		b.server.release(b.use.conn, b.complete.Load() && !b.use.last)
 	}
 	return err
 }

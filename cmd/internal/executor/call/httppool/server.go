@@ -23,10 +23,8 @@ const (
 
 // server has the connections to one target.
 //
-//	Prepare → unused ─take→ carries requests ─release→ reusable ─take→ …
-//	                 open ↗
-//
-// A multiplexed connection is also reusable while it carries requests.
+//	Prepare → unused ─take→ carries one request ─release→ reusable ─take→ …
+//	                  dial ↗
 type server struct {
 	safe   bool // its requests only read
 	dialer *dialer
@@ -35,33 +33,31 @@ type server struct {
 	mu       sync.Mutex
 	unused   []*conn // opened for a burst
 	reusable []*conn // the last is taken first, so that a surplus expires
-
-	expectsHTTP2 bool     // going by the last dial of a request
-	opening      *opening // the latest; nil: none yet
 }
 
 // conn is a connection.
 type conn struct {
 	*http.ClientConn
-	multiplexed bool // HTTP/2
+	isHTTP2  bool
+	retireAt time.Time // it takes no request after this
 
 	// The server's mutex guards the rest.
-	requests  int       // in progress. InFlight drops too early to close by: before an empty response is handed over
-	listed    bool      // in unused or reusable
-	opening   *opening  // nil: no request waits for it
-	expiresAt time.Time // it takes no request after this, unless another response arrives
-	retireAt  time.Time // it takes no request after this; zero: it is retired
+	listed    bool      // in unused or reusable, so it carries no request
+	expiresAt time.Time // it waits for a request until then
 	expiry    *time.Timer
 }
 
-// capacity returns how many more requests it could carry at a time. [http.ClientConn.Reserve] is of no use here:
-// reservations block each other forever if a server's first SETTINGS allow fewer streams.
-func (c *conn) capacity(at time.Time) int {
-	if !at.Before(c.expiresAt) || !at.Before(c.retireAt) {
-		return 0
+// usable reports whether an idle connection can take a request.
+func (c *conn) usable(now time.Time) bool {
+	return now.Before(c.expiresAt) && now.Before(c.retireAt) && c.Available() > 0
+}
+
+// discard closes a connection that is not listed.
+func (c *conn) discard() {
+	if c.expiry != nil {
+		c.expiry.Stop()
 	}
-	starting := max(c.requests-c.InFlight(), 0)
-	return max(c.Available()-starting, 0)
+	go c.Close() // TLS writes a last message, which can block
 }
 
 // use is the right to send one request on a connection.
@@ -72,8 +68,10 @@ type use struct {
 	last   bool // it will carry no other
 }
 
-// take returns an open connection, if there is one. The caller holds the mutex.
+// take returns an idle connection, if there is one.
 func (s *server) take(share sharing) (u use, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	now := s.now()
 	c := pop(&s.unused, always, now)
 	reused := c == nil
@@ -83,15 +81,11 @@ func (s *server) take(share sharing) (u use, ok bool) {
 	if c == nil {
 		return use{}, false
 	}
-	if c.multiplexed && share.allows(c) {
-		push(&s.reusable, c)
-	}
-	c.requests++
 	return use{conn: c, waited: true, reused: reused, last: !share.allows(c)}, true
 }
 
-// pop removes connections from the end of a list until one has capacity, and returns it or nil. The others expire, or
-// are listed again when they are released. It stops at one that share does not allow.
+// pop removes connections from the end of a list until one is usable, and returns it or nil. It closes the others, and
+// stops at one that share does not allow.
 func pop(list *[]*conn, share sharing, now time.Time) *conn {
 	for i, c := range slices.Backward(*list) {
 		if !share.allows(c) {
@@ -99,19 +93,12 @@ func pop(list *[]*conn, share sharing, now time.Time) *conn {
 		}
 		*list = slices.Delete(*list, i, i+1)
 		c.listed = false
-		if c.capacity(now) > 0 {
+		if c.usable(now) {
 			return c
 		}
+		c.discard()
 	}
 	return nil
-}
-
-// push adds a connection to a list, unless that is full.
-func push(list *[]*conn, c *conn) {
-	if !c.listed && len(*list) < maxWaiting {
-		*list = append(*list, c)
-		c.listed = true
-	}
 }
 
 func (s *server) maxIdle() time.Duration {
@@ -121,67 +108,57 @@ func (s *server) maxIdle() time.Duration {
 	return unsafeIdle
 }
 
-// release ends a request. With retire, its connection takes no more.
-func (s *server) release(c *conn, retire bool) {
+// mayAwaitBurst reports whether a used connection may stay idle beyond maxIdle for a burst. If the server closes it
+// just then, the request must be able to move to another.
+func (s *server) mayAwaitBurst(c *conn) bool { return s.safe || c.isHTTP2 }
+
+// release ends the request of a connection, which is closed unless it is reusable.
+func (s *server) release(c *conn, reusable bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c.requests--
-	if retire {
-		c.retireAt = time.Time{}
+	if !reusable {
+		c.discard()
+		return
 	}
-	s.offer(c)
-}
-
-// offer makes a connection reusable if it can take a request, and wakes those that wait for it.
-func (s *server) offer(c *conn) {
 	until := s.now().Add(s.maxIdle())
-	if (s.safe || c.multiplexed) && c.expiresAt.After(until) {
-		until = c.expiresAt // it is kept for a burst
+	if s.mayAwaitBurst(c) && c.expiresAt.After(until) {
+		until = c.expiresAt
 	}
 	s.keep(&s.reusable, c, until)
-	if c.opening != nil {
-		c.opening.end()
-		c.opening = nil
-	}
 }
 
-// keep lets a connection wait in a list until a time, if it can take a request.
+// keep lets a connection wait in a list until a time, or closes it if it is not usable or the list is full. The caller
+// holds the mutex.
 func (s *server) keep(list *[]*conn, c *conn, until time.Time) {
-	now := s.now()
-	c.expiresAt = until
-	if c.capacity(now) > 0 {
-		push(list, c)
+	s.setExpiry(c, until)
+	if !c.usable(s.now()) || len(*list) >= maxWaiting {
+		c.discard()
+		return
 	}
-	switch {
-	case !c.listed || c.retireAt.IsZero():
-		s.closeIfIdle(c)
-	case c.expiry == nil:
-		c.expiry = time.AfterFunc(until.Sub(now), func() { s.expire(c) })
-	default:
-		c.expiry.Reset(until.Sub(now))
+	*list = append(*list, c)
+	c.listed = true
+}
+
+// setExpiry closes a connection at a time, if it is idle then. The caller holds the mutex.
+func (s *server) setExpiry(c *conn, at time.Time) {
+	c.expiresAt = at
+	wait := at.Sub(s.now())
+	if c.expiry == nil {
+		c.expiry = time.AfterFunc(wait, func() { s.expire(c) })
+		return
 	}
+	c.expiry.Reset(wait)
 }
 
 func (s *server) expire(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.now().Before(c.expiresAt) { // or else the timer was set again meanwhile
-		s.closeIfIdle(c)
-	}
-}
-
-func (s *server) closeIfIdle(c *conn) {
-	if c.requests > 0 {
+	if !c.listed || s.now().Before(c.expiresAt) { // it was taken, or the timer was set again meanwhile
 		return
 	}
-	if c.listed {
-		same := func(other *conn) bool { return other == c }
-		s.unused = slices.DeleteFunc(s.unused, same)
-		s.reusable = slices.DeleteFunc(s.reusable, same)
-		c.listed = false
-	}
-	if c.expiry != nil {
-		c.expiry.Stop()
-	}
-	go c.Close() // TLS writes a last message, which can block
+	same := func(other *conn) bool { return other == c }
+	s.unused = slices.DeleteFunc(s.unused, same)
+	s.reusable = slices.DeleteFunc(s.reusable, same)
+	c.listed = false
+	c.discard()
 }
