@@ -31,6 +31,7 @@ const maxServers = 1024
 type Pool struct {
 	settings *http.Transport // only cloned
 	now      func() time.Time
+	after    func(time.Duration) <-chan time.Time
 
 	mu      sync.Mutex
 	servers map[target]*server
@@ -70,7 +71,7 @@ func (s sharing) allows(c *conn) bool { return s == always || (s == overHTTP2 &&
 func New(config *tls.Config) *Pool {
 	settings := http.DefaultTransport.(*http.Transport).Clone()
 	settings.TLSClientConfig = config
-	return &Pool{settings: settings, now: time.Now, servers: map[target]*server{}}
+	return &Pool{settings: settings, now: time.Now, after: time.After, servers: map[target]*server{}}
 }
 
 // IsSafe reports whether a method only reads.
@@ -102,7 +103,11 @@ func (p *Pool) serverOf(r *http.Request) *server {
 		}
 		delete(p.servers, other)
 	}
-	s := &server{safe: to.safe, dialer: newDialer(p.settings, to), now: p.now}
+	s := &server{
+		safe: to.safe, dialer: newDialer(p.settings, to), now: p.now, after: p.after,
+		dialing: make(chan struct{}, maxTurns), handOver: make(chan use),
+	}
+	s.expectsHTTP2.Store(to.scheme == "https")
 	p.servers[to] = s
 	return s
 }

@@ -117,6 +117,35 @@ func TestAConnectionCarriesOneCallAtATime(t *testing.T) {
 	}
 }
 
+func TestWhatEndsTheWaitForATurnToDial(t *testing.T) {
+	for name, c := range map[string]struct {
+		wait   time.Duration
+		opened int32
+	}{
+		"a connection becomes idle": {wait: time.Hour, opened: 1},
+		"the time is up":            {wait: 0, opened: 2},
+	} {
+		s := newReceiver(t, withHTTP2)
+		s.pool.after = func(time.Duration) <-chan time.Time { return time.After(c.wait) }
+		to := s.pool.serverOf(s.post("/", ""))
+		busy, err := to.open(t.Context(), always)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range maxTurns { // these dials hang
+			to.dialing <- struct{}{}
+		}
+		done := make(chan result, 1)
+		go func() { done <- s.send(s.post("/", "b")) }()
+		if c.wait > 0 {
+			eventually(t, "the call takes the connection", func() bool { return to.offer(busy.conn, true) })
+		}
+		if got := <-done; got.err != nil || s.opened.Load() != c.opened {
+			t.Errorf("%s: %d connections, want %d: %+v", name, s.opened.Load(), c.opened, got)
+		}
+	}
+}
+
 func TestAPostDoesNotInheritTheConnectionOfAFailedCall(t *testing.T) {
 	for name, fail := range map[string]func(*receiver){
 		"unanswered": func(s *receiver) { s.send(s.post("/die", "b")) },

@@ -31,26 +31,26 @@ func (p *Pool) Send(r *http.Request, keepAlive bool) (*http.Response, resend.Rep
 	}
 	s := p.serverOf(r)
 	return resend.Send(r, resend.Tries{
-		First:          func(r *http.Request) resend.Try { return s.sendOnAny(r, sharingOf(r, keepAlive)) },
-		Second:         func(r *http.Request) resend.Try { return s.sendOnNew(r, never) },
+		First:          func(r *http.Request) resend.Try { return s.firstTry(r, sharingOf(r, keepAlive)) },
+		Second:         s.secondTry,
 		MayArriveTwice: s.safe,
 	})
 }
 
-// sendOnAny sends a request on an idle connection, or else on a new one.
-func (s *server) sendOnAny(r *http.Request, share sharing) resend.Try {
-	if u, ok := s.take(share); ok {
-		return s.send(r, u)
-	}
-	return s.sendOnNew(r, share)
-}
-
-func (s *server) sendOnNew(r *http.Request, share sharing) resend.Try {
-	c, err := s.dialer.dial(r.Context(), s.now())
+func (s *server) firstTry(r *http.Request, share sharing) resend.Try {
+	u, err := s.acquire(r.Context(), share)
 	if err != nil {
 		return resend.Try{Fate: resend.Unconnected, Err: err}
 	}
-	return s.send(r, use{conn: c, last: !share.allows(c)})
+	return s.send(r, u)
+}
+
+func (s *server) secondTry(r *http.Request) resend.Try {
+	u, err := s.open(r.Context(), never)
+	if err != nil {
+		return resend.Try{Fate: resend.Unconnected, Err: err}
+	}
+	return s.send(r, u)
 }
 
 // progress is how far a request has come.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,11 +25,16 @@ const (
 // server has the connections to one target.
 //
 //	Prepare → unused ─take→ carries one request ─release→ reusable ─take→ …
-//	                  dial ↗
+//	                  open ↗
 type server struct {
 	safe   bool // its requests only read
 	dialer *dialer
 	now    func() time.Time
+	after  func(time.Duration) <-chan time.Time
+
+	expectsHTTP2 atomic.Bool   // going by the last connection that a request has opened
+	dialing      chan struct{} // has an element for each request that dials in its turn
+	handOver     chan use      // unbuffered: the requests that wait for a turn receive from it
 
 	mu       sync.Mutex
 	unused   []*conn // opened for a burst
@@ -127,12 +133,15 @@ func (s *server) release(c *conn, reusable bool) {
 	s.keep(&s.reusable, c, until)
 }
 
-// keep lets a connection wait in a list until a time, or closes it if it is not usable or the list is full. The caller
-// holds the mutex.
+// keep hands an idle connection to a waiting request, or lets it wait in a list until a time. It closes the connection
+// if that is not usable or the list is full. The caller holds the mutex.
 func (s *server) keep(list *[]*conn, c *conn, until time.Time) {
 	s.setExpiry(c, until)
 	if !c.usable(s.now()) || len(*list) >= maxWaiting {
 		c.discard()
+		return
+	}
+	if s.offer(c, list == &s.reusable) {
 		return
 	}
 	*list = append(*list, c)
