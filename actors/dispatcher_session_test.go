@@ -247,7 +247,7 @@ func TestOnlyRestartableAttemptsAreLeased(t *testing.T) {
 		"the next execution may begin": {
 			orrery.Job{Overlap: orrery.OverlapSkip, OnLost: orrery.OnLostFail}, true, true,
 		},
-		"max_parallel lets the next begin": {orrery.Job{MaxParallel: 1}, true, true},
+		"max_parallel lets the next begin": {orrery.Job{MaxParallel: 1, Rules: 8}, true, true},
 		"the job waits for its member": {
 			orrery.Job{Overlap: orrery.OverlapSkip, Retry: retry, OnLost: orrery.OnLostWait}, true, false,
 		},

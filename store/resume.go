@@ -25,7 +25,7 @@ var resumeCommand = apply.Declare(apply.Command[*transaction, *orrerypb.Resume]{
 func (c *transaction) resumeRunning(command *orrerypb.Resume) *orrerypb.Answer {
 	x, i, a := c.attempt(command.Attempt)
 	if a == nil || a.Member != command.Place.GetMember() || a.Admission != command.Place.GetAdmission() ||
-		!c.isLostUnheard(x, a) || !c.isProvisional(x, i, a) || !c.repairGivesWay(x, a) {
+		!c.isLostUnheard(a) || !c.isProvisional(x, i, a) || !c.repairGivesWay(x, a) {
 		return apply.Unchanged()
 	}
 	c.slot(x, i).Incarnation = command.Place.Incarnation
@@ -77,20 +77,19 @@ func (c *transaction) isProvisional(x *execution, i int, a *orrerypb.AttemptReco
 func (c *transaction) mayStillRun(x *execution) bool {
 	return c.Has(feature.Resume) && x.Cancelling == "" && !c.job(x.Uid).Deleted &&
 		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
-			return c.isLostUnheard(x, lastAttempt(slot))
+			return c.isLostUnheard(lastAttempt(slot))
 		})
 }
 
 // isLostUnheard reports whether an attempt, which may be nil, was lost without a word from its member.
-func (c *transaction) isLostUnheard(x *execution, a *orrerypb.AttemptRecord) bool {
-	return (a.GetReason() == string(orrery.ReasonSilent) && a.Result == nil) || c.isAbandoned(x, a)
+func (c *transaction) isLostUnheard(a *orrerypb.AttemptRecord) bool {
+	return (a.GetReason() == string(orrery.ReasonSilent) && a.Result == nil) || c.isAbandoned(a)
 }
 
-// isAbandoned reports whether an attempt with on_lost: wait was lost because its member is deleted or has left, without
-// a result. No lease ends such an attempt, so its process may still run. a may be nil.
-func (c *transaction) isAbandoned(x *execution, a *orrerypb.AttemptRecord) bool {
-	return c.Has(feature.Abandoned) && a.GetReason() == string(orrery.ReasonShutdown) && a.Result == nil &&
-		x.def != nil && x.def.Job.OnLost == orrery.OnLostWait
+// isAbandoned reports whether an attempt, which may be nil, was lost because its member is deleted or has left without
+// a result. Unless a lease has ended it, its process may still run.
+func (c *transaction) isAbandoned(a *orrerypb.AttemptRecord) bool {
+	return c.Has(feature.Abandoned) && a.GetReason() == string(orrery.ReasonShutdown) && a.Result == nil
 }
 
 // cancelLost makes the losses of a closed execution final, so that the leader stops what still runs. The outcome stays,

@@ -55,8 +55,8 @@ func (c *transaction) shouldRetry(x *execution, slot *orrerypb.SlotRecord, how o
 	if how == orrery.OutcomeLost && x.def.Job.OnLost == orrery.OnLostFail {
 		return false
 	}
-	if c.isAbandoned(x, lastAttempt(slot)) {
-		return false // a person decides
+	if x.def.Job.OnLost == orrery.OnLostWait && c.isAbandoned(lastAttempt(slot)) {
+		return false // such an attempt has no lease, so a person decides
 	}
 	return x.def.Job.Retry.Again(int(slot.N), how)
 }

@@ -171,7 +171,7 @@ const (
 const (
 	_ Feature = 9*perVersion + iota
 
-	Abandoned   // an attempt with on_lost: wait is not retried when its member is deleted
+	Abandoned   // the attempt of a deleted member can be resumed, and with on_lost: wait is not retried
 	MovedSkips  // the pause of job skip follows the due times that it skips
 	KeptHolds   // an edited pause of release 1.0.0 keeps its rules
 	ShortOutput // under earlier rules, a parameter takes the end of an output that is too long for it

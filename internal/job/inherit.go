@@ -13,27 +13,29 @@ import (
 // its author has not said it, or could not say it.
 
 // InheritedRules returns the rules of a job that replaces some versions, which come latest first and are read only as
-// far as needed. Unless the job names its rules, it gets those of the latest version with which it shares a
-// [RuleChange]. So a key that an edit leaves alone keeps its meaning, and reverting an edit restores the meaning.
+// far as needed. Unless the job names its rules, it gets those of the latest version with which it shares the subject
+// of a [RuleChange]. So a key that an edit leaves alone keeps its meaning, and reverting an edit restores the meaning.
 //
 // If no version decides, the job gets fresh, the rules of a new job. Those may be 0 for the current ones.
 func InheritedRules(j Job, versions iter.Seq[Job], fresh schedule.Rules) schedule.Rules {
-	keys := RuleChanges(j, schedule.Rules6)
-	if j.Rules != 0 || len(keys) == 0 {
+	own := RuleChanges(j, schedule.Rules6)
+	if j.Rules != 0 || len(own) == 0 {
 		return j.Rules
 	}
+	isShared := func(c RuleChange) bool {
+		return slices.ContainsFunc(own, func(o RuleChange) bool { return o.subject == c.subject })
+	}
 	for v := range versions {
-		// dependsOn reports whether both have a key whose meaning under some rules is not the current one.
-		dependsOn := func(rules schedule.Rules) bool {
-			return slices.ContainsFunc(RuleChanges(v, rules), func(c RuleChange) bool { return slices.Contains(keys, c) })
+		if !KeepsRules(v) && len(RuleChanges(v, fresh)) > 0 {
+			fresh = 0 // the job has relied on the current rules, so an old client does not take them away
 		}
 		switch {
-		case dependsOn(v.Rules), dependsOn(fresh):
+		case slices.ContainsFunc(RuleChanges(v, v.Rules), isShared):
 			return v.Rules
-		case dependsOn(schedule.Rules6):
+		case slices.ContainsFunc(RuleChanges(v, schedule.Rules6), isShared):
 			return fresh // under which the shared keys mean the same
 		case v.Rules == schedule.CurrentRules:
-			return fresh // a person has chosen them, so earlier versions no longer count
+			return 0 // a person has chosen them, so earlier versions no longer count
 		}
 	}
 	return fresh

@@ -14,15 +14,16 @@ import (
 // A job means what it did under the rules that it was written under. This file lists what differs between the rules
 // since release 1.0.0, and legacy.go what differs from the releases before it.
 
-// RuleChange is a key of a job whose meaning a release has changed. Two jobs have an equal RuleChange if they agree in
-// the part of that key to which the rules make a difference.
+// RuleChange is a key of a job whose meaning a release has changed.
 type RuleChange struct {
 	Key   string         // its path in a definition, such as params.repo
 	Since schedule.Rules // the first rules with the new meaning
 	Now   string         // a clause that says what the new meaning is
 	Keep  string         // what to write to keep the former meaning; "": only the former rules do
 
-	text string // what the rules read differently; "": all values of the key change their meaning alike
+	// subject is what the rules read differently. It stays the same if a parameter is renamed, or a limit gets another
+	// number.
+	subject string
 }
 
 // RuleChanges returns the keys of a job that mean something else under the current rules than under some earlier ones.
@@ -34,19 +35,21 @@ func RuleChanges(j Job, rules schedule.Rules) []RuleChange {
 func changesOfRules7(j Job) (all []RuleChange) {
 	for _, name := range ambiguousPathParams(j) {
 		all = append(all, RuleChange{
-			Key:   "params." + name,
-			Since: schedule.Rules7,
-			Now:   "a value with / fails its run, as it is in the middle of the url's path",
-			Keep:  "slash: allow",
+			Key:     "params." + name,
+			Since:   schedule.Rules7,
+			Now:     "a value with / fails its run, as it is in the middle of the url's path",
+			Keep:    "slash: allow",
+			subject: "url",
 		})
 	}
 	if len(j.Uses) > 0 && j.Schedule != "" && j.Schedule != "@manually" &&
 		j.StartDeadline == 0 && j.ResourceQueue == 0 {
 		all = append(all, RuleChange{
-			Key:   "uses",
-			Since: schedule.Rules7,
-			Now:   "at most 10 due times wait for resources, and further ones are missed",
-			Keep:  "a higher resource_queue",
+			Key:     "uses",
+			Since:   schedule.Rules7,
+			Now:     "at most 10 due times wait for resources, and further ones are missed",
+			Keep:    "a higher resource_queue",
+			subject: "uses",
 		})
 	}
 	return all
@@ -59,27 +62,36 @@ func changesOfRules8(j Job) (all []RuleChange) {
 	}
 	if CountsWorkingDates(j) {
 		add(RuleChange{
-			Key:  "schedule",
-			Now:  "W counts the working days in the month of the date that a run is for",
-			text: j.Schedule,
+			Key:     "schedule",
+			Now:     "W counts the working days in the month of the date that a run is for",
+			subject: j.Schedule,
 		})
 	}
 	if j.Executor == option.ExecutorKubernetes {
-		add(RuleChange{Key: "executor", Now: "kubernetes is built in, and not a plugin"})
+		add(RuleChange{Key: "executor", Now: "kubernetes is built in, and not a plugin", subject: "executor"})
 	}
 	taking := keysTakingOutput(j)
 	for _, key := range check.SortedKeys(taking) {
 		add(RuleChange{
-			Key:  key,
-			Now:  "output is only stdout, is an object if it is from items or several members, and fails the run unless it is whole",
-			text: taking[key],
+			Key:     key,
+			Now:     "output is only stdout, is an object if it is from items or several members, and fails the run unless it is whole",
+			subject: taking[key],
 		})
 	}
 	for _, key := range keysThatKill(j) {
-		add(RuleChange{Key: key, Now: "a member that is cut off kills the attempts that count against this limit"})
+		add(RuleChange{
+			Key:     key,
+			Now:     "a member that is cut off kills the attempts that count against this limit",
+			subject: key,
+		})
 	}
 	if !j.Each.IsZero() && j.Parallel.N == 0 {
-		add(RuleChange{Key: "each", Now: "its items leave a quarter of the slots free", Keep: "parallel: 100%"})
+		add(RuleChange{
+			Key:     "each",
+			Now:     "its items leave a quarter of the slots free",
+			Keep:    "parallel: 100%",
+			subject: "parallel", // its default
+		})
 	}
 	return all
 }

@@ -57,8 +57,8 @@ func MoveSkip(p *Pause, before, after *schedule.Schedule, now time.Time) (first,
 }
 
 // counterpart returns the due time of a new schedule that takes the place of one of the old schedule. Of the two that
-// surround the old one, it prefers one on the same day, then one within a few days, then one in the same month, and
-// then the nearer one.
+// surround the old one, it prefers in this order: one within a few hours, on the same day, within a few days, in the
+// same month, and the nearer one.
 //
 // The result is due itself if it has passed, or its counterpart has, or there is none.
 func counterpart(due time.Time, before, after *schedule.Schedule, now time.Time) time.Time {
@@ -74,6 +74,7 @@ func counterpart(due time.Time, before, after *schedule.Schedule, now time.Time)
 			candidates = slices.DeleteFunc(candidates, func(t time.Time) bool { return !is(t) })
 		}
 	}
+	prefer(func(t time.Time) bool { return t.Sub(due).Abs() <= sameNight })
 	prefer(func(t time.Time) bool { return schedule.DateOf(t, after.Zone()) == day })
 	prefer(func(t time.Time) bool { return t.Sub(due).Abs() <= longWeekend })
 	prefer(func(t time.Time) bool { return t.In(after.Zone()).Month() == due.In(before.Zone()).Month() })
@@ -84,8 +85,13 @@ func counterpart(due time.Time, before, after *schedule.Schedule, now time.Time)
 	return slices.MinFunc(candidates, func(a, b time.Time) int { return cmp.Compare(a.Sub(due).Abs(), b.Sub(due).Abs()) })
 }
 
-// longWeekend is how far holidays can push a due time, even into another month.
-const longWeekend = 4 * 24 * time.Hour
+const (
+	// sameNight is how far a due time can move across midnight and still be that night's, as from 23:30 to 00:30.
+	sameNight = 6 * time.Hour
+
+	// longWeekend is how far holidays can push a due time, even into another month.
+	longWeekend = 4 * 24 * time.Hour
+)
 
 // belongsToNeighbor reports whether a new due time t stands for the one before or after due in the old schedule: it is
 // at least as far away, or on that one's day. So when a holiday removes Monday's due time, Tuesday's is not skipped.
@@ -99,5 +105,6 @@ func belongsToNeighbor(t, due time.Time, old *schedule.Schedule) bool {
 	}
 	day := schedule.DateOf(t, t.Location())
 	isOnItsDay := day == schedule.DateOf(neighbor, old.Zone()) && day != schedule.DateOf(due, old.Zone())
-	return isOnItsDay || t.Sub(due).Abs() >= neighbor.Sub(due).Abs()
+	distance := t.Sub(due).Abs()
+	return (isOnItsDay && distance > sameNight) || distance >= neighbor.Sub(due).Abs()
 }

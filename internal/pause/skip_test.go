@@ -24,7 +24,9 @@ func TestWhichDueTimesASkipMovesTo(t *testing.T) {
 	}{
 		"a later day":               {"0 7 3 * *", "0 7 25 * *", one(3, 7), one(25, 7)},
 		"an earlier day":            {"0 7 3 * *", "0 7 2 * *", one(3, 7), one(2, 7)},
-		"its day, although farther": {"0 1 * * *", "0 23 * * *", one(2, 1), one(2, 23)},
+		"its day, although farther": {"0 6 * * *", "0 20 * * *", one(2, 6), one(2, 20)},
+		"to before midnight":        {"0 1 * * *", "0 23 * * *", one(2, 1), one(1, 23)},
+		"to after midnight":         {"0 23 * * *", "0 1 * * *", one(1, 23), one(2, 1)},
 		"a time that has passed":    {"0 15 * * *", "0 8 * * *", one(1, 15), one(1, 15)},
 		"a day that has passed":     {"0 7 3 * *", "0 7 1 * *", one(3, 7), one(3, 7)},
 		"its day is removed":        {"0 7 * * *", "0 6 * * MON,WED", one(2, 7), one(2, 7)},

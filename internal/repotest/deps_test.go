@@ -439,7 +439,7 @@ func TestPlantedBreachesAreFound(t *testing.T) {
 			"internal/schedule may not import",
 		},
 		"a way around the root": {
-			"store/x.go", in("", `"github.com/orrery-scheduler/orrery/internal/pause"`), "store may not import",
+			"store/x.go", in("", `"github.com/orrery-scheduler/orrery/internal/option"`), "store may not import",
 		},
 		"a clock in the domain": {"internal/job/x.go", in("var _ = time.Now()", `"time"`), "uses time.Now"},
 		"other zones": {

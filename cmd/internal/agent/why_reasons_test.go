@@ -201,7 +201,7 @@ var reasonCases = map[orrery.Reason]reasonCase{
 			a.stopCleanly()
 			a.restart()
 		},
-		"Attempt 1 of 1 was lost: n1 was stopped. No retries were left." +
+		"Attempt 1 of 1 was lost: n1 was stopped or deleted. No retries were left." +
 			noRetries + output + "killed: this member was stopped",
 	},
 	orrery.ReasonCutOff: {

@@ -137,7 +137,7 @@ func TestLostAttemptShowsItsReason(t *testing.T) {
 		orrery.ReasonSilent:    "lost: m1 was unreachable for too long\n",
 		orrery.ReasonRestarted: "lost: m1 or its supervisor restarted and lost track of it\n",
 		orrery.ReasonRefused:   "lost: m1 refused to start it\n",
-		orrery.ReasonShutdown:  "lost: m1 was stopped\n",
+		orrery.ReasonShutdown:  "lost: m1 was stopped or deleted\n",
 	} {
 		got := FromExecution(&orrerypb.ExecutionRecord{
 			Id:      1,

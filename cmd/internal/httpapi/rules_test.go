@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"encoding/json"
 	"fmt"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -111,7 +112,7 @@ func TestAJobKeepsItsRulesThroughOtherEdits(t *testing.T) {
 
 func TestEveryWayToWriteKeepsTheRules(t *testing.T) {
 	definitions := map[string]string{
-		"report":  `{"name":"report","needs":["plain"],"params":{"log":{"from":"plain.output"}},"command":"true"}`,
+		"report":  `{"name":"report","needs":[{"job":"plain"}],"params":{"log":{"from":"plain.output"}},"command":"true"}`,
 		"limited": job("limited", "true", `"max_parallel":5`),
 		"rolled":  job("rolled", "true", `"each":8,"parallel":2`),
 		"shards":  job("shards", "true", `"each":8`),
@@ -123,11 +124,15 @@ func TestEveryWayToWriteKeepsTheRules(t *testing.T) {
 	w.Raise(store.Version)
 	for path, form := range map[string]string{"/v1/jobs": "%s", "/v1/jobs:apply": "[%s]", "/v1/restore": "[%s]"} {
 		for name, j := range definitions {
-			w.a.ask("POST", path, fmt.Sprintf(form, strings.Replace(j, "{", `{"owner":"`+path+`",`, 1)))
+			body := fmt.Sprintf(form, strings.Replace(j, "{", `{"owner":"`+path+`",`, 1))
+			w.a.api.ServeHTTP(httptest.NewRecorder(), post(t.Context(), path, body))
 			if got := as[api.Job](w.a.ask("GET", "/v1/jobs/"+name, "")); got.Owner != path || got.Rules != 7 {
 				t.Errorf("%s through %s: owner %q, rules %d", name, path, got.Owner, got.Rules)
 			}
 		}
+	}
+	if got := w.planOf(job("rolled", "true", `"each":8`)); slices.Contains(got.Fields, "rules") {
+		t.Errorf("the same items without parallel: %+v", got)
 	}
 	got := w.planOf(job("limited", "true", `"max_parallel":6,"each":3`)).Cautions
 	if len(got) != 1 || !strings.HasPrefix(got[0], "each: is read by the job's rules 7") {
@@ -182,7 +187,7 @@ func TestAnOldClientWritesTheRulesOfItsRelease(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", payroll, oldClient).want(201, `"rules":7`)
 	w.a.ask("POST", "/v1/jobs", strings.Replace(payroll, "W#5", "W#6", 1), oldClient).want(201, `"rules":7`)
 	w.a.ask("POST", "/v1/jobs", job("new", "true", `"each":8`)).want(201, "")
-	list := "[" + job("new", "false", `"each":8`) + "," + job("old", "true", `"each":8`) + "]"
+	list := "[" + job("new", "false", `"max_parallel":2`) + "," + job("old", "true", `"each":8`) + "]"
 	w.a.ask("POST", "/v1/jobs:apply", list, oldClient).want(200, "")
 	if edited, created := w.rulesOf("new"), w.rulesOf("old"); edited != 0 || created != 7 {
 		t.Errorf("the job that it has edited has rules %d, and its own has %d", edited, created)
@@ -191,7 +196,7 @@ func TestAnOldClientWritesTheRulesOfItsRelease(t *testing.T) {
 
 func TestAnOldClientRemovesNoKeyThatItDoesNotKnow(t *testing.T) {
 	const (
-		known = `{"name":"a","schedule":"@yearly","needs":["parent"],"uses":{"slots":1},"each":4,"parallel":2,"command":"true",`
+		known = `{"name":"a","schedule":"@yearly","needs":[{"job":"parent"}],"uses":{"slots":1},"each":4,"parallel":2,"command":"true",`
 		whole = known + `"params":{"repo":{"default":"","slash":"allow"}},
 			"approval":true,"canary":[1],"stop_after_percent":50,"member_of":"parent","resource_queue":20}`
 		exported = known + `"params":{"repo":{"default":""}}}`
@@ -211,6 +216,10 @@ func TestAnOldClientRemovesNoKeyThatItDoesNotKnow(t *testing.T) {
 	w.a.ask("PUT", "/v1/jobs/a", exported, oldClient).want(201, `"approval"`)
 	if got := w.planOf(exported); !slices.Contains(got.Fields, "approval") {
 		t.Errorf("a current client cannot remove the approval: %+v", got)
+	}
+	w.a.ask("PUT", "/v1/jobs/a", exported).want(201, "")
+	if got := w.a.ask("GET", "/v1/jobs/a/versions", "", oldClient).header.Get("Warning"); !strings.Contains(got, "restores") {
+		t.Errorf("before it restores a version, it is warned %q", got)
 	}
 }
 

@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,10 +11,10 @@ import (
 
 func TestASkipFollowsItsDueTime(t *testing.T) {
 	w := newWorld(t)
-	await := func(name, due string) {
+	await := func(due string) {
 		t.Helper()
-		eventually(t, name+" skips "+due, func() bool {
-			return as[api.NamedView](w.a.ask("GET", "/v1/pauses/skip-"+name, "")).Text == name+" skips the run of "+due
+		eventually(t, "a skips "+due, func() bool {
+			return as[api.NamedView](w.a.ask("GET", "/v1/pauses/skip-a", "")).Text == "a skips the run of "+due
 		})
 	}
 	monthly := func(day int) string {
@@ -22,22 +23,25 @@ func TestASkipFollowsItsDueTime(t *testing.T) {
 	w.a.ask("PUT", "/v1/calendars/closed", `{"dates":["12-24"]}`).want(200, "")
 	w.a.ask("POST", "/v1/jobs", monthly(3)).want(201, "")
 	w.a.ask("POST", "/v1/jobs/a/skip", "").want(200, "2100-01-03")
+	exported, _ := json.Marshal(as[api.NamedView](w.a.ask("GET", "/v1/pauses/skip-a", "")).Definition)
 
 	if got := fmt.Sprint(w.planOf(monthly(4)).Warnings); !strings.Contains(got, "moves to 2100-01-04 07:00 UTC") {
 		t.Errorf("the plan warns %s", got)
 	}
-	w.a.ask("POST", "/v1/jobs:apply", "["+monthly(4)+"]").want(200, "")
-	await("a", "2100-01-04 07:00 UTC")
+	for range 2 { // the second time, the file has an outdated skip
+		w.a.ask("POST", "/v1/jobs:apply", "["+string(exported)+","+monthly(4)+"]").want(200, "")
+		await("2100-01-04 07:00 UTC")
+	}
 	w.a.ask("POST", "/v1/jobs", monthly(2)).want(201, "")
-	await("a", "2100-01-02 07:00 UTC")
+	await("2100-01-02 07:00 UTC")
 	w.a.ask("PUT", "/v1/calendars/closed", `{"dates":["01-02"]}`).want(200, "")
-	await("a", "2100-01-03 07:00 UTC")
+	await("2100-01-03 07:00 UTC")
 
 	w.a.ask("POST", "/v1/jobs/a/toggle", "").want(200, "")
 	w.a.ask("PUT", "/v1/calendars/closed", `{"dates":["01-02","01-03"]}`).want(200, "")
 	w.a.ask("POST", "/v1/jobs/a/toggle", "").want(200, "")
-	await("a", "2100-01-04 07:00 UTC")
+	await("2100-01-04 07:00 UTC")
 
-	w.a.ask("PUT", "/v1/cluster/config", `{"timezone":"Europe/Berlin"}`).want(200, "")
-	await("a", "2100-01-04 07:00 CET")
+	w.a.ask("PUT", "/v1/cluster/config", `{"zone":"Europe/Berlin"}`).want(200, "")
+	await("2100-01-04 07:00 CET")
 }

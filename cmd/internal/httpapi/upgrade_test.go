@@ -82,7 +82,11 @@ func TestAnOlderJobRunsAsItDidUntilItIsWrittenAgain(t *testing.T) {
 	keepsQuotes("an export", "copy")
 
 	const caution = "executor_config.env: changes its meaning"
-	if got := w.planOf(file).Cautions; len(got) != 1 || !strings.Contains(got[0], caution) {
+	if got := w.planOf(edited(file)); slices.Contains(got.Fields, "legacy") {
+		t.Errorf("an edit of other keys: %+v", got)
+	}
+	withParam := strings.Replace(file, "{", `{"params":{"day":{"default":""}},`, 1)
+	if got := w.planOf(withParam).Cautions; len(got) != 1 || !strings.Contains(got[0], caution) {
 		t.Errorf("cautions: %q", got)
 	}
 	if got := w.a.ask("PUT", "/v1/jobs/a", file).want(201, "").header.Get("Warning"); !strings.Contains(got, caution) {

@@ -166,7 +166,7 @@ func (s *Scheduler) CheckCancel(r *Run, items []string) error {
 	switch {
 	case r == nil:
 		return errNoRun
-	case r.Phase == Closed && (len(items) > 0 || !r.mayStillRun()):
+	case r.Phase == Closed && (len(items) > 0 || !s.mayStillRun(r)):
 		return errors.New("it has ended")
 	case len(items) > 0 && !r.FansOut():
 		return errors.New("it has no items")
@@ -177,9 +177,9 @@ func (s *Scheduler) CheckCancel(r *Run, items []string) error {
 }
 
 // mayStillRun reports whether a silent member may come back with a process of a run.
-func (r *Run) mayStillRun() bool {
+func (s *Scheduler) mayStillRun(r *Run) bool {
 	return r.stopping == "" && !r.Job.deleted &&
-		slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.provisional && p.result.Reason == "silent" })
+		slices.ContainsFunc(r.Parts, s.isLostUnheard)
 }
 
 // CheckRelease answers [Scheduler.Release].

@@ -166,3 +166,9 @@ func (s *Scheduler) ReclaimTurn(r *Run) {
 
 // stoppedBefore reports whether stop_after has kept a part from starting.
 func (p *Part) stoppedBefore() bool { return p.N == 0 && p.outcome == Skipped }
+
+// isLostUnheard reports whether the attempt of a part is lost although its process may still run.
+func (s *Scheduler) isLostUnheard(p *Part) bool {
+	isAbandoned := p.result.Reason == "shutdown" && !s.RetriesAbandoned
+	return p.provisional && (p.result.Reason == "silent" || isAbandoned)
+}

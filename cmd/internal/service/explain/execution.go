@@ -537,6 +537,8 @@ func (c Cluster) whySlot(
 		return ended + ". It had already ended as lost, so it was not retried.", ruleOf("on_lost", job.OnLost, false)
 	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:
 		return ended + ".", ruleOf("on_lost", job.OnLost, false)
+	case job.OnLost == orrery.OnLostWait && isLostFor(s, orrery.ReasonShutdown):
+		return ended + ". Only a person retries such an attempt.", ruleOf("on_lost", job.OnLost, false)
 	case int(s.GetN()) <= job.Retry.Max && job.Retry.On != orrery.RetryOnAny:
 		return ended + ".", ruleOf("retry.on", job.Retry.On, false)
 	case outcome == orrery.OutcomeLost && int(s.GetN()) > job.Retry.Max:

@@ -190,6 +190,9 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 	}
 	c.ReportIndex()
 	records := append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...)
+	if c.IsOld() {
+		c.Warn(name, unrestorable(records)...)
+	}
 	versions := make([]api.Version, len(records))
 	for i, record := range records {
 		job := wire.ToJob(record.GetJob())

@@ -82,6 +82,7 @@ func (p *Planner) validateNamed(
 		kind := read.Named.Kind()
 		name := read.Name()
 		inheritHolds(c, k, read.Named)
+		keepMovedSkip(c, k, read.Named)
 		problems := read.Problems(cfg)
 		if isStoredCalendar(k, *read.Named) {
 			problems = nil

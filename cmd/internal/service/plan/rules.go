@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"reflect"
 	"sync"
 	"time"
 
@@ -83,6 +84,22 @@ func (w writer) peek(name string) func() *orrerypb.JobView {
 		view, _ := w.client.PeekJob(name)
 		return view
 	}
+}
+
+// unrestorable warns an old client if some versions of a job, latest first, differ in keys that it does not know. Its
+// job restore reads them, and then sends an ordinary write, which cannot be told from an edit.
+func unrestorable(versions []*orrerypb.JobRecord) []string {
+	current := wire.ToJob(versions[0].GetJob())
+	lacks := func(a, b orrery.Job) bool { return !reflect.DeepEqual(a, jobs.WithNewerKeys(a, b)) }
+	for _, record := range versions[1:] {
+		former := wire.ToJob(record.GetJob())
+		hasOtherRules := schedule.OrCurrent(former.Rules) != schedule.OrCurrent(current.Rules)
+		if hasOtherRules || former.Approval != current.Approval || lacks(former, current) || lacks(current, former) {
+			return []string{"its versions differ in keys that this client does not know, such as approval or rules: " +
+				"only a current one shows and restores those"}
+		}
+	}
+	return nil
 }
 
 // movedDates describes the first due time that moves because a job gets other rules, if there is one.

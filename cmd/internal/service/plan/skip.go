@@ -2,9 +2,11 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
@@ -46,4 +48,38 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 		return []string{fmt.Sprintf("%s moves to %s, and stays skipped; orrery resume %s undoes that",
 			subject, last.In(after.Zone()).Format(layout), skip.Name)}
 	}
+}
+
+// keepMovedSkip gives a skip the window of the stored one, if only that still covers a due time of its job. An export
+// has the skips as they were then, and applying it again must not take one off the due time that it has followed.
+func keepMovedSkip(c *gateway.Client, k gateway.Catalog, n *api.Named) {
+	stored := k.Pause(n.Pause)
+	sent, _ := n.ToPause(k.Config) // the caller reports its mistakes
+	if stored == nil || !pause.IsSkip(&stored.Pause) || !pause.IsSkip(&sent) {
+		return
+	}
+	view, err := c.PeekJob(sent.Jobs[0])
+	if err != nil {
+		return
+	}
+	_, times, err := k.Schedule(view)
+	if err != nil {
+		return
+	}
+	endsAtDueTime := func(p *orrery.Pause) bool { return times.Prev(pause.LastSkipped(p)).Equal(pause.LastSkipped(p)) }
+	if endsAtDueTime(&stored.Pause) && !endsAtDueTime(&sent) && hadWindow(c, sent) {
+		current := api.FromNamed(k.Record(api.KindPause, n.Pause).GetNamed())
+		n.From = current.From
+		n.Until = current.Until
+		n.Timezone = current.Timezone
+	}
+}
+
+// hadWindow reports whether a version of a stored pause has the window of p. If none has, a person has edited it.
+func hadWindow(c *gateway.Client, p orrery.Pause) bool {
+	versions, _ := c.Named(api.KindPause, p.Name, true) // if the pause is gone, it has none
+	return slices.ContainsFunc(versions, func(v api.NamedView) bool {
+		former, _ := v.Definition.ToPause(orrery.ClusterConfig{})
+		return former.From.Equal(p.From) && former.Until.Equal(p.Until)
+	})
 }

@@ -99,7 +99,7 @@ const reasons = /** @type {Record<string, string>} */ ({
   silent: "its member stopped responding",
   restarted: "its member restarted, or its pod was lost",
   refused: "its member refused it",
-  shutdown: "its member was stopped",
+  shutdown: "its member was stopped or deleted",
   start_failed: "it could not be started",
   unplaced: "no matching member",
   early: "before its starts_at",
