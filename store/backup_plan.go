@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -103,15 +104,20 @@ type subject struct{ kind, name string }
 // inventory has a hash of the content of each subject of a state, which is not 0.
 type inventory map[subject]uint64
 
-func inventoryOf(t *tx) inventory {
+func (s *State) inventoryOf(t *tx) inventory {
 	all := inventory{}
 	for _, space := range records.All() {
 		if space.Restore.Subject == nil {
 			continue
 		}
 		t.Scan(space.Prefix, "", func(key, value string) bool {
-			if s := space.Restore.Subject(t, key, value); s.Kind != "" {
-				all[subject{s.Kind, s.Name}] = snapshotfile.RecordHash("", s.Content) | 1
+			found := space.Restore.Subject(t, key, value)
+			if found.Kind == restore.KindJob { // the same text can have other rules, which only the state can infer
+				j := loadJob(t, records.LastNumber(key))
+				found.Content += fmt.Sprint(s.shown(t, loadDefinition(t, j.Uid, j.Version)).GetJob().GetRules())
+			}
+			if found.Kind != "" {
+				all[subject{found.Kind, found.Name}] = snapshotfile.RecordHash("", found.Content) | 1
 			}
 			return true
 		})
@@ -133,7 +139,7 @@ func (c backupTransaction) nameEnabled() {
 // compare names each subject in which the restored state differs from the replaced one, or from the backup.
 func (r *restorer) compare(backup inventory) {
 	var restored inventory
-	r.state.kv.View(func(t *tx) { restored = inventoryOf(t) })
+	r.state.kv.View(func(t *tx) { restored = r.state.inventoryOf(t) })
 	replaced, changes := r.as.Work.subjects, map[subject]restore.Change{}
 	for _, subjects := range []inventory{backup, replaced, restored} {
 		for s := range subjects {

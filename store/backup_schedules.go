@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -116,6 +117,7 @@ func (c backupTransaction) followSkips() {
 		if moved != nil {
 			moved.Version = c.s.catalog.current(refOf(wire.KindPause, moved.Pause)).GetVersion()
 			c.moveSkip(moved)
+			c.name(restore.Keep, subject{wire.KindPause, moved.Pause}, "")
 		}
 	}
 }

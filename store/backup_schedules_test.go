@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,7 +20,6 @@ var payday = map[orrery.Rules]time.Time{6: januaryAt2(30), 8: januaryAt2(31)}
 // withPayrollMoved returns a cluster whose payroll has got other rules, and its backup from before.
 func withPayrollMoved(t *testing.T, from, to orrery.Rules) (*script, *restoring) {
 	s := scripted(t)
-	s.run(fmt.Sprint("raise-version ", Version))
 	put := func(rules orrery.Rules, base *orrerypb.JobBase) {
 		days := orrery.Days{Except: []string{"SAT,SUN"}}
 		job := orrery.Job{Name: "pay", Schedule: "0 2 LW * *", ForDate: orrery.ForPrevious, Days: days, Rules: rules}
@@ -74,9 +74,24 @@ func TestASkipFollowsARestoredSchedule(t *testing.T) {
 	}
 	s.send(nil, writeNamed(options{}, wire.FromPause(skip), &orrerypb.WriteNamed{}))
 	backup.at = 72 * time.Hour
-	restored, _ := backup.into("OLD", s)
+	restored, plan := backup.into("OLD", s)
+	if !slices.Contains(plan, "keep pause skip-pay") {
+		t.Errorf("the plan is %q", plan)
+	}
 	got := wire.ToPause(restored.state.catalog.current(refOf(wire.KindPause, skip.Name)).Named)
 	if !got.From.Equal(payday[6]) {
 		t.Errorf("it skips %v, want %v", got.From, payday[6])
 	}
+}
+
+func TestThePlanNamesAJobThatDiffersOnlyInItsRules(t *testing.T) {
+	storedAt := func(version int) *script {
+		s := newScript()
+		t.Cleanup(func() { _ = s.state.Close() })
+		s.do(t, fmt.Sprint("raise-version ", version), "put limited max_parallel=2", "put plain")
+		s.run(fmt.Sprint("raise-version ", Version))
+		return s
+	}
+	_, plan := backUp(t, storedAt(8)).into("NEW", storedAt(7))
+	wantLines(t, plan, "revert job limited")
 }

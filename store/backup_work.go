@@ -105,7 +105,7 @@ func (s *State) work() Work {
 		w.callKeys = s.callKeys(t)
 		w.archive = archive.Keep(t, s.meta.Archive)
 		w.formerScopes = loadFormerScopes(t)
-		w.subjects = inventoryOf(t)
+		w.subjects = s.inventoryOf(t)
 		w.lastVersion = lastVersion(t)
 	})
 	return w

@@ -25,10 +25,12 @@ func InheritedRules(j Job, versions iter.Seq[Job], fresh schedule.Rules) schedul
 	isShared := func(c RuleChange) bool {
 		return slices.ContainsFunc(own, func(o RuleChange) bool { return o.subject == c.subject })
 	}
+	isLatest := true
 	for v := range versions {
-		if !KeepsRules(v) && len(RuleChanges(v, fresh)) > 0 {
-			fresh = 0 // the job has relied on the current rules, so an old client does not take them away
+		if isLatest && !KeepsRules(v) && len(RuleChanges(v, fresh)) > 0 {
+			fresh = 0 // the job relies on the current rules, so an old client does not take them away
 		}
+		isLatest = false
 		switch {
 		case slices.ContainsFunc(RuleChanges(v, v.Rules), isShared):
 			return v.Rules

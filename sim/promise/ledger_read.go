@@ -520,7 +520,9 @@ func (r *reader) written(e *orrerypb.Event) {
 	if e.GetKind() == store.EventJobPut {
 		v.def = withCompat(wire.ToJob(r.puts[jobVersion{j.uid, v.number}]), r.config)
 		v.namesRules = v.def.Rules != 0
-		v.def.Rules = cmp.Or(v.def.Rules, min(orrery.Rules(r.raised), latestRules))
+		if !v.namesRules && r.raised != 0 {
+			v.def.Rules = min(max(orrery.Rules(r.raised), firstRules), latestRules)
+		}
 	} else if former := j.current(); former != nil {
 		v.def = former.def
 		v.namesRules = former.namesRules

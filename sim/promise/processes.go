@@ -227,9 +227,9 @@ func limitOf(v *version) int {
 	return v.def.MaxParallel
 }
 
-// latestRules are those of a job that names none. Under earlier ones, max_parallel and parallel do not count a lost
-// attempt, which runs on.
-const latestRules = 8
+// A job that names no rules has those of the state that stored it, within this range. Before the latest, max_parallel
+// and parallel do not count a lost attempt, which runs on.
+const firstRules, latestRules = 6, 8
 
 // hasEarlierRules reports whether a version was stored before the latest rules, or names earlier ones.
 func (v *version) hasEarlierRules() bool { return v.def.Rules != 0 && v.def.Rules < latestRules }

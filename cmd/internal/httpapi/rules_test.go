@@ -161,6 +161,9 @@ func TestRevertingAFileBringsItsRulesBack(t *testing.T) {
 		if got := w.rulesOf("payroll"); got != step.rules {
 			t.Errorf("step %d: rules %d, want %d", i, got, step.rules)
 		}
+		if got := w.planOf(moved, oldClient); slices.Contains(got.Fields, "rules") {
+			t.Errorf("step %d: an old client would change the rules", i)
+		}
 	}
 }
 

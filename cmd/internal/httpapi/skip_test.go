@@ -25,7 +25,7 @@ func TestASkipFollowsItsDueTime(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs/a/skip", "").want(200, "2100-01-03")
 	exported, _ := json.Marshal(as[api.NamedView](w.a.ask("GET", "/v1/pauses/skip-a", "")).Definition)
 
-	if got := fmt.Sprint(w.planOf(monthly(4)).Warnings); !strings.Contains(got, "moves to 2100-01-04 07:00 UTC") {
+	if got := fmt.Sprint(w.planOf(monthly(4)).Warnings); !strings.Contains(got, "moves to 2100-01-04 07:00:00 UTC") {
 		t.Errorf("the plan warns %s", got)
 	}
 	for range 2 { // the second time, the file has an outdated skip
@@ -44,4 +44,8 @@ func TestASkipFollowsItsDueTime(t *testing.T) {
 
 	w.a.ask("PUT", "/v1/cluster/config", `{"zone":"Europe/Berlin"}`).want(200, "")
 	await("2100-01-04 07:00 CET")
+
+	w.a.ask("POST", "/v1/jobs", scheduled("a", "0 0 7 1 6 * 2100")).want(201, "")
+	w.a.ask("POST", "/v1/jobs/a/skip", "").want(200, "")
+	await("2100-06-01 07:00 CEST") // the due time in January is gone
 }

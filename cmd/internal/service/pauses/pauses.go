@@ -173,6 +173,9 @@ func skipDueTimes(
 		if w, ok := stored.Window(time.Now()); ok {
 			earlier = w
 		}
+		if verb == "skip" && schedule.Prev(earlier.Until.Add(-1)).Before(earlier.From) {
+			earlier = orrery.PauseWindow{} // an edit has removed the due times that it skipped
+		}
 		p.Name = stored.Name
 	} else {
 		p.Name, err = freeName(c, k, pauseName(verb, job.Name), job.Scope())

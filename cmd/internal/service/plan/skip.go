@@ -35,20 +35,27 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 	if err != nil {
 		return nil
 	}
-	const layout = "2006-01-02 15:04 MST"
-	skipped := pause.LastSkipped(skip)
-	subject := "schedule: the skipped due time " + skipped.In(before.Zone()).Format(layout)
-	switch _, last, _ := pause.MoveSkip(skip, before, after, now); {
-	case !before.Prev(skipped).Equal(skipped), after.Prev(skipped).Equal(skipped):
-		return nil
-	case last.Equal(skipped), !k.Has(feature.MovedSkips):
-		return []string{fmt.Sprintf("%s is gone, and no other is skipped in its place; check orrery job next %s",
-			subject, job.Name)}
-	default:
-		return []string{fmt.Sprintf("%s moves to %s, and stays skipped; orrery resume %s undoes that",
-			subject, last.In(after.Zone()).Format(layout), skip.Name)}
+	first, last, _ := pause.MoveSkip(skip, before, after, now)
+	var warnings []string
+	for _, end := range slices.Compact([]movedEnd{{skip.From, first}, {pause.LastSkipped(skip), last}}) {
+		if !end.from.After(now) || !isDueTime(before, end.from) || isDueTime(after, end.from) {
+			continue
+		}
+		const layout = "2006-01-02 15:04:05 MST"
+		fate := "is gone, and no other is skipped in its place; check orrery job next " + job.Name
+		if !end.to.Equal(end.from) && k.Has(feature.MovedSkips) {
+			fate = fmt.Sprintf("moves to %s, and stays skipped; orrery resume %s undoes that",
+				end.to.In(after.Zone()).Format(layout), skip.Name)
+		}
+		warnings = append(warnings, "schedule: the skipped due time "+end.from.In(before.Zone()).Format(layout)+" "+fate)
 	}
+	return warnings
 }
+
+// movedEnd is the first or the last due time of a skip, before and after an edit.
+type movedEnd struct{ from, to time.Time }
+
+func isDueTime(s *orrery.Schedule, t time.Time) bool { return s.Prev(t).Equal(t) }
 
 // keepMovedSkip gives a skip the window of the stored one, if only that still covers a due time of its job. An export
 // has the skips as they were then, and applying it again must not take one off the due time that it has followed.
@@ -66,7 +73,7 @@ func keepMovedSkip(c *gateway.Client, k gateway.Catalog, n *api.Named) {
 	if err != nil {
 		return
 	}
-	endsAtDueTime := func(p *orrery.Pause) bool { return times.Prev(pause.LastSkipped(p)).Equal(pause.LastSkipped(p)) }
+	endsAtDueTime := func(p *orrery.Pause) bool { return isDueTime(times, pause.LastSkipped(p)) }
 	if endsAtDueTime(&stored.Pause) && !endsAtDueTime(&sent) && hadWindow(c, sent) {
 		current := api.FromNamed(k.Record(api.KindPause, n.Pause).GetNamed())
 		n.From = current.From

@@ -33,7 +33,7 @@ func TestAnOlderWorkerGetsOnlyWhatItCanRun_upgrade(t *testing.T) {
 	var members []api.Member
 	c.eventually("the worker's report", func() error {
 		c.call("GET", "/v1/members", nil, &members)
-		if len(members) < 3 || members[1].Missing == nil {
+		if len(members) < 3 || (members[1].Missing == nil && members[1].Resources == nil) {
 			return fmt.Errorf("the members are %+v", members)
 		}
 		return nil
