@@ -91,8 +91,8 @@ export function versions(page, job) {
           "Restore"))) {
       return;
     }
-    await request("PUT", jobPath(job),
-      { query: { strict: true }, body: old.job, headers: { "If-Match": `"${now.version}"` } });
+    await request(
+      "PUT", jobPath(job), { query: { strict: true }, body: old.job, headers: { "If-Match": `"${now.version}"` } });
     toast(`${job} restored to version ${old.version}.`);
     await list.refresh();
   }
