@@ -116,5 +116,5 @@ func TestNoPlainRetryIsAdvisedForTheJobOfADeletedWorker_long(t *testing.T) {
 	s.must("DELETE", "/v1/members/w1", nil)
 	w.exitsWith("was removed")
 	succeed(s.publicClient().Wait(t.Context(), run))
-	s.gets("/v1/status", "its worker was deleted, and may have done the work")
+	s.gets("/v1/status", "its member was deleted, and may have done the work")
 }
