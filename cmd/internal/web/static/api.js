@@ -97,8 +97,11 @@ async function send(method, path, o = {}) {
       headers.set("Content-Type", typeof o.body === "string" ? "text/plain" : "application/json");
     }
   }
+  const url = new URL(address(path, o.query));
+  // A person has typed such a definition, so none of its keys may be ignored.
+  if (headers.get("Content-Type") === "text/yaml") url.searchParams.set("strict", "true");
   try {
-    return await fetch(address(path, o.query), { method, headers, body, signal: o.signal, credentials: "same-origin" });
+    return await fetch(url.href, { method, headers, body, signal: o.signal, credentials: "same-origin" });
   } catch (error) {
     if (o.signal?.aborted) throw error;
     throw unreachable();

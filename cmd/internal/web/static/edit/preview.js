@@ -46,9 +46,8 @@ export function preview(o) {
     asked = mine;
     const slow = setTimeout(() => node.setAttribute("aria-busy", "true"), 300);
     try {
-      const query = { next: 5, strict: true };
-      const { data } = await request(
-        "POST", "v1/jobs:plan", { query, body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal });
+      const { data } = await request("POST", "v1/jobs:plan",
+        { query: { next: 5 }, body: text, headers: { "Content-Type": "text/yaml" }, signal: mine.signal });
       if (mine === asked) draw(data.changes, text);
     } catch (error) {
       if (mine === asked && !o.signal.aborted) refuse(/** @type {Error} */ (error), text);

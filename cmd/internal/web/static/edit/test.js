@@ -54,7 +54,6 @@ export function testRun(o) {
     if (!values || o.signal.aborted) return;
     agreed = true;
     const query = new URLSearchParams(Object.entries(values).map(([name, value]) => [`params[${name}]`, value]));
-    query.set("strict", "true");
     running?.abort();
     const mine = new AbortController();
     running = mine;

@@ -164,16 +164,15 @@ function form(page, subject, began) {
     const text = field.text();
     const { kind, name } = subjectOf(text);
     const replaces = kind === subject.kind && name === subject.name && began.version;
-    const query = { strict: true };
     try {
       if (isList(text)) {
-        await request("POST", "v1/jobs:apply", { query, body: text, headers: { "Content-Type": "text/yaml" } });
+        await request("POST", "v1/jobs:apply", { body: text, headers: { "Content-Type": "text/yaml" } });
       } else if (replaces) {
         await request("PUT", pathOf(kind, name),
-          { query, body: text, headers: { "Content-Type": "text/yaml", "If-Match": began.version } });
+          { body: text, headers: { "Content-Type": "text/yaml", "If-Match": began.version } });
       } else {
         await request(name ? "PUT" : "POST", name ? pathOf(kind, name) : "v1/jobs",
-          { query, body: text, headers: { "Content-Type": "text/yaml", "If-None-Match": "*" } });
+          { body: text, headers: { "Content-Type": "text/yaml", "If-None-Match": "*" } });
       }
     } catch (error) {
       if (!(error instanceof Problem)) throw error;

@@ -56,7 +56,7 @@ export async function open(page) {
     try {
       const answers = /** @type {Rehearsal[]} */ ([]);
       await events("v1/rehearsal", {
-        query: { progress: true, strict: true, ...order.query, suggest: Boolean(move), move },
+        query: { progress: true, ...order.query, suggest: Boolean(move), move },
         body: order.text || undefined,
         headers: order.text ? { "Content-Type": "text/yaml" } : {},
         signal: mine.signal
