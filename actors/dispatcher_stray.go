@@ -90,7 +90,12 @@ func (d *Dispatcher) addStray(m *member, ref *orrerypb.AttemptRef, ended bool) {
 
 // keepAsStray follows an attempt whose member came back while its loss was being committed. a may be nil.
 func (d *Dispatcher) keepAsStray(a *attempt, lost *orrerypb.Event) {
-	if a == nil || !a.held || !d.resumes() || lost.GetReason() != string(orrery.ReasonSilent) {
+	if a == nil || !a.held || !d.resumes() {
+		return
+	}
+	reason := orrery.Reason(lost.GetReason())
+	isAbandoned := reason == orrery.ReasonShutdown && feature.Has(d.version, feature.Abandoned)
+	if reason != orrery.ReasonSilent && !isAbandoned {
 		return
 	}
 	if m := d.member(a.member); m.session != 0 && !m.unreconciled {

@@ -70,6 +70,35 @@ func TestAReturningMembersAttemptHoldsItsLockAgain(t *testing.T) {
 }
 
 func TestAMemberThatReturnsDuringItsLossIsHeard(t *testing.T) {
+	for name, isDeleted := range map[string]bool{"silent": false, "deleted": true} {
+		t.Run(name, func(t *testing.T) {
+			k := remoteHarness(t, orrery.Job{})
+			id := k.trigger()
+			run := k.theRun("m1")
+			k.starts("m1", run)
+			k.held = true
+			if isDeleted {
+				k.listed("m1").Status = MemberLeft
+				k.give(MemberChanged{Member{Name: "m1", Status: MemberLeft}})
+			}
+			k.passing(40 * time.Second)
+			k.listed("m1").Status = MemberAlive
+			k.give(MemberChanged{*k.listed("m1")})
+			k.open("m1", &orrerypb.HeldAttempt{Attempt: run.Attempt})
+			k.held = false
+			for _, p := range k.waiting {
+				k.commit(p, FateApplied)
+			}
+			k.settle()
+			k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
+			if a := k.execution(id).GetSlots()[0].GetAttempts()[0]; !a.GetResumed() {
+				t.Errorf("it was never lost: %v", a)
+			}
+		})
+	}
+}
+
+func TestARemoteWorkerThatReturnsDuringItsLossIsHeard(t *testing.T) {
 	k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1")
 	id := k.trigger()
 	run := k.theRun("w1")
