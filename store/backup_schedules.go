@@ -98,7 +98,7 @@ func (c backupTransaction) jobSinceBackup(j *job) (since orrery.Job, known bool)
 
 func (c backupTransaction) isDueTime(job orrery.Job, record *orrerypb.JobRecord, at time.Time) bool {
 	times, err := orrery.ParseSchedule(job.ScheduleSpec(c.s.Config(), wire.Time(record.CreatedNs)))
-	return err == nil && times.Prev(at).Equal(at)
+	return err == nil && schedule.IsDueTime(times, at)
 }
 
 // followSkips moves the skips that were kept of the replaced state to the due times of the restored jobs.

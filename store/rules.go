@@ -141,7 +141,7 @@ func (c *Catalog) finishingMonth(def *Definition, j *orrerypb.JobState) *Definit
 	config.Zone = def.Zone
 	config.Compat = def.Compat
 	for _, due := range []time.Time{wire.Time(dueOf(j)), wire.Time(j.LastDecidedNs)} {
-		if due.IsZero() || def.Schedule.Prev(due).Equal(due) {
+		if due.IsZero() || schedule.IsDueTime(def.Schedule, due) {
 			continue
 		}
 		until := schedule.MonthAfter(orrery.DateOf(due, def.Schedule.Zone()), 1)
@@ -149,7 +149,7 @@ func (c *Catalog) finishingMonth(def *Definition, j *orrerypb.JobState) *Definit
 		record.Job.FormerRules = uint32(schedule.Rules6)
 		record.Job.FormerUntil = int32(until)
 		finishing := Define(record, config)
-		if finishing.Schedule != nil && finishing.Schedule.Prev(due).Equal(due) {
+		if schedule.IsDueTime(finishing.Schedule, due) {
 			return finishing
 		}
 	}

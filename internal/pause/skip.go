@@ -37,7 +37,7 @@ func LastSkipped(p *Pause) time.Time { return p.Until.Add(-SkipLength) }
 func PendingSkip(ps Pauses, job, scope string, now time.Time) *Pause {
 	for _, plan := range ps {
 		p := &plan.Pause
-		isOfJob := len(p.Jobs) == 1 && p.Jobs[0] == job && p.Scope == scope
+		isOfJob := len(p.Jobs) == 1 && p.Jobs[0] == job && p.CoversJob(job, scope)
 		if isOfJob && IsSkip(p) && p.Resumed.IsZero() && LastSkipped(p).After(now) {
 			return p
 		}
@@ -62,7 +62,7 @@ func MoveSkip(p *Pause, before, after *schedule.Schedule, now time.Time) (first,
 //
 // The result is due itself if it has passed, or its counterpart has, or there is none.
 func counterpart(due time.Time, before, after *schedule.Schedule, now time.Time) time.Time {
-	if !due.After(now) || !before.Prev(due).Equal(due) {
+	if !due.After(now) || !schedule.IsDueTime(before, due) {
 		return due
 	}
 	day := schedule.DateOf(due, before.Zone())

@@ -44,3 +44,17 @@ func TestWhichDueTimesASkipMovesTo(t *testing.T) {
 		}
 	}
 }
+
+func TestASkipIsPendingForEveryJobThatItCovers(t *testing.T) {
+	due := time.Date(2027, time.March, 2, 7, 0, 0, 0, time.UTC)
+	for scopeOfSkip, want := range map[string]bool{"": true, "billing": true, "ops": false} {
+		skip := Pause{
+			Name: "skip-bill", Jobs: []string{"bill"}, Scope: scopeOfSkip,
+			From: due, Until: due.Add(SkipLength), Missed: MissedSkip,
+		}
+		found := PendingSkip(Pauses{{Pause: skip}}, "bill", "billing", due.Add(-time.Hour))
+		if (found != nil) != want {
+			t.Errorf("a skip of scope %q: found %v", scopeOfSkip, found)
+		}
+	}
+}

@@ -221,6 +221,9 @@ func (s *Schedule) Next(after time.Time) time.Time {
 	return due.time()
 }
 
+// IsDueTime reports whether a time is one of the due times of s. A nil schedule has none.
+func IsDueTime(s *Schedule, at time.Time) bool { return s != nil && s.Prev(at).Equal(at) }
+
 // Prev returns the last due time not after a time, in UTC, or the zero time if there is none.
 func (s *Schedule) Prev(at time.Time) time.Time {
 	if s.times == nil || at.Unix() < horizonFrom {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	schedules "github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -48,8 +49,6 @@ func (h history) versionAt(due time.Time) int {
 	return -1
 }
 
-func isDue(s *orrery.Schedule, at time.Time) bool { return s != nil && s.Prev(at).Equal(at) }
-
 // latest returns the latest past due time, even if the job was disabled, or zero if none is known.
 func (h history) latest() time.Time {
 	upTo := h.Now
@@ -67,7 +66,7 @@ func (h history) latest() time.Time {
 
 // find returns the execution that covers a due time, or nil.
 func (h history) find(due time.Time, all []*orrerypb.ExecutionRecord) (found *orrerypb.ExecutionRecord) {
-	at, is := due.UnixNano(), isDue(h.schedule(h.versionAt(due)), due)
+	at, is := due.UnixNano(), schedules.IsDueTime(h.schedule(h.versionAt(due)), due)
 	for _, x := range all {
 		within := is && x.GetDueNs() < at && at <= x.GetSkippedToNs()
 		if x.GetUid() != h.State.GetUid() || (x.GetDueNs() != at && !within) {
@@ -132,7 +131,7 @@ func (h history) whyNoExecution(due time.Time) (text string, decided rule) {
 	}
 	job, s := h.job(i), h.schedule(i)
 	switch {
-	case !isDue(s, due):
+	case !schedules.IsDueTime(s, due):
 		return h.whyNotDue(due, i)
 	case job.Disabled:
 		return h.whyDisabled(due, i), ruleOf("disabled", true, false)
@@ -206,7 +205,7 @@ func (h history) whyNotDue(at time.Time, i int) (text string, decided rule) {
 	}
 	schedule := ruleOf("schedule", job.Schedule, false)
 	for other := range h.Versions {
-		if other != i && h.job(other).Schedule != job.Schedule && isDue(h.schedule(other), at) {
+		if other != i && h.job(other).Schedule != job.Schedule && schedules.IsDueTime(h.schedule(other), at) {
 			return fmt.Sprintf("It %s not due at %s because the job had a different schedule then. The schedule that includes this time, %s, was written at %s.",
 				was, h.formatDue(at), h.job(other).Schedule, formatNanos(h.Versions[other].GetUpdatedNs())), schedule
 		}
@@ -367,7 +366,7 @@ func (h history) resolveLocal(wall time.Time, zone *time.Location) dueTime {
 		return h.inDSTGap(wall, zone)
 	}
 	for _, at := range candidates {
-		if isDue(h.schedule(h.versionAt(at)), at) {
+		if schedules.IsDueTime(h.schedule(h.versionAt(at)), at) {
 			return dueTime{at: at}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -38,7 +39,7 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 	first, last, _ := pause.MoveSkip(skip, before, after, now)
 	var warnings []string
 	for _, end := range slices.Compact([]movedEnd{{skip.From, first}, {pause.LastSkipped(skip), last}}) {
-		if !end.from.After(now) || !isDueTime(before, end.from) || isDueTime(after, end.from) {
+		if !end.from.After(now) || !schedule.IsDueTime(before, end.from) || schedule.IsDueTime(after, end.from) {
 			continue
 		}
 		const layout = "2006-01-02 15:04:05 MST"
@@ -54,8 +55,6 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 
 // movedEnd is the first or the last due time of a skip, before and after an edit.
 type movedEnd struct{ from, to time.Time }
-
-func isDueTime(s *orrery.Schedule, t time.Time) bool { return s.Prev(t).Equal(t) }
 
 // keepMovedSkip gives a skip the window of the stored one, if only that still covers a due time of its job. An export
 // has the skips as they were then, and applying it again must not take one off the due time that it has followed.
@@ -73,7 +72,7 @@ func keepMovedSkip(c *gateway.Client, k gateway.Catalog, n *api.Named) {
 	if err != nil {
 		return
 	}
-	endsAtDueTime := func(p *orrery.Pause) bool { return isDueTime(times, pause.LastSkipped(p)) }
+	endsAtDueTime := func(p *orrery.Pause) bool { return schedule.IsDueTime(times, pause.LastSkipped(p)) }
 	if endsAtDueTime(&stored.Pause) && !endsAtDueTime(&sent) && hadWindow(c, sent) {
 		current := api.FromNamed(k.Record(api.KindPause, n.Pause).GetNamed())
 		n.From = current.From
