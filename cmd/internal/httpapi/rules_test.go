@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http/httptest"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -335,4 +337,51 @@ func TestAnUnchangedCalendarStaysValid(t *testing.T) {
 	}
 	w.a.ask("PUT", "/v1/calendars/closed", file).want(200, `"action":"none"`)
 	w.a.ask("PUT", "/v1/calendars/closed", edited(file)).want(400, "would be a label")
+}
+
+// unreadableJobs is a member that can write jobs, but fails some reads, as happens around an election.
+type unreadableJobs struct {
+	*member
+	fails func(*orrerypb.Request) bool
+}
+
+func (m unreadableJobs) Ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+	if m.fails(r) {
+		return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "cut off"}}, nil
+	}
+	return m.member.Ask(ctx, r)
+}
+
+func TestAJobThatCannotBeReadIsNotWrittenUnderOtherRules(t *testing.T) {
+	oneJob := func(r *orrerypb.Request) bool { return r.GetGetJob() != nil }
+	allJobs := func(r *orrerypb.Request) bool { return r.GetListJobs() != nil || r.GetFindJobs() != nil }
+	const list = "[" + payroll + "]"
+	const form = "--b\r\nContent-Disposition: form-data; name=file; filename=jobs\r\n\r\n" + list + "\r\n--b--\r\n"
+	for name, c := range map[string]struct {
+		path, body string
+		fails      func(*orrerypb.Request) bool
+	}{
+		"one job":                  {"/v1/jobs", payroll, oneJob},
+		"a list":                   {"/v1/jobs:apply", list, oneJob},
+		"a restore":                {"/v1/restore", form, oneJob},
+		"a restore without a list": {"/v1/restore", form, allJobs},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := upgradedThrough(t, 7, store.Version)
+			w.a.ask("POST", "/v1/jobs", job("payroll", "true")).want(201, "") // only a former version has the rules
+			response := httptest.NewRecorder()
+			request := httptest.NewRequest("POST", "http://127.0.0.1"+c.path, strings.NewReader(c.body))
+			if c.body == form {
+				request.Header.Set("Content-Type", "multipart/form-data; boundary=b")
+			}
+			httpapi.New(unreadableJobs{w.a, c.fails}, httpapi.Options{}).ServeHTTP(response, request)
+			if body := response.Body.String(); !strings.Contains(body, "cut off") || response.Code == 400 {
+				t.Errorf("the answer is %d %s", response.Code, body)
+			}
+			w.a.ask("POST", "/v1/jobs", payroll).want(201, "")
+			if got := w.rulesOf("payroll"); got != 7 {
+				t.Errorf("the job has the rules %d, want 7", got)
+			}
+		})
+	}
 }

@@ -47,13 +47,13 @@ func (l *List) decode(j *listedJob) change {
 // read returns the definition of a job, with what it inherits from the existing one.
 func (l *List) read(j *listedJob) *definition.Definition {
 	read := j.source.Read()
-	l.complete(&read.Job)
+	_ = l.complete(&read.Job) // addJob has read all that it needs
 	return read
 }
 
-func (l *List) complete(j *api.Job) {
-	w := writer{client: l.client, catalog: l.catalog, members: l.members, ofFile: true}
-	w.complete(j, l.existing[j.Name].view)
+func (l *List) complete(j *api.Job) error {
+	w := writer{client: l.client, catalog: l.catalog, members: l.members}
+	return w.complete(j, l.existing[j.Name].stored(l.client))
 }
 
 func (l *List) decodeAll(some []*listedJob) (all []change) {

@@ -121,7 +121,9 @@ type existingJob struct {
 	uid, version uint64
 	createdNs    int64
 	legacyKnown  bool // as in its record
+	legacy       bool // as in its definition
 	job          []byte
+	withFormer   *orrerypb.JobView // nil until its former versions are needed
 
 	open, bookings int32             // its executions that have not ended, and its bookings that wait
 	undone         int32             // its pieces of undone work
@@ -159,6 +161,7 @@ func newExistingJob(v *orrerypb.JobView) *existingJob {
 		e.formerNames = append(e.formerNames, former.GetName())
 	}
 	e.legacyKnown = v.GetRecord().GetLegacyKnown()
+	e.legacy = job.GetLegacy()
 	e.job, _ = proto.Marshal(job) // it was decoded from the same format
 	return e
 }

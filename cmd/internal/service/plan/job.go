@@ -38,8 +38,10 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	var warnings []string
 	members := rosterOf(c)
 	w := writer{client: c, catalog: k, members: members}
-	stored := w.peek(read.Job.Name)
-	w.complete(&read.Job, stored)
+	stored := peekJob(c, read.Job.Name)
+	if err := w.complete(&read.Job, stored); err != nil {
+		return j, err
+	}
 	j.Job, warnings, err = validateJob(c, members, &read.Job, k.Config)
 	if err != nil {
 		current := c.Catalog
@@ -66,8 +68,8 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	if err := assignOwnScope(c, &j.Job, k); err != nil {
 		return j, err
 	}
-	c.Warn(j.Name, read.RespellAll(cautions(c, &read.Job, j.Job, k.Config))...)
-	c.Warn(j.Name, skipWarnings(k, stored, j.Job, time.Now())...)
+	c.Warn(j.Name, read.RespellAll(cautions(stored, &read.Job, j.Job, k.Config))...)
+	c.Warn(j.Name, skipWarnings(k, stored.view, j.Job, time.Now())...)
 	c.Warn(j.Name, slices.Concat(scopeWarnings(members, k, j.Job), workerWarnings(members, k, j.Job))...)
 	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, members.alive).Warnings(c, j.Job)...)
 	return j, nil
@@ -135,12 +137,12 @@ func (j Job) RunUpdated(c *gateway.Client, put gateway.Written) (gateway.Written
 }
 
 // cautions returns the cautions about replacing the stored job, if there is one, with j.
-func cautions(c *gateway.Client, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig) []string {
+func cautions(replaced *storedJob, j *api.Job, job orrery.Job, cfg orrery.ClusterConfig) []string {
 	if !j.MayNeedCaution() && job.Triggers == nil {
 		return nil
 	}
-	view, err := c.PeekJob(job.Name)
-	if err != nil {
+	view := replaced.view()
+	if view == nil {
 		return nil
 	}
 	stored := gateway.DefinitionOf(view)

@@ -58,6 +58,7 @@ type List struct {
 	invalid     []api.Mistake
 	dkron       string // the phrase for the last of those
 	decodeErr   error  // the first decoding error
+	readErr     error  // why a stored job could not be read, which is no mistake of the list
 }
 
 // ReadList reads a list, checks it against the existing jobs and orders its changes. It validates each job as it is
@@ -179,7 +180,10 @@ func (l *List) add(read *definition.Definition) error {
 }
 
 func (l *List) addJob(read *definition.Definition, position int) error {
-	l.complete(&read.Job)
+	l.readErr = l.complete(&read.Job)
+	if l.readErr != nil {
+		return l.readErr
+	}
 	job, _, err := l.validate(&read.Job)
 	switch {
 	case err != nil && l.acceptsRedacted(&read.Job):
@@ -224,6 +228,8 @@ func (l *List) checkErrorLimit() error {
 // listError returns the error response for the list, or nil. err is the error of the decoder.
 func (l *List) listError(err error) error {
 	switch {
+	case l.readErr != nil:
+		return l.readErr
 	case errors.Is(err, gateway.ErrClientGone):
 		return err
 	case err != nil && !errors.Is(err, errTooManyErrors):

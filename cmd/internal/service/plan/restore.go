@@ -29,10 +29,11 @@ type Report interface {
 // version if nothing changes. One job's failure does not affect the others. The error is that of the file, unless the
 // request has ended; then no job was written, although some may have been reported.
 func Restore(c *gateway.Client, k gateway.Catalog, file Text, report Report) error {
-	w := writer{client: c, members: rosterOf(c), catalog: k, ofFile: true}
+	w := writer{client: c, members: rosterOf(c), catalog: k}
 	r := restorer{writer: w, report: report, strict: file.Strict}
-	if _, err := c.LatestSettings(); err == nil {
-		r.existing, _ = existingJobs(c)
+	_, r.readErr = c.LatestSettings()
+	if r.readErr == nil {
+		r.existing, r.readErr = existingJobs(c)
 	}
 	if err := definition.EachElement(file.Bytes, r.add); err != nil {
 		return err
@@ -47,7 +48,8 @@ type restorer struct {
 	report Report
 	strict bool // as in [Text]
 
-	existing map[string]*existingJob // none if they cannot be read: the writes report the error
+	existing map[string]*existingJob
+	readErr  error // why existing is incomplete; no job is written then, since it could not inherit its rules
 	wanted   jobSet[json.RawMessage]
 	tallies  bool // some job has counters
 }
@@ -94,7 +96,9 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 	if mayMeanPlugin(&j) && !suitsPods(&j) { // the plugin may be installed later, like any other
 		j.Rules = rulesOfPlugin(r.catalog)
 	}
-	r.complete(&j, r.existing[j.Name].view)
+	if err := r.complete(&j, r.existing[j.Name].stored(r.client)); err != nil {
+		return change{name: j.Name}, err
+	}
 	job, notes, err := validateImported(r.client, r.members, &j, r.catalog.Config)
 	if err != nil {
 		return change{name: j.Name}, err
@@ -133,7 +137,7 @@ func (r *restorer) write() {
 	dropTallies := r.tallies && !c.Await(features).Supports(features)
 	all := inOrder(r.wanted.byName)
 	r.wanted.byName = nil
-	var unavailable error
+	unavailable := r.readErr
 	decode := func(some []*compactJob[json.RawMessage]) (changes []change) {
 		for _, j := range some {
 			ch, err := r.compare(j, r.existing[j.name].view())

@@ -3,9 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"iter"
 	"reflect"
-	"sync"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -26,64 +24,38 @@ type writer struct {
 	client  *gateway.Client
 	catalog gateway.Catalog
 	members roster
-
-	ofFile bool // the definitions are a list, in which a job without the key legacy keeps that of the stored job
 }
 
-// complete adds to a definition what it inherits. stored returns the job that it replaces, or nil, and is called only
-// if that matters.
-func (w writer) complete(j *api.Job, stored func() *orrerypb.JobView) {
-	stored = sync.OnceValue(stored)
+// complete adds to a definition what it inherits from the job that it replaces. The error says that the stored job was
+// needed and could not be read. The definition must then not be written, because it would get another meaning.
+func (w writer) complete(j *api.Job, stored *storedJob) error {
 	if mayMeanPlugin(j) {
-		j.Rules = w.rulesOfKubernetes(j, stored())
+		j.Rules = w.rulesOfKubernetes(j, stored.view())
 	}
 	j.Amend(w.catalog.Config, func(sent orrery.Job) (orrery.Job, bool) {
 		job := sent
 		if w.client.IsOld() {
-			job = jobs.WithNewerKeys(job, gateway.DefinitionOf(stored()))
+			job = jobs.WithNewerKeys(job, gateway.DefinitionOf(stored.view()))
 		}
-		if w.ofFile && !job.Legacy && stored().GetRecord().GetJob().GetLegacy() {
-			job.Legacy = jobs.InheritsLegacy(job, gateway.DefinitionOf(stored()))
+		if stored.passesOnLegacy && !job.Legacy {
+			job.Legacy = jobs.InheritsLegacy(job, gateway.DefinitionOf(stored.view()))
 		}
 		job.Rules = w.rulesOf(job, stored)
 		return job, w.client.IsOld() || job.Legacy != sent.Legacy || job.Rules != sent.Rules
 	})
+	return stored.err
 }
 
 // rulesOf returns the rules that a job gets; 0: the current ones, or they make no difference.
-func (w writer) rulesOf(job orrery.Job, stored func() *orrerypb.JobView) orrery.Rules {
+func (w writer) rulesOf(job orrery.Job, stored *storedJob) orrery.Rules {
 	var fresh orrery.Rules
 	switch {
 	case !w.catalog.Has(feature.Rules): // the state has only the rules of its oldest server to give
-		return cmp.Or(job.Rules, gateway.DefinitionOf(stored()).Rules)
+		return cmp.Or(job.Rules, gateway.DefinitionOf(stored.view()).Rules)
 	case w.client.IsOld():
 		fresh = schedule.Rules7
 	}
-	return jobs.InheritedRules(job, w.versions(stored), fresh)
-}
-
-// versions yields the versions of a stored job, latest first. It reads the former ones only when they are asked for.
-func (w writer) versions(stored func() *orrerypb.JobView) iter.Seq[orrery.Job] {
-	return func(yield func(orrery.Job) bool) {
-		view := stored()
-		if view == nil || !yield(gateway.DefinitionOf(view)) || view.GetState().GetVersion() == 1 {
-			return
-		}
-		view, _ = w.client.JobWithFormer(view.GetState().GetName()) // if the job is gone, it has none
-		for _, record := range view.GetFormer() {
-			if !yield(wire.ToJob(record.GetJob())) {
-				return
-			}
-		}
-	}
-}
-
-// peek returns a function that reads a stored job, or nil for a new one.
-func (w writer) peek(name string) func() *orrerypb.JobView {
-	return func() *orrerypb.JobView {
-		view, _ := w.client.PeekJob(name)
-		return view
-	}
+	return jobs.InheritedRules(job, stored.versions, fresh)
 }
 
 // unrestorable warns an old client if some versions of a job, latest first, differ in keys that it does not know. Its

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
@@ -39,20 +38,11 @@ func (t Text) ignoreStrays(
 	return read.IgnoreStrays(func(j api.Job) error {
 		j.Name = cmp.Or(j.Name, name)
 		j.Days = nil // its calendars may follow in the list, or be newer than k
-		err := checkDefinition(c, &j, k.Config)
+		_, _, err := validateDefinition(c, &j, k.Config)
 		if err != nil && mayMeanPlugin(&j) {
 			j.Rules = rulesOfPlugin(k)
-			err = checkDefinition(c, &j, k.Config)
+			_, _, err = validateDefinition(c, &j, k.Config)
 		}
 		return err
 	})
-}
-
-// checkDefinition is validateJob without the checks against the members.
-func checkDefinition(c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig) error {
-	job, err := j.ToDomain(cfg)
-	if err != nil {
-		_, _, err = validateAsEdit(c, j, job, cfg, err)
-	}
-	return err
 }

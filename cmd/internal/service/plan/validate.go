@@ -35,12 +35,22 @@ func rosterOf(c *gateway.Client) roster {
 func validateJob(
 	c *gateway.Client, members roster, j *api.Job, cfg orrery.ClusterConfig,
 ) (job orrery.Job, warnings []string, err error) {
-	if job, err = j.ToDomain(cfg); err != nil {
-		if job, warnings, err = validateAsEdit(c, j, job, cfg, err); err != nil {
-			return job, nil, err
-		}
+	job, warnings, err = validateDefinition(c, j, cfg)
+	if err != nil {
+		return job, nil, err
 	}
 	return checkInCluster(c, members, j, job, cfg, warnings)
+}
+
+// validateDefinition is validateJob without the checks against the members.
+func validateDefinition(
+	c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig,
+) (job orrery.Job, warnings []string, err error) {
+	job, err = j.ToDomain(cfg)
+	if err != nil {
+		return validateAsEdit(c, j, job, cfg, err)
+	}
+	return job, nil, nil
 }
 
 // acceptsRedacted reports whether a job has redacted values, and may: the list is not applied, and the caller reads the

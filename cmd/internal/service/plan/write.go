@@ -65,7 +65,7 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 		Job:          wire.FromJob(ch.job),
 		CheckVersion: ch.version,
 		Tally:        ch.tally,
-		KnowsRules:   true,
+		KnowsRules:   ch.version != 0 || !c.IsOld(), // without a version, the job may have changed since it was read
 	})
 }
 
