@@ -49,7 +49,7 @@ func (c *transaction) assignItem(x *execution, item *orrerypb.AssignItem) bool {
 	if !hasSlots(x.ExecutionRecord) {
 		return c.assignFirst(x, item.Slots)
 	}
-	if c.tooLateForFirstSlot(x) {
+	if c.tooLate(x, whenAssigned) {
 		c.skipLate(x)
 		return true
 	}
@@ -77,7 +77,7 @@ func (c *transaction) assignFirst(x *execution, slots []*orrerypb.SlotAssignment
 	}
 	moved := c.findHomes(x)
 	switch {
-	case c.tooLate(x), c.tooLateToFanOut(x):
+	case c.tooLate(x, whenAssigned):
 		c.skipLate(x)
 	case c.endsUnstarted(x):
 		c.endUnstarted(x)

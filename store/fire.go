@@ -150,7 +150,7 @@ func (c *transaction) decide(j *job, d *orrerypb.Decision, members []*orrerypb.P
 		x := c.newExecution(j, cause)
 		x.DueNs, x.Date = fire.DueNs, c.dateToStore(fire.Date)
 		c.markOwed(j, x)
-		if c.tooLate(x) && !x.Elsewhere {
+		if c.tooLate(x, whenQueued) && !x.Elsewhere {
 			c.emitCreated(x)
 			c.skipLate(x)
 			continue

@@ -3,7 +3,6 @@ package store
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -40,7 +39,7 @@ func (c *transaction) update(j *job, x *execution) bool {
 	if c.Has(feature.KeptFits) && isUnfit(x, j.def) && !c.Knob("follow-unfit-edit") {
 		return false
 	}
-	if c.Has(feature.CurrentValues) && (c.changesSources(x, j.def) || c.dropsHandedValue(j, x)) {
+	if c.Has(feature.CurrentValues) && c.losesValues(j, x) {
 		return false
 	}
 	if losesChoice(x, j.def) {
@@ -83,31 +82,22 @@ func isUnfit(x *execution, next *Definition) bool {
 	return false
 }
 
-// changesSources reports whether an edit would make a chained execution look for values in other jobs than those that
-// it has followed.
-func (c *transaction) changesSources(x *execution, next *Definition) bool {
-	takesValues := len(next.Job.Params) > 0 || next.Job.Each.From != ""
-	return len(x.Parents) > 0 && takesValues && c.changesParents(x.def, next)
+// wasRenamed reports whether the job with the name to had the name from, which no other job has taken since.
+func (c *transaction) wasRenamed(from, to string) bool {
+	j := c.jobNamed(to)
+	return j != nil && HadName(j.JobState, from) && c.jobNamed(from) == nil
 }
 
-// changesParents reports whether a definition needs other jobs than the former one. A job that was renamed is the same.
-func (c *transaction) changesParents(former, next *Definition) bool {
-	isNew := func(need orrery.Need) bool {
-		parent := c.jobNamed(need.Job)
-		return !slices.ContainsFunc(former.Job.Needs, func(was orrery.Need) bool {
-			renamed := parent != nil && HadName(parent.JobState, was.Job) && c.jobNamed(was.Job) == nil
-			return was.Job == need.Job || renamed
-		})
-	}
-	return len(next.Job.Needs) != len(former.Job.Needs) || slices.ContainsFunc(next.Job.Needs, isNew)
+// losesValues reports whether the current version of a job would keep a chained execution from the values that its
+// parents have handed on.
+func (c *transaction) losesValues(j *job, x *execution) bool {
+	renamed := func(from, to string) bool { return c.wasRenamed(from, to) }
+	return len(x.Parents) > 0 && (jobs.ChangesSources(&x.def.Job, &j.def.Job, renamed) || c.dropsHandedValue(j, x))
 }
 
 // dropsHandedValue reports whether the current version of a job would not take a value that a chained execution has
 // from its root or from a result: the parameter is gone, or reads a result that no parent has.
 func (c *transaction) dropsHandedValue(j *job, x *execution) bool {
-	if len(x.Parents) == 0 {
-		return false
-	}
 	former, next := &x.def.Job, &j.def.Job
 	root, given := wire.ToGiven(x.Inherited), wire.ToGiven(x.Given)
 	formerParents := neededParents(former, x.ExecutionRecord)

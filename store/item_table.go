@@ -30,7 +30,7 @@ func (c *transaction) handOnItems(tree *orrerypb.TreeRecord, x *execution, end *
 	rows := items.Rows(x.ExecutionRecord)
 	end.Rows = uint32(len(rows))
 	end.RowsDone = items.Count(rows, items.State.GoesOn)
-	if table := newTable(x.ExecutionRecord); table != nil {
+	if table := newTable(x.ExecutionRecord, rows); table != nil {
 		tree.Tables = append(tree.Tables, table)
 	}
 }
@@ -43,10 +43,9 @@ func dropEnds(tree *orrerypb.TreeRecord, name string) {
 	})
 }
 
-// newTable returns the table of a closed execution. It returns nil if that has not fanned out, or lacks the rows that a
-// repair under release 1.1.0 has dropped.
-func newTable(x *orrerypb.ExecutionRecord) *orrerypb.ItemTable {
-	rows := items.Rows(x)
+// newTable adds the results to the rows of a closed execution, and returns them as its table. It returns nil if the
+// execution has not fanned out, or lacks the rows that a repair under release 1.1.0 has dropped.
+func newTable(x *orrerypb.ExecutionRecord, rows []*orrerypb.ItemRow) *orrerypb.ItemTable {
 	if !items.HasRows(x) || (len(rows) < int(x.Total) && !x.PartOfList) {
 		return nil
 	}
@@ -70,7 +69,7 @@ func tableOf(t *tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *orreryp
 	if x.GetJobName() != parent.Job || x.Outcome != parent.Outcome {
 		return nil
 	}
-	return newTable(x)
+	return newTable(x, items.Rows(x))
 }
 
 func tableGone(parent *orrerypb.Parent) error {

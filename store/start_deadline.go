@@ -11,26 +11,34 @@ import (
 // dependents that accept any outcome. For a due time, the deadline counts from that time, however
 // late it was decided.
 
-// tooLate reports whether a due time has passed for so long that its execution may not start.
-func (c *transaction) tooLate(x *execution) bool {
-	limit := int64(x.def.Job.StartDeadline)
-	return c.Has(feature.StartDeadline) && limit > 0 &&
-		(hasDueTime(x) || x.Booking != "") && c.At > after(x.DueNs, limit)
-}
+// startStep is the step on an execution's way to its first attempt at which its start_deadline is checked.
+type startStep uint8
 
-// tooLateToFanOut is tooLate for a fan-out without a due time. Members refuse other attempts that come too late, but
-// cannot tell the first item from the rest.
-func (c *transaction) tooLateToFanOut(x *execution) bool {
-	limit := int64(x.def.Job.StartDeadline)
-	return c.Has(feature.Rechecks) && limit > 0 && x.fansOut() && x.Backfill == 0 && !hasDueTime(x) &&
-		c.At > after(x.CreatedNs, limit)
-}
+const (
+	whenQueued   startStep = iota // the execution begins to wait for a member
+	whenAssigned                  // the leader has chosen its members
+)
 
-// tooLateForFirstSlot is tooLate for a fan-out that has slots but no attempt, and so no timer: the repair of a roll, or
-// one whose first attempts were withdrawn.
-func (c *transaction) tooLateForFirstSlot(x *execution) bool {
-	waits := x.Progress != nil && !hasStarted(x.ExecutionRecord)
-	return c.Has(feature.Rechecks) && waits && (c.tooLate(x) || c.tooLateToFanOut(x))
+// tooLate reports whether an execution has missed its job's start_deadline. The deadline counts from the due time or
+// the booked time.
+//
+// For any other execution, such as a manual one, the deadline counts from its creation, and the member refuses a late
+// attempt. A member cannot tell the first item of a fan-out from the later ones, so that case is decided here.
+func (c *transaction) tooLate(x *execution, step startStep) bool {
+	limit := int64(x.def.Job.StartDeadline)
+	if limit <= 0 || !c.Has(feature.StartDeadline) {
+		return false
+	}
+	checksFanOut := step == whenAssigned && c.Has(feature.Rechecks)
+	if step == whenAssigned && hasSlots(x.ExecutionRecord) {
+		// Only a fan-out can have slots but no attempt: the repair of a roll, or one whose attempts were withdrawn.
+		if !checksFanOut || x.Progress == nil || hasStarted(x.ExecutionRecord) {
+			return false
+		}
+	}
+	countsFromDue := hasDueTime(x) || x.Booking != ""
+	countsFromCreation := checksFanOut && x.fansOut() && x.Backfill == 0 && !hasDueTime(x)
+	return (countsFromDue && c.At > after(x.DueNs, limit)) || (countsFromCreation && c.At > after(x.CreatedNs, limit))
 }
 
 // skipLate closes an execution that did not start in time.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 )
 
 // An edit of needs can take a job out of a chain that has not reached it yet. If that chain is owed, the job gets a
@@ -12,7 +13,11 @@ import (
 
 // keepOwedChains notes the owed work that a job was still to do under its former definition, which may be nil.
 func (c *transaction) keepOwedChains(j *job, former *Definition) {
-	if former == nil || !c.Has(feature.Owed) || former.Job.Disabled || !c.changesParents(former, j.def) {
+	if former == nil || !c.Has(feature.Owed) || former.Job.Disabled {
+		return
+	}
+	renamed := func(from, to string) bool { return c.wasRenamed(from, to) }
+	if !jobs.ChangesNeeds(&former.Job, &j.def.Job, renamed) {
 		return
 	}
 	for _, before := range c.mustSucceedBefore(former) {

@@ -90,7 +90,7 @@ func (c *transaction) requeue(x *execution, since int64) {
 		c.update(j, x)
 	}
 	x.Ready = true
-	if c.tooLate(x) {
+	if c.tooLate(x, whenQueued) {
 		c.skipLate(x)
 		return
 	}

@@ -71,7 +71,7 @@ func warnFollowers(work api.Unstarted, before, after orrery.Job) []string {
 				name, runs))
 		}
 	}
-	if work.Runs > 0 && changesSources(before, after) {
+	if work.Runs > 0 && len(before.Needs) > 0 && jobs.ChangesSources(&before, &after, nil) {
 		warnings = append(warnings,
 			"needs: names other jobs, so any of "+runs.String()+" that is chained keeps the former definition")
 	}
@@ -91,16 +91,6 @@ func warnFollowers(work api.Unstarted, before, after orrery.Job) []string {
 		warnings = append(warnings, "ephemeral: the first success deletes the job, and cancels the rest of "+work.String())
 	}
 	return warnings
-}
-
-// changesSources reports whether an update makes a job take its values from other jobs than before.
-func changesSources(before, after orrery.Job) bool {
-	isNew := func(need orrery.Need) bool {
-		return !slices.ContainsFunc(before.Needs, func(was orrery.Need) bool { return was.Job == need.Job })
-	}
-	takesValues := len(after.Params) > 0 || after.Each.From != ""
-	return takesValues && len(before.Needs) > 0 &&
-		(len(before.Needs) != len(after.Needs) || slices.ContainsFunc(after.Needs, isNew))
 }
 
 // unfit says what happens to the waiting work that has a value for a parameter that is removed.
