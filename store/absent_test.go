@@ -5,18 +5,21 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/alerts"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 func TestAMemberThatWasLeftOutGetsARunOfItsOwn(t *testing.T) {
 	p := newPipeline(t, "put sweep everywhere", "run sweep")
-	p.expect("assign 1 on=m1,m2 away=m3"+strings.Repeat(",other", maxAbsent), "sweep sweep@m2")
+	p.expect("assign 1 on=m1,m2 away=m3"+strings.Repeat(",other", attempts.MaxAbsent), "sweep sweep@m2")
 	x := p.wholeExecution(1)
-	if len(x.Absent) != maxAbsent || x.Absent[0] != "m3" || x.AbsentCount != maxAbsent+1 {
+	if len(x.Absent) != attempts.MaxAbsent || x.Absent[0] != "m3" || x.AbsentCount != attempts.MaxAbsent+1 {
 		t.Errorf("it has left out %d: %v", x.AbsentCount, x.Absent)
 	}
 	var summary orrerypb.ExecutionRecord
-	summarizeAbsent(&summary, &execution{ExecutionRecord: x})
-	if len(summary.Absent) != maxNoticeAbsent || summary.AbsentCount != x.AbsentCount {
+	alerts.SummarizeAbsent(&summary, &txn.Execution{ExecutionRecord: x})
+	if len(summary.Absent) != alerts.MaxNoticeAbsent || summary.AbsentCount != x.AbsentCount {
 		t.Errorf("a notification has %v", &summary)
 	}
 	p.attention("")

@@ -3,6 +3,7 @@ package store
 import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
 
 // This file connects the state to package access.
@@ -28,20 +29,6 @@ func DescribeLoginLeft(who string) string { return access.DescribeLoginLeft(who)
 
 // Workers returns the remote worker with a name, or all by name if that is "". Removed ones are included.
 func (s *State) Workers(name string) (found []*orrerypb.WorkerRecord) {
-	s.kv.View(func(t *tx) { found = access.FindWorkers(t, name) })
+	s.data.KV.View(func(t *kv.Tx) { found = access.FindWorkers(t, name) })
 	return found
-}
-
-func (s *State) directory(t *tx) access.Directory {
-	return access.Directory{Tx: t, Version: s.meta.Version, Scopes: s.catalog.definedScopes()}
-}
-
-func (c *transaction) accessWriter() access.Writer {
-	return access.Writer{
-		Context:    &c.Context,
-		Scopes:     c.s.catalog.definedScopes(),
-		Teams:      c.s.teams(),
-		Log:        c.auditLog(),
-		CheckQuota: c.checkQuota,
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -37,7 +38,7 @@ func TestAnySequenceWithApprovalsKeepsTheInvariants(t *testing.T) {
 // answer draws the approval or the rejection of an open execution, or of none.
 func (m *machine) answer(t *rapid.T) *orrerypb.Command {
 	var open []uint64
-	m.servers[0].kv.View(func(kv *tx) { open = records.AllIDs(kv, records.Open.Prefix) })
+	m.servers[0].data.KV.View(func(view *kv.Tx) { open = records.AllIDs(view, records.Open.Prefix) })
 	approve := &orrerypb.Approve{
 		Execution: rapid.SampledFrom(append(open, 0, 0)).Draw(t, "answered"),
 		Reject:    rapid.IntRange(0, 4).Draw(t, "verdict") == 4,

@@ -14,6 +14,9 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -61,7 +64,7 @@ func (s approvals) approve(id uint64) {
 }
 
 func (s approvals) record(id uint64) (x *orrerypb.ExecutionRecord) {
-	s.state.kv.View(func(t *tx) { x = loadExecution(t, id) })
+	s.state.data.KV.View(func(t *kv.Tx) { x = load.Execution(t, id) })
 	return x
 }
 
@@ -88,16 +91,16 @@ func (s approvals) pass(until time.Duration) {
 	for _, timer := range timers {
 		s.send(nil, &orrerypb.Command{Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{
 			Execution: uint64(timer.Execution),
-			Reason:    ifElse(timer.Kind == TimerDeadline, "deadline", "start_deadline"),
+			Reason:    pick.If(timer.Kind == TimerDeadline, "deadline", "start_deadline"),
 			Revision:  uint32(timer.N),
 		}}})
 	}
 }
 
 func (s approvals) questionsSent() (n int) {
-	s.state.kv.View(func(t *tx) {
-		for _, r := range recordsOf(t, records.Notifications.Prefix) {
-			n += ifElse(records.Load[orrerypb.Notification](t, r.key).Kind == gate.NotificationAsked, 1, 0)
+	s.state.data.KV.View(func(t *kv.Tx) {
+		for _, r := range load.Records(t, records.Notifications.Prefix) {
+			n += pick.If(records.Load[orrerypb.Notification](t, r.Key).Kind == gate.NotificationAsked, 1, 0)
 		}
 	})
 	return n
@@ -105,9 +108,9 @@ func (s approvals) questionsSent() (n int) {
 
 // audited returns the rows of the audit log, without edits and marks.
 func (s approvals) audited() (got []string) {
-	s.state.kv.View(func(t *tx) {
-		for _, r := range recordsOf(t, records.Audit.Prefix) {
-			row := records.Load[orrerypb.AuditRecord](t, r.key)
+	s.state.data.KV.View(func(t *kv.Tx) {
+		for _, r := range load.Records(t, records.Audit.Prefix) {
+			row := records.Load[orrerypb.AuditRecord](t, r.Key)
 			if row.Action != ActionUpdateJob && row.Action != ActionMarkDone {
 				got = append(got, fmt.Sprintf("%s %d %s", row.Action, row.Execution, row.About))
 			}
@@ -165,7 +168,7 @@ func TestWhichEditsAskAgain(t *testing.T) {
 			s.edit(nil, c.change)
 			s.expect(1, c.want)
 			answer := s.answer(nil, &orrerypb.Approve{Execution: 2, Digest: seen})
-			begins(t, answer, ifElse(c.want == "member", "done", "conflict: execution 2 has changed"))
+			begins(t, answer, pick.If(c.want == "member", "done", "conflict: execution 2 has changed"))
 		})
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 )
 
 // noHistory is the option of a job with history: 0.
@@ -76,7 +78,7 @@ func (s *storing) restoreInto(r *restoring, cluster string, replaced *script) {
 
 // linesOf describes rows, and gaps with their cause, subject, count and times of creation.
 func linesOf(rows []*orrerypb.ArchiveRow) (lines []string) {
-	since := func(at int64) string { return ifElse(at == 0, "", time.Duration(at-ns(0)).String()) }
+	since := func(at int64) string { return pick.If(at == 0, "", time.Duration(at-ns(0)).String()) }
 	for i, row := range rows {
 		line := describeRows(rows[i : i+1])
 		if g := row.GetGap(); g != nil {
@@ -151,7 +153,7 @@ func TestNoFileIsOlderThanItsRows(t *testing.T) {
 func TestARebuildGivesNewIDsToItsOwnAuditEntries(t *testing.T) {
 	s, _ := backUp(t, scripted(t)).into("NEW", scripted(t, "put a by=ann"))
 	r := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{}}})
-	if len(r.Audit) != 1 || r.Audit[0].Id < restoreGap {
+	if len(r.Audit) != 1 || r.Audit[0].Id < facts.RestoreGap {
 		t.Errorf("the audit log is %v", r.Audit)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -28,7 +29,7 @@ func TestTheAuditLogKnowsSinceWhenItIsComplete(t *testing.T) {
 			s.Apply(uint64(i+2), 1, entryOf(noting(at, "")))
 		}
 		if c.dropped != 0 {
-			s.kv.Update(func(t *tx) { t.Del(records.Audit.Key(ns(c.times[c.dropped-1]), c.dropped)) })
+			s.data.KV.Update(func(t *kv.Tx) { t.Del(records.Audit.Key(ns(c.times[c.dropped-1]), c.dropped)) })
 		}
 		r := s.Answer(&orrerypb.Request{
 			Body: &orrerypb.Request_ListAudit{ListAudit: &orrerypb.ListAuditRequest{Completeness: true, FromNs: c.from}},

@@ -66,7 +66,7 @@ func TestAuditLogSurvivesRestore(t *testing.T) {
 	}{
 		"an older state":          {older, []string{"both", "now"}},
 		"that of another cluster": {written(other.state, 1000), []string{"both", "elsewhere", "now"}},
-		"one of a former release": {written(history(t, 1).state, 1000), []string{"both", "now"}},
+		"one of a former release": {written(randomHistory(t, 1).state, 1000), []string{"both", "now"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			replaced, err := ReadReplaced(bytes.NewReader(written(s.state, 1000)))

@@ -10,6 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -57,7 +59,7 @@ func playBackfills(t *testing.T, seed uint64) {
 			return x.Outcome == uint32(orrery.OutcomeSucceeded) || x.RepairedBy != 0 || items.OnlyAwaits(x.Progress)
 		})
 		var b *orrerypb.BackfillRecord
-		p.state.kv.View(func(t *tx) { b = loadBackfill(t, backfill) })
+		p.state.data.KV.View(func(t *kv.Tx) { b = load.Backfill(t, backfill) })
 		failed := slices.ContainsFunc(b.Jobs, func(j *orrerypb.BackfillJob) bool { return len(j.FailedDates) > 0 })
 		short := slices.ContainsFunc(b.Jobs, func(j *orrerypb.BackfillJob) bool { return j.Succeeded < j.Total })
 		if b.Open > 0 || failed != short || failed != (len(broken) > 0) {

@@ -9,6 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
 
 // withAdmins returns a cluster with one admin of each kind. Only the names of tokens and pipelines are the same at all
@@ -36,10 +38,11 @@ func withAdmins(t *testing.T, site string, lines ...string) (*script, map[string
 
 // adminsAfter returns the kinds of the authors of a state that are admins in a restored state.
 func adminsAfter(restored, origin *script, authors map[string]*orrerypb.Author) (kinds []string) {
-	known := origin.state.work().access
-	restored.state.kv.View(func(t *tx) {
+	var known access.Kept
+	origin.state.data.KV.View(func(t *kv.Tx) { known = access.Keep(t, origin.state.Meta()) })
+	restored.state.data.KV.View(func(t *kv.Tx) {
 		for kind, author := range authors {
-			if known.IsAdminIn(restored.state.directory(t), author, ns(restored.now)) {
+			if known.IsAdminIn(restored.state.data.Directory(t), author, ns(restored.now)) {
 				kinds = append(kinds, kind)
 			}
 		}

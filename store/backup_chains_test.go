@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 // onLatest runs a line, in which # stands for the latest execution.
@@ -80,7 +81,7 @@ func TestABookingThatFailedSinceKeepsItsItems(t *testing.T) {
 	r := backUp(t, s)
 	s.do(t, "book a k", "assign 1 on=m1", "done 1 ok", "assign 1 on=m1 slot=1", "done 1 fail slot=1")
 	witnessed(t, r, s, func(t *testing.T, got *script, _ []string) {
-		got.within(func(c *transaction) { c.repair(&orrerypb.Repair{Job: "a", Booking: "k"}) })
+		got.within(func(tx *txn.Tx) { applyUnchecked(tx, &orrerypb.Repair{Job: "a", Booking: "k"}) })
 		wantLines(t, itemsOfLatest(got), "y")
 	})
 }

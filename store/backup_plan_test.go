@@ -14,7 +14,15 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/bookings"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/starts"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 // restoring is a backup of the cluster OLD, and the terms on which it is restored.
@@ -43,7 +51,7 @@ func backUp(t *testing.T, s *script) *restoring {
 // readArchive lets the restore know the rows that a state has for its archive.
 func (r *restoring) readArchive(s *script) {
 	r.with.Archived = restore.NewEvidence(r.meta, r.open)
-	s.state.kv.View(func(t *tx) {
+	s.state.data.KV.View(func(t *kv.Tx) {
 		for _, id := range slices.Backward(records.AllIDs(t, records.Archive.Prefix)) {
 			r.with.Archived.Add(records.Load[orrerypb.ArchiveRow](t, records.Archive.Key(id)))
 		}
@@ -95,13 +103,13 @@ func wantLines(t *testing.T, got []string, want ...string) {
 // bookingsOf describes each booking of a job.
 func bookingsOf(s *script, job string) (all []string) {
 	uid := s.uid(job)
-	s.state.kv.View(func(t *tx) {
-		for _, row := range recordsOf(t, records.Bookings.Of(uid)) {
-			_, key := records.Bookings.Split(row.key)
-			switch b := loadBooking(t, uid, key); {
+	s.state.data.KV.View(func(t *kv.Tx) {
+		for _, row := range load.Records(t, records.Bookings.Of(uid)) {
+			_, key := records.Bookings.Split(row.Key)
+			switch b := load.Booking(t, uid, key); {
 			case b.Held:
 				all = append(all, key+" held")
-			case isWaiting(b):
+			case bookings.IsWaiting(b):
 				all = append(all, key+" waits")
 			case b.Outcome == 0:
 				all = append(all, key+" started")
@@ -144,23 +152,23 @@ func TestEverySpaceComesFromWhereItSays(t *testing.T) {
 	for cluster, either := range map[string]records.Source{"OLD": records.FromCluster, "NEW": records.FromSnapshot} {
 		got, _ := r.into(cluster, other)
 		for _, space := range records.All() {
-			from := ifElse(space.Restore.From == records.FromEither, either, space.Restore.From)
+			from := pick.If(space.Restore.From == records.FromEither, either, space.Restore.From)
 			loser := map[records.Source]*script{records.FromSnapshot: other, records.FromCluster: s}[from]
 			if loser == nil {
 				continue
 			}
-			winner := ifElse(loser == s, other, s)
+			winner := pick.If(loser == s, other, s)
 			for _, row := range rowsIn(got, space) {
 				if slices.Contains(rowsIn(loser, space), row) && !slices.Contains(rowsIn(winner, space), row) {
-					t.Errorf("into %s: %s is from the state that should have given way", cluster, row.key)
+					t.Errorf("into %s: %s is from the state that should have given way", cluster, row.Key)
 				}
 			}
 		}
 	}
 }
 
-func rowsIn(s *script, space *records.Space) (rows []record) {
-	s.state.kv.View(func(t *tx) { rows = recordsOf(t, space.Prefix) })
+func rowsIn(s *script, space *records.Space) (rows []load.Record) {
+	s.state.data.KV.View(func(t *kv.Tx) { rows = load.Records(t, space.Prefix) })
 	return rows
 }
 
@@ -251,8 +259,8 @@ func TestARestoreRepeatsTheEndsThatAreKnown(t *testing.T) {
 		wantLines(t, problems, "breaks failed", "stranded stranded")
 		begins(t, got.run("retry 1"), "conflict")
 		wantLines(t, bookingsOf(got, "hook"), "z1 succeeded")
-		got.state.kv.View(func(tx *tx) {
-			if b := loadBackfill(tx, 4); b.ClosedNs == 0 || len(b.Jobs[0].FailedDates) > 0 {
+		got.state.data.KV.View(func(tx *kv.Tx) {
+			if b := load.Backfill(tx, 4); b.ClosedNs == 0 || len(b.Jobs[0].FailedDates) > 0 {
 				t.Errorf("the backfill is %v", b)
 			}
 		})
@@ -288,9 +296,9 @@ func TestAReleasedBookingRunsOnlyItsOpenItems(t *testing.T) {
 
 func TestThePlanNamesWhatComesBackInAnotherForm(t *testing.T) {
 	s := scripted(t, "set-archive file:///a", "put a", "book a moved at=2h by=ann")
-	s.within(func(c *transaction) {
+	s.within(func(tx *txn.Tx) {
 		values := &orrerypb.Values{Sealed: map[string][]byte{"card": []byte("sealed")}}
-		c.setBooking(c.job(1), "secret", &orrerypb.Booking{AtNs: ns(5 * time.Hour), Values: values})
+		bookings.Set(tx, tx.Job(1), "secret", &orrerypb.Booking{AtNs: ns(5 * time.Hour), Values: values})
 	})
 	r := backUp(t, s)
 	s.do(t, "book a moved at=3h by=ann")
@@ -348,18 +356,18 @@ func TestAHeldBookingWaitsForAPerson(t *testing.T) {
 
 func TestHeldBookingsAreSettledInBatchesAndLeaveWithTheirJob(t *testing.T) {
 	s := scripted(t, "put a")
-	for i := range settledAtOnce + 2 {
+	for i := range starts.SettledAtOnce + 2 {
 		s.run(fmt.Sprintf("book a k%d at=1m", i))
 	}
 	s, _ = backUp(t, s).into("NEW", scripted(t))
 	s.do(t, "discard-held a")
-	if _, j := s.state.InForce("a"); j.BookingsHeld != 2 || j.BookingsDone != settledAtOnce {
+	if _, j := s.state.InForce("a"); j.BookingsHeld != 2 || j.BookingsDone != starts.SettledAtOnce {
 		t.Errorf("after one command, the job is %v", j)
 	}
 	s.do(t, "delete a")
-	s.within(func(c *transaction) {
-		for c.job(1) != nil {
-			c.dropBooking(c.job(1))
+	s.within(func(tx *txn.Tx) {
+		for tx.Job(1) != nil {
+			bookings.Drop(tx, tx.Job(1))
 		}
 	})
 }
@@ -430,7 +438,7 @@ func TestVersionsJumpAfterARestore(t *testing.T) {
 		s, _ = r.into("OLD", s)
 		s.do(t, "put a command=other if-match=1", "calendar days 2026-01-03")
 		begins(t, s.run("put a if-match=2"), "conflict")
-		if job, calendar := s.version("a"), s.state.catalog.current("calendar/days").Version; job != want || calendar != want {
+		if job, calendar := s.version("a"), defs.Current(s.state.data.Catalog, "calendar/days").Version; job != want || calendar != want {
 			t.Errorf("the versions are %d and %d, want %d", job, calendar, want)
 		}
 	}
@@ -441,10 +449,10 @@ func TestVersionsJumpAfterARestore(t *testing.T) {
 	if all := former(); len(all) != 1 || all[0].Version != 1 {
 		t.Errorf("the former versions are %v", all)
 	}
-	for i := range versionsKept {
+	for i := range catalog.VersionsKept {
 		s.do(t, fmt.Sprint("put a command=", i))
 	}
-	if all := former(); len(all) != versionsKept-1 || all[len(all)-1].Version != 2_000_002 {
+	if all := former(); len(all) != catalog.VersionsKept-1 || all[len(all)-1].Version != 2_000_002 {
 		t.Errorf("later, there are %d", len(all))
 	}
 	s.do(t, "put new", "put new command=edited", "delete a")

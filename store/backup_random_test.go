@@ -3,7 +3,7 @@ package store
 import (
 	"cmp"
 	"fmt"
-	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -14,6 +14,9 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/heavytest"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -150,13 +153,7 @@ func (s *shop) save() {
 
 // follow starts a job that is to run after another.
 func (s *shop) follow() {
-	var rows []*orrerypb.OutboxRow
-	s.within(func(c *transaction) {
-		all := backupTransaction{transaction: c}.outbox()
-		for _, key := range slices.Sorted(maps.Keys(all)) {
-			rows = append(rows, all[key])
-		}
-	})
+	rows := s.state.Outbox(math.MaxInt)
 	if len(rows) > 0 {
 		key := rows[s.random.IntN(len(rows))].Key
 		s.try("chain %d %s", key.Parent, []string{"pay", "mail", "ship", "close"}[key.Child-1])
@@ -165,9 +162,9 @@ func (s *shop) follow() {
 
 // unfinished returns the executions that are open, or can be retried.
 func (s *shop) unfinished() (all []*orrerypb.ExecutionRecord) {
-	s.state.kv.View(func(t *tx) {
+	s.state.data.KV.View(func(t *kv.Tx) {
 		for _, id := range records.AllIDs(t, records.Executions.Prefix) {
-			x := loadExecution(t, id)
+			x := load.Execution(t, id)
 			s.keyOf[x.Root] = cmp.Or(BookingKeyOf(x), s.keyOf[x.Root])
 			if x.Outcome != uint32(orrery.OutcomeSucceeded) && x.RepairedBy == 0 {
 				all = append(all, x)
@@ -182,7 +179,7 @@ func (s *shop) advance(x *orrerypb.ExecutionRecord) {
 	switch {
 	case x.Outcome != 0:
 		s.try("retry %d by=ann", x.Id)
-	case !hasSlots(x):
+	case !facts.HasSlots(x):
 		s.try("assign %d on=m1", x.Id)
 	case s.random.IntN(4) == 0:
 		s.try("done %d fail", x.Id)
@@ -197,7 +194,7 @@ func (s *shop) advance(x *orrerypb.ExecutionRecord) {
 
 // restore restores the backup into this cluster, or into a new one. Both read the archive, which lacks nothing.
 func (s *shop) restore(isLost bool) {
-	s.state.kv.View(func(t *tx) {
+	s.state.data.KV.View(func(t *kv.Tx) {
 		for _, id := range records.AllIDs(t, records.Archive.Prefix) {
 			s.archived = append(s.archived, records.Load[orrerypb.ArchiveRow](t, records.Archive.Key(id)))
 		}

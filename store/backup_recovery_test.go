@@ -28,7 +28,7 @@ func (s *shop) recover() {
 	s.story = append(s.story, "recover")
 	survivor, with := newState(s.test), s.saved.with
 	must(survivor.Restore(bytes.NewReader(s.saved.backup)))
-	survivor.backupOf = ""
+	survivor.data.BackupOf = ""
 	survivor.MarkRecovered()
 	survivor.AdaptRecovered(Raised{
 		Index: 500, Term: 2, Floor: epoch.Add(s.now), SkipMissed: true, With: RestoreOptions{Archived: with.Archived},

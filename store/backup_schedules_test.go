@@ -10,6 +10,9 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 )
 
 func januaryAt2(day int) time.Time { return time.Date(2026, time.January, day, 2, 0, 0, 0, time.UTC) }
@@ -58,8 +61,8 @@ func TestARestoreEndsAMonthUnderTheRulesThatBeganIt(t *testing.T) {
 			cluster, s = "NEW", scripted(t)
 		}
 		restored, _ := backup.into(cluster, s)
-		restored.state.kv.View(func(view *tx) {
-			if got := wire.Time(loadJob(view, 1).NextNs); !got.Equal(c.next) {
+		restored.state.data.KV.View(func(view *kv.Tx) {
+			if got := wire.Time(load.Job(view, 1).NextNs); !got.Equal(c.next) {
 				t.Errorf("%s: next due at %v, want %v", name, got, c.next)
 			}
 		})
@@ -78,7 +81,7 @@ func TestASkipFollowsARestoredSchedule(t *testing.T) {
 	if !slices.Contains(plan, "keep pause skip-pay") {
 		t.Errorf("the plan is %q", plan)
 	}
-	got := wire.ToPause(restored.state.catalog.current(refOf(wire.KindPause, skip.Name)).Named)
+	got := wire.ToPause(defs.Current(restored.state.data.Catalog, defs.RefOf(wire.KindPause, skip.Name)).Named)
 	if !got.From.Equal(payday[6]) {
 		t.Errorf("it skips %v, want %v", got.From, payday[6])
 	}

@@ -163,7 +163,7 @@ func BenchmarkTakeover(b *testing.B) {
 	b.ReportAllocs()
 	now := epoch.Add(60 * time.Second)
 	for b.Loop() {
-		s.versions.clear()
+		s.data.Versions.Clear()
 		s.Due(now, 512)
 		s.Timers(LeaderTime{Now: now, Gained: now}, 512)
 		s.Assigned(0, 512)
@@ -177,7 +177,7 @@ func BenchmarkMemory(b *testing.B) {
 	for range b.N {
 		before := heapInUse()
 		s := filled(b, fleet)
-		s.versions.clear()
+		s.data.Versions.Clear()
 		grown := heapInUse() - before
 		b.ReportMetric(float64(grown)/fleet, "bytes/job")
 		b.ReportMetric(float64(grown)/(1<<20), "MB")

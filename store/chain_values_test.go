@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 )
 
 // runWithPin runs the job root with a secret value.
@@ -67,7 +69,7 @@ func forgottenFailure(t *testing.T) *script {
 func TestAForgottenFailureLeavesWithTheLastRunOfItsChain(t *testing.T) {
 	s := forgottenFailure(t)
 	hasTree := func() (has bool) {
-		s.state.kv.View(func(t *tx) { has = loadTree(t, 1) != nil })
+		s.state.data.KV.View(func(t *kv.Tx) { has = load.Tree(t, 1) != nil })
 		return has
 	}
 	before := hasTree()

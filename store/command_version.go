@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 // NeedsVersion returns the version that the state must have for a command to take effect. It is for the proposer, which
@@ -17,12 +18,12 @@ func NeedsVersion(c *orrerypb.Command) uint32 {
 	return max(row.Since, row.Fields(body), row.Texts(body), row.PassedOn(body)).Version()
 }
 
-// needs returns the feature that a command of the current entry needs. The command's texts count only up to the version
+// neededFeature returns the feature that a command of the current entry needs. The command's texts count only up to the version
 // that the proposer declared. Every release declares one; an entry without it was built by a program from this
 // release's commands.
-func (s *State) needs(row *commandRow, body proto.Message) feature.Feature {
+func neededFeature(s *txn.State, row *txn.Command, body proto.Message) feature.Feature {
 	needs := max(row.Since, row.Fields(body))
-	if texts := row.Texts(body); s.declaredVersion == 0 || s.isTwin || feature.Has(s.declaredVersion, texts) {
+	if texts := row.Texts(body); s.DeclaredVersion == 0 || s.IsTwin || feature.Has(s.DeclaredVersion, texts) {
 		return max(needs, texts)
 	}
 	return needs
@@ -30,14 +31,14 @@ func (s *State) needs(row *commandRow, body proto.Message) feature.Feature {
 
 // checkRaised rejects a command that needs a feature that the state lacks. The command of a version that this server
 // does not offer would have arrived without a body.
-func (c *transaction) checkRaised(needs feature.Feature) *orrerypb.Answer {
-	if c.Has(needs) {
+func checkRaised(tx *txn.Tx, needs feature.Feature) *orrerypb.Answer {
+	if tx.Has(needs) {
 		return nil
 	}
-	if !feature.Has(c.s.offers, needs) {
+	if !feature.Has(tx.State.Offers, needs) {
 		panic(apply.UnknownCommand{})
 	}
-	err := checkVersion(needs.Version(), c.Meta.Version)
+	err := checkVersion(needs.Version(), tx.Meta.Version)
 	return &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}
 }
 
@@ -58,8 +59,8 @@ func checkVersion(needs, raised uint32) error {
 
 // asProposed returns a command of the current entry as its proposer understood it. A leader passes on
 // fields that it does not know, if a member of a later release has accepted the request.
-func (s *State) asProposed(command *orrerypb.Command) *orrerypb.Command {
-	if !s.hasLaterFields(command) {
+func asProposed(s *txn.State, command *orrerypb.Command) *orrerypb.Command {
+	if !hasLaterFields(s, command) {
 		return command
 	}
 	command = proto.CloneOf(command) // the entry must not be modified
@@ -84,8 +85,8 @@ func (s *State) asProposed(command *orrerypb.Command) *orrerypb.Command {
 }
 
 // hasLaterFields reports whether a command of the current entry has fields of version 6 that its proposer did not know.
-func (s *State) hasLaterFields(command *orrerypb.Command) bool {
-	if s.declaredVersion == 0 || feature.Has(s.declaredVersion, feature.Ungated) || s.has(feature.Ungated) {
+func hasLaterFields(s *txn.State, command *orrerypb.Command) bool {
+	if s.DeclaredVersion == 0 || feature.Has(s.DeclaredVersion, feature.Ungated) || s.Has(feature.Ungated) {
 		return false
 	}
 	row, body := commands.Find(command)

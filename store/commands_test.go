@@ -7,9 +7,13 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 var exemptions = map[apply.Exemption]string{
@@ -34,7 +38,7 @@ func TestEveryCommandIsDeclared_golden(t *testing.T) {
 		if got := NeedsVersion(command); got != row.Since.Version() || got > Version {
 			t.Errorf("%s without fields needs version %d, and its row says %d", field.Name(), got, row.Since.Version())
 		}
-		sender := ifElse(row.AdminOnly, "admin", "by role")
+		sender := pick.If(row.AdminOnly, "admin", "by role")
 		fmt.Fprintf(&text, "%-20s version %d   %-9s %s\n",
 			field.Name(), row.Since.Version(), sender, exemptions[row.NoAudit])
 	}
@@ -51,4 +55,17 @@ func TestEveryCommandIsDeclared_golden(t *testing.T) {
 	if diff := cmp.Diff(string(want), text.String()); diff != "" {
 		t.Errorf("the rows differ from %s; review them, and run the test with -update:\n%s", path, diff)
 	}
+}
+
+// applyUnchecked applies the body of a command within a transaction, whatever its author's rights and the version.
+func applyUnchecked(tx *txn.Tx, body proto.Message) *orrerypb.Answer {
+	command := new(orrerypb.Command)
+	kinds := command.ProtoReflect().Descriptor().Oneofs().ByName("body").Fields()
+	for i := range kinds.Len() {
+		if kinds.Get(i).Message() == body.ProtoReflect().Descriptor() {
+			command.ProtoReflect().Set(kinds.Get(i), protoreflect.ValueOfMessage(body.ProtoReflect()))
+		}
+	}
+	row, _ := commands.Find(command)
+	return row.Apply(tx, body)
 }

@@ -9,7 +9,7 @@ import (
 // content reads all of k.
 func content(k *kv.Map) map[string]string {
 	all := map[string]string{}
-	k.View(func(t *tx) {
+	k.View(func(t *kv.Tx) {
 		t.Scan("", "", func(key, value string) bool {
 			all[key] = value
 			return true

@@ -12,6 +12,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
 )
 
 // costing returns the result of an attempt that has used a second of CPU time.
@@ -34,17 +36,17 @@ func expectJobCost(t *testing.T, s *script, seconds uint64, memory int64) {
 }
 
 func TestCostsAddUpOverRetriesAndItems(t *testing.T) {
-	const attempts = attemptsKept + 2 // the largest is no longer kept
-	s := turnsScript(t, fmt.Sprint("put a each=x,y retries=", attempts), "run a")
-	for n := 1; n <= attempts; n++ {
-		s.workSlot(1, 0, n, costing(int64(901-n), n == attempts))
+	const tries = attempts.AttemptsKept + 2 // the largest is no longer kept
+	s := turnsScript(t, fmt.Sprint("put a each=x,y retries=", tries), "run a")
+	for n := 1; n <= tries; n++ {
+		s.workSlot(1, 0, n, costing(int64(901-n), n == tries))
 	}
 	s.workSlot(1, 1, 1, costing(50, true))
 	x := s.wholeExecution(1)
-	expectCost(t, "x", x.Slots[0].Cost, attempts, 900)
+	expectCost(t, "x", x.Slots[0].Cost, tries, 900)
 	expectCost(t, "y", x.Slots[1].Cost, 1, 50)
-	expectCost(t, "the whole", x.Progress.Cost, attempts+1, 900)
-	expectJobCost(t, s, attempts+1, 900)
+	expectCost(t, "the whole", x.Progress.Cost, tries+1, 900)
+	expectJobCost(t, s, tries+1, 900)
 }
 
 func TestARepairHasItsOwnCost(t *testing.T) {
@@ -67,7 +69,7 @@ func TestTheCostOfALostAttemptCountsOnce(t *testing.T) {
 		s.workSlot(1, 0, 1, result)
 		s.workSlot(1, 0, 1, result)
 		slot := s.wholeExecution(1).Slots[0]
-		if a := lastAttempt(slot); a.Late != late || a.Resumed == late {
+		if a := facts.LastAttempt(slot); a.Late != late || a.Resumed == late {
 			t.Errorf("%s: the attempt is %v", reason, a)
 		}
 		expectCost(t, string(reason), slot.Cost, 1, 50)
@@ -82,7 +84,7 @@ func TestACostLeavesTheStatesOfMixedReleasesEqual(t *testing.T) {
 		s.runAll(fmt.Sprint("raise-version ", feature.Costs.Version()-1), "put a each=x", "run a")
 		result.Results = map[string]string{"n": "1"}
 		s.workSlot(1, 0, 1, result)
-		expectCost(t, "the attempt", lastAttempt(s.wholeExecution(1).Slots[0]).Result.Cost, 1, 50)
+		expectCost(t, "the attempt", facts.LastAttempt(s.wholeExecution(1).Slots[0]).Result.Cost, 1, 50)
 		expectJobCost(t, s, 0, 0)
 		return written(s.state, 100)
 	}

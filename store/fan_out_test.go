@@ -12,6 +12,9 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/backup"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
 
 // turnsScript is a script at the current version, after some lines. Its invariants are checked at the end of the test.
@@ -52,7 +55,7 @@ func (s *script) workSlot(id uint64, slot, n int, result *orrerypb.Result) {
 func (s *script) written(fn func()) (size int) {
 	before := map[string]string{}
 	each := func(visit func(key, value string)) {
-		s.state.kv.View(func(t *tx) { t.Scan("", "", func(key, value string) bool { visit(key, value); return true }) })
+		s.state.data.KV.View(func(t *kv.Tx) { t.Scan("", "", func(key, value string) bool { visit(key, value); return true }) })
 	}
 	each(func(key, value string) { before[key] = value })
 	fn()
@@ -120,7 +123,7 @@ func TestTheRecordOfARunIsBounded(t *testing.T) {
 	if size := proto.Size(x); size > wire.MaxMessage/2 || x.Progress.Succeeded != orrery.MaxItems {
 		t.Errorf("the execution has %d bytes and %v", size, x.Progress)
 	}
-	last := lastAttempt(x.Slots[1000])
+	last := facts.LastAttempt(x.Slots[1000])
 	if last.N != 3 || len(last.Result.Output) < 512 || !last.Result.Truncated || !x.Slots[1000].ResultsCut {
 		t.Errorf("a late slot is %v", x.Slots[1000])
 	}
@@ -159,10 +162,10 @@ func TestSealedResultsGoByItem(t *testing.T) {
 func TestARestoredRunContinuesWhereItIs(t *testing.T) {
 	for since, succeeded := range map[string]uint32{"jobs": 0, "done 1 ok": 1} {
 		s := turnsScript(t, "put a shards=3 parallel=1", "run a", "assign 1 on=m1")
-		backup := written(s.state, 100)
+		saved := written(s.state, 100)
 		s.run(since)
 		var raised bytes.Buffer
-		err := Raise(&raised, bytes.NewReader(backup), Raised{Index: 500, Term: 2, Work: s.state.work(), Floor: epoch})
+		err := Raise(&raised, bytes.NewReader(saved), Raised{Index: 500, Term: 2, Work: backup.WorkOf(&s.state.data), Floor: epoch})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
@@ -41,12 +42,12 @@ func TestPeekAgreesWithDecode(t *testing.T) {
 		x.ProtoReflect().SetUnknown(laterFields)
 		record := records.Encode(x)
 		for name, check := range map[string]struct{ got, want int64 }{
-			"due":     {int64(peek.Number(record, executionDue)), x.DueNs},
-			"created": {int64(peek.Number(record, executionCreated)), x.CreatedNs},
-			"outcome": {int64(peek.Number(record, executionOutcome)), int64(x.Outcome)},
-			"started": {int64(peek.Number(record, executionStarted)), x.StartedNs},
-			"closed":  {int64(peek.Number(record, executionClosed)), x.ClosedNs},
-			"n":       {int64(peek.Max(record, executionSlots, slotN)), int64(most)},
+			"due":     {int64(peek.Number(record, field.ExecutionDue)), x.DueNs},
+			"created": {int64(peek.Number(record, field.ExecutionCreated)), x.CreatedNs},
+			"outcome": {int64(peek.Number(record, field.ExecutionOutcome)), int64(x.Outcome)},
+			"started": {int64(peek.Number(record, field.ExecutionStarted)), x.StartedNs},
+			"closed":  {int64(peek.Number(record, field.ExecutionClosed)), x.ClosedNs},
+			"n":       {int64(peek.Max(record, field.ExecutionSlots, field.SlotN)), int64(most)},
 		} {
 			if check.got != check.want {
 				t.Fatalf("peek sees %s %d; decoding sees %d", name, check.got, check.want)
@@ -65,15 +66,15 @@ func TestPeekSeesTextsAndMaps(t *testing.T) {
 			Metadata:    metadata,
 		}
 		record := records.Encode(&orrerypb.JobRecord{Uid: 1, Job: job})
-		inner := peek.Bytes(record, recordJob)
-		if got := peek.Bytes(inner, jobDisplayName); got != job.DisplayName {
+		inner := peek.Bytes(record, field.RecordJob)
+		if got := peek.Bytes(inner, field.JobDisplayName); got != job.DisplayName {
 			t.Fatalf("display name %q; want %q", got, job.DisplayName)
 		}
-		if got := peek.Bytes(inner, jobSchedule); got != job.Schedule {
+		if got := peek.Bytes(inner, field.JobSchedule); got != job.Schedule {
 			t.Fatalf("schedule %q; want %q", got, job.Schedule)
 		}
 		key := text.Draw(t, "key")
-		got, ok := peek.Entry(inner, jobMetadata, key)
+		got, ok := peek.Entry(inner, field.JobMetadata, key)
 		if want, wantOK := metadata[key]; got != want || ok != wantOK {
 			t.Fatalf("metadata[%q] = %q, %v; want %q, %v", key, got, ok, want, wantOK)
 		}

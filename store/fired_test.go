@@ -3,6 +3,8 @@ package store
 import (
 	"testing"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/store/internal/backup"
 )
 
 func TestTheFiresOfAnOlderVersionAreKnown(t *testing.T) {
@@ -21,8 +23,8 @@ func TestTheFiresOfAnOlderVersionAreKnown(t *testing.T) {
 }
 
 func TestARestoreKeepsEarlyRuns(t *testing.T) {
-	backup, replaced := newScript(), newScript()
-	defer backup.state.Close()
+	saved, replaced := newScript(), newScript()
+	defer saved.state.Close()
 	defer replaced.state.Close()
 	for i, line := range []string{
 		"raise-version 7", "put a schedule=@hourly next=1h", "at 1h",
@@ -30,11 +32,11 @@ func TestARestoreKeepsEarlyRuns(t *testing.T) {
 	} {
 		replaced.run(line)
 		if i < 2 {
-			backup.run(line)
+			saved.run(line)
 		}
 	}
-	backup.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(40 * time.Minute), Work: replaced.state.work()})
-	if _, j := backup.state.InForce("a"); !HasFired(j, ns(time.Hour)) || !RanEarly(j, ns(time.Hour)) {
+	saved.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(40 * time.Minute), Work: backup.WorkOf(&replaced.state.data)})
+	if _, j := saved.state.InForce("a"); !HasFired(j, ns(time.Hour)) || !RanEarly(j, ns(time.Hour)) {
 		t.Errorf("the restored job is %v", j)
 	}
 }

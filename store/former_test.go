@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 )
 
 // formerRelease is an earlier release. Its own code wrote its folder in testdata: it ran the
@@ -267,7 +268,7 @@ func TestFormerVersionsAreKept(t *testing.T) {
 	s.run("disable a by=bob")
 	v := look()
 	n := len(v.GetFormer())
-	if n != versionsKept-1 || v.GetFormer()[0].GetVersion() != 32 || v.GetFormer()[n-1].GetVersion() != 14 {
+	if n != catalog.VersionsKept-1 || v.GetFormer()[0].GetVersion() != 32 || v.GetFormer()[n-1].GetVersion() != 14 {
 		t.Fatalf("%d former versions of %d are kept: %v", n, v.GetState().GetVersion(), v.GetFormer())
 	}
 	who := v.GetRecord().GetAuthor().GetWho() + " after " + v.GetFormer()[0].GetAuthor().GetWho()
@@ -279,7 +280,7 @@ func TestFormerVersionsAreKept(t *testing.T) {
 		Name:        "a",
 		Schedule:    "@manually",
 		Executor:    "shell",
-		Description: strings.Repeat("x", versionBytesKept),
+		Description: strings.Repeat("x", catalog.VersionBytesKept),
 	}
 	for range 3 {
 		_, state := s.state.InForce("a")

@@ -11,7 +11,7 @@ import (
 func TestTheLimitOfJobsRefusesOnlyGrowth(t *testing.T) {
 	s := newScript()
 	defer s.state.Close()
-	s.state.maxJobs = 2
+	s.state.data.MaxJobs = 2
 	s.run(fmt.Sprint("raise-version ", feature.JobLimit.Version()-1))
 	for _, name := range []string{"a", "b", "c"} {
 		begins(t, s.run("put "+name), "done")
@@ -41,7 +41,7 @@ func TestTheLimitOfJobsRefusesOnlyGrowth(t *testing.T) {
 
 func TestATeamLeavesRoomForTheJobsOfOthers(t *testing.T) {
 	s := twoTeams(t) // with a job each
-	s.state.maxJobs = 21
+	s.state.data.MaxJobs = 21
 	for i := range 17 {
 		begins(t, s.run(fmt.Sprint("put j", i, " scope=busy")), "done")
 	}
@@ -54,7 +54,7 @@ func TestATeamLeavesRoomForTheJobsOfOthers(t *testing.T) {
 
 func TestATrialInPartsKnowsTheLimitOfJobs(t *testing.T) {
 	s := twoTeams(t)
-	s.state.maxJobs = 21
+	s.state.data.MaxJobs = 21
 	for _, test := range []struct {
 		last *orrerypb.TrialRequest
 		want string

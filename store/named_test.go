@@ -9,6 +9,9 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/backup"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
 )
 
 func listNamed(s *State, req *orrerypb.ListNamedRequest) *orrerypb.Response {
@@ -37,7 +40,7 @@ func TestNamedVersionsAreBounded(t *testing.T) {
 		s.run(fmt.Sprintf("calendar small %d-12-25", 2000+i))
 		s.run(fmt.Sprintf("calendar large %d-12-25%s", 2000+i, strings.Repeat(" 2027-01-01", 5000)))
 	}
-	for name, want := range map[string]int{"small": versionsKept, "large": 4} {
+	for name, want := range map[string]int{"small": catalog.VersionsKept, "large": 4} {
 		view := listNamed(s.state, &orrerypb.ListNamedRequest{
 			Kind:   wire.KindCalendar,
 			Name:   name,
@@ -83,10 +86,10 @@ func TestNamedDefinitionsAreBoundedAndPaged(t *testing.T) {
 
 func TestAPanicUndoesTheCatalog(t *testing.T) {
 	s := scripted(t, "calendar holidays 12-25", "put a except=holidays")
-	s.state.bug = func(*orrerypb.Event) { panic("a planted bug") }
+	s.state.data.Bug = func(*orrerypb.Event) { panic("a planted bug") }
 	s.run("calendar holidays 12-26")
-	s.state.bug = nil
-	s.state.faults = nil
+	s.state.data.Bug = nil
+	s.state.data.Faults = nil
 	if c, _ := s.state.Config().Calendars.Get("holidays"); c.Dates[0] != "12-25" || s.state.Walk(1) != nil {
 		t.Errorf("the calendar is %v, and the walk at %v", c, s.state.Walk(1))
 	}
@@ -108,11 +111,12 @@ func TestAPauseThatIsWrittenAgainIsNotForgotten(t *testing.T) {
 // The replaced state may have resumed the pause, and run what the backup still holds.
 func TestARestoreDropsHeldDueTimesThatHaveRun(t *testing.T) {
 	s := scripted(t, "put a next=10s", "blackout p", "at 10s", "move a due=10s next=10s held=p until=1h")
+	replaced := scripted(t, "put a next=10s", "at 10s", "fire a fires=10s next=20s on=m1")
 	s.state.Adapt(Raised{
 		Index: 100,
 		Term:  1,
 		Floor: epoch.Add(time.Minute),
-		Work:  Work{lastRun: map[string]int64{"a": ns(10 * time.Second)}},
+		Work:  backup.WorkOf(&replaced.state.data),
 	})
 	if _, j := s.state.InForce("a"); j.LastDecidedNs != ns(10*time.Second) || j.PausedBy != "" {
 		t.Errorf("the job is %v", j)
@@ -120,19 +124,22 @@ func TestARestoreDropsHeldDueTimesThatHaveRun(t *testing.T) {
 }
 
 func TestARestoreKeepsNamedPauses(t *testing.T) {
-	replaced := scripted(
+	origin := scripted(
 		t, "calendar holidays 12-25", "calendar unused 12-26", "blackout both except=holidays by=ann", "blackout now",
-	).state.work()
+	)
+	replaced := backup.WorkOf(&origin.state.data)
 	s := scripted(t, "blackout both members=web", "blackout old")
 	s.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(time.Minute), Work: replaced})
-	both := s.state.catalog.current("pause/both")
-	got := fmt.Sprint(s.state.catalog.refs(""))
+	both := defs.Current(s.state.data.Catalog, "pause/both")
+	got := fmt.Sprint(defs.Refs(s.state.data.Catalog, ""))
 	if got != "[calendar/holidays pause/both pause/now pause/old]" || both.Author.GetWho() != "ann" {
 		t.Errorf("there are %s, and %v", got, both)
 	}
 	old := newScript()
 	defer old.state.Close()
-	replaced.meta = &orrerypb.StateMeta{Version: 7} // a later one raises the backup
+	older := origin.state.data
+	older.Meta = &orrerypb.StateMeta{Version: 7} // a later one raises the backup
+	replaced = backup.WorkOf(&older)
 	if !old.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(time.Minute), Work: replaced}).Pauses.Schedule {
 		t.Error("a backup that cannot have named pauses is not paused")
 	}

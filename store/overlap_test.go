@@ -8,6 +8,10 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/reads"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 // There are no members: due times come every ten seconds, and each ready execution is reported as
@@ -105,7 +109,7 @@ func TestAJobIsUnplacedUntilItRuns(t *testing.T) {
 // listedAsUnplaced reports whether the script's job is among those that found no member last.
 func (s *script) listedAsUnplaced() bool {
 	r := s.state.Answer(&orrerypb.Request{
-		Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Status: statusUnplaced}},
+		Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Status: reads.StatusUnplaced}},
 	})
 	return r.GetTotal() == 1
 }
@@ -195,11 +199,11 @@ func TestAdmissionDoesNotScanTheQueue(t *testing.T) {
 		s.run("run job")
 	}
 	for _, first := range []string{"it is to get a member", "it has found none"} {
-		s.state.kv.Update(func(kv *tx) {
-			c := newTransaction(s.state, kv)
-			c.unplacedBlocker(c.jobNamed("job"), &execution{ExecutionRecord: &orrerypb.ExecutionRecord{}})
-			if len(c.executions) != 1 {
-				t.Errorf("while %s, %d executions were read", first, len(c.executions))
+		s.state.data.KV.Update(func(view *kv.Tx) {
+			tx := txn.New(&s.state.data, view)
+			life.UnplacedBlocker(tx, tx.JobNamed("job"), &txn.Execution{ExecutionRecord: &orrerypb.ExecutionRecord{}})
+			if len(tx.Executions) != 1 {
+				t.Errorf("while %s, %d executions were read", first, len(tx.Executions))
 			}
 		})
 		s.run("assign 1")

@@ -11,6 +11,10 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 // A panic in a command is a bug that every server hits at the same entry, and again at each start.
@@ -30,46 +34,46 @@ type fault struct {
 // execute executes the commands of an entry as one transaction.
 func (s *State) execute(commands []*orrerypb.Command) ([]*orrerypb.Answer, []*orrerypb.Event) {
 	answers := make([]*orrerypb.Answer, len(commands))
-	c := newTransaction(s, nil)
-	if f := c.execute(commands, answers, false); f != nil {
+	tx := txn.New(&s.data, nil)
+	if f := executeAll(tx, commands, answers, false); f != nil {
 		return s.executeAround(commands, f)
 	}
-	return answers, c.Events
+	return answers, tx.Events
 }
 
-// execute executes and saves commands. If one of them panics, the state is unchanged. With saveEach
+// executeAll executes and saves commands. If one of them panics, the state is unchanged. With saveEach
 // it saves after each command, which shows which command's records cannot be saved.
-func (c *transaction) execute(commands []*orrerypb.Command, answers []*orrerypb.Answer, saveEach bool) (f *fault) {
-	c.scratch = &c.s.scratch
-	defer c.scratch.release()
+func executeAll(tx *txn.Tx, commands []*orrerypb.Command, answers []*orrerypb.Answer, saveEach bool) (f *fault) {
+	tx.Scratch = &tx.State.Scratch
+	defer tx.Scratch.Release()
 	at := 0
-	if c.s.kv.CanRollBack() { // a bare state cannot be rolled back
-		applied := c.s.applied
+	if tx.State.KV.CanRollBack() { // a bare state cannot be rolled back
+		applied := tx.State.Applied
 		defer func() {
 			switch reason := recover().(type) {
 			case nil:
 			case TooOld, apply.UnknownCommand:
 				panic(reason)
 			default:
-				c.s.applied = applied
-				c.undo()
+				tx.State.Applied = applied
+				tx.RollBackCaches()
 				f = &fault{at, fmt.Sprintf("%v, at %s", reason, panicLocation())}
 			}
 		}()
 	}
-	c.s.kv.Update(func(t *tx) {
-		c.Tx = t
+	tx.State.KV.Update(func(t *kv.Tx) {
+		tx.KV = t
 		for at = range commands {
-			answers[at] = c.command(commands[at])
+			answers[at] = applyOnce(tx, commands[at])
 			if saveEach {
-				c.flush()
+				tx.Flush()
 			}
 		}
 		at = len(commands)
-		c.flush()
+		tx.Flush()
 	})
-	c.s.endCounts.settle()
-	c.s.jobIndex.streaks.settle(&c.s.jobIndex)
+	tx.State.EndCounts.Settle()
+	tx.State.JobIndex.Streaks.Settle(&tx.State.JobIndex)
 	return nil
 }
 
@@ -110,8 +114,8 @@ func (s *State) executeAround(commands []*orrerypb.Command, f *fault) ([]*orrery
 	for _, e := range faults {
 		e.Nth = uint32(len(events))
 		events = append(events, e)
-		if len(s.faults) < faultsKept {
-			s.faults = append(s.faults, fmt.Sprintf("a command of entry %d panicked: %s", e.Index, e.Reason))
+		if len(s.data.Faults) < faultsKept {
+			s.data.Faults = append(s.data.Faults, fmt.Sprintf("a command of entry %d panicked: %s", e.Index, e.Reason))
 		}
 	}
 	return answers, events
@@ -126,8 +130,8 @@ func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, saveEach 
 	for i, p := range parts {
 		commands[i] = p.command
 	}
-	each, c := make([]*orrerypb.Answer, len(parts)), newTransaction(s, nil)
-	if f := c.execute(commands, each, saveEach); f != nil {
+	each, tx := make([]*orrerypb.Answer, len(parts)), txn.New(&s.data, nil)
+	if f := executeAll(tx, commands, each, saveEach); f != nil {
 		return f, nil
 	}
 	for i, p := range parts {
@@ -135,7 +139,7 @@ func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, saveEach 
 			answers[p.of] = each[i]
 		}
 	}
-	return nil, c.Events
+	return nil, tx.Events
 }
 
 // split returns one command for each item of a leader's command, or nil if there is at most one.
@@ -180,37 +184,30 @@ func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
 	kind := body.WhichOneof(body.Descriptor().Oneofs().ByName("body")).Name()
 	run := c.GetTrigger()
 	e := &orrerypb.Event{
-		Kind: EventCommandPanicked, Index: s.index, AtNs: c.AtNs, Reason: fmt.Sprintf("%s: %s", kind, reason),
+		Kind: EventCommandPanicked, Index: s.data.Index, AtNs: c.AtNs, Reason: fmt.Sprintf("%s: %s", kind, reason),
 		Job: cmp.Or(c.GetPutJob().GetJob().GetName(), c.GetDeleteJob().GetName(), c.GetSetEnabled().GetName(),
 			c.GetClearHistory().GetJob(), c.GetRenameJob().GetJob(), c.GetBook().GetRequest().GetName(),
 			run.GetManual().GetJob(), run.GetBackfill().GetJob()),
 		Uid: cmp.Or(
-			first(c.GetFire().GetItems()).GetUid(),
+			pick.First(c.GetFire().GetItems()).GetUid(),
 			run.GetChain().GetChild(),
 			c.GetCheckFinish().GetUid(),
 			c.GetPing().GetBase().GetUid(),
 		),
 		Execution: cmp.Or(c.GetCancel().GetExecution(), c.GetRepair().GetExecution(),
-			c.GetSlow().GetExecution(), first(c.GetAssign().GetItems()).GetExecution(),
-			first(c.GetFinish().GetItems()).GetAttempt().GetExecution(),
-			first(c.GetLost().GetItems()).GetAttempt().GetExecution()),
+			c.GetSlow().GetExecution(), pick.First(c.GetAssign().GetItems()).GetExecution(),
+			pick.First(c.GetFinish().GetItems()).GetAttempt().GetExecution(),
+			pick.First(c.GetLost().GetItems()).GetAttempt().GetExecution()),
 	}
-	s.kv.View(func(t *tx) {
-		if x := loadExecution(t, e.Execution); x != nil {
+	s.data.KV.View(func(t *kv.Tx) {
+		if x := load.Execution(t, e.Execution); x != nil {
 			e.Job = x.JobName
 			e.Uid = x.Uid
-		} else if j := loadJob(t, e.Uid); j != nil {
+		} else if j := load.Job(t, e.Uid); j != nil {
 			e.Job = j.Name
 		}
 	})
 	return e
-}
-
-func first[T any](items []*T) *T {
-	if len(items) == 0 {
-		return nil
-	}
-	return items[0]
 }
 
 // panicFrames is how many stack frames locate a panic.

@@ -10,6 +10,8 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 )
 
 // logIn stores a login as a member does, and returns its holder. One of an earlier release has no person.
@@ -65,7 +67,7 @@ func TestWhatAnEntryWithAnAtSignMatches(t *testing.T) {
 					t.Errorf("%v: %s", holder, got)
 				}
 			}
-			got := AmbiguousEntries(s.state.catalog.current(refOf(wire.KindScope, "shop")))
+			got := AmbiguousEntries(defs.Current(s.state.data.Catalog, defs.RefOf(wire.KindScope, "shop")))
 			if (len(got) > 0) != (c.person && c.group) {
 				t.Errorf("ambiguous: %q", got)
 			}
@@ -114,7 +116,7 @@ func TestANamesakeDisplacesNoLogin(t *testing.T) {
 	s.define("shop", orrery.Everyone)
 	ann, first := s.logIn("i#1", "ann"), s.logIn("i#2", "ann")
 	for i := range access.LoginsKept {
-		s.logIn("i#2", ifElse(i%2 == 0, "ann", fmt.Sprint("name", i)))
+		s.logIn("i#2", pick.If(i%2 == 0, "ann", fmt.Sprint("name", i)))
 	}
 	begins(t, s.as(ann, "run a"), "done")
 	begins(t, s.as(first, "run a"), "forbidden")

@@ -13,7 +13,11 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/items"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/history"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 // pipeline is a script that plays the leader and the members too. Each attempt writes the result n, its job and item.
@@ -78,7 +82,7 @@ func (p *pipeline) attention(want string) {
 }
 
 func (p *pipeline) ids(prefix string) (ids []uint64) {
-	p.state.kv.View(func(t *tx) { ids = records.AllIDs(t, prefix) })
+	p.state.data.KV.View(func(t *kv.Tx) { ids = records.AllIDs(t, prefix) })
 	slices.Sort(ids)
 	return ids
 }
@@ -112,9 +116,9 @@ func (p *pipeline) advance(id uint64) bool {
 			return true
 		case orrery.StateRunning:
 			fails := slices.Contains(p.failing, name) || slot.Cancelling
-			p.ran = append(p.ran, name+describeInput(je, slot)+ifElse(fails, "!", ""))
+			p.ran = append(p.ran, name+describeInput(je, slot)+pick.If(fails, "!", ""))
 			p.run(fmt.Sprintf("done %d %s slot=%d results=n:%.1s%s",
-				id, ifElse(fails, "fail", "ok"), i, x.JobName, slot.Item.GetText()))
+				id, pick.If(fails, "fail", "ok"), i, x.JobName, slot.Item.GetText()))
 			return true
 		}
 	}
@@ -360,7 +364,7 @@ func TestASecretResultReachesOnlyItsOwnItem(t *testing.T) {
 	if got := string(values.Given().Sealed["key"]); got != "sealed1" {
 		t.Errorf("the second item gets %q, %v", got, err)
 	}
-	archived := archivedOf(&execution{ExecutionRecord: je.Execution, def: je.Definition})
+	archived := history.ArchivedOf(&txn.Execution{ExecutionRecord: je.Execution, Def: je.Definition})
 	for _, shown := range []proto.Message{archived, p.wholeExecution(3).Parents[0].Table} {
 		if text := records.Encode(shown); strings.Contains(text, "sealed") || !strings.Contains(text, "redacted") {
 			t.Errorf("%v", shown)

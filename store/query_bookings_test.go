@@ -6,6 +6,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/reads"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 func TestBookingsAreFoundByPartOfTheirKey(t *testing.T) {
@@ -24,9 +27,9 @@ func TestBookingsAreFoundByPartOfTheirKey(t *testing.T) {
 		"nothing":                            {"zebra", 0, 4, "of 0, cut false"},
 	} {
 		r, got := &orrerypb.Response{}, ""
-		s.state.kv.View(func(t *tx) {
-			query{s: s.state, t: t, rights: access.AllRights}.searchBookings(
-				&orrerypb.ListBookingsRequest{Search: c.search, Limit: uint64(c.limit)}, c.budget, r,
+		s.state.data.KV.View(func(t *kv.Tx) {
+			reads.SearchBookings(
+				txn.Query{State: &s.state.data, KV: t, Rights: access.AllRights}, &orrerypb.ListBookingsRequest{Search: c.search, Limit: uint64(c.limit)}, c.budget, r,
 			)
 		})
 		for _, b := range r.Bookings {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/reads"
 )
 
 // Paging finds the same executions as a full scan, however few each page examines; also after a
@@ -92,7 +93,7 @@ func TestRecentExecutions(t *testing.T) {
 		t.Fatal(err)
 	}
 	rapid.Check(t, check)
-	if n := s.state.unsuccessful.Len(); n == 0 || orrery.Outcome(all[0].Outcome) == orrery.OutcomeSkipped {
+	if n := s.state.data.Unsuccessful.Len(); n == 0 || orrery.Outcome(all[0].Outcome) == orrery.OutcomeSkipped {
 		t.Errorf("%d executions are known to have failed", n)
 	}
 }
@@ -170,7 +171,7 @@ func TestRunsOfJobs(t *testing.T) {
 	if c := r[2]; c.Running != 0 || c.Waiting != 1 || len(c.Runs) != 0 {
 		t.Errorf("of c: %v", c)
 	}
-	if r := ask(maxRuns, 1, 2); r.GetAnswer().GetCode() != string(orrery.Invalid) {
+	if r := ask(reads.MaxRuns, 1, 2); r.GetAnswer().GetCode() != string(orrery.Invalid) {
 		t.Errorf("too many: answered %v", r.GetAnswer())
 	}
 }
@@ -224,9 +225,9 @@ func TestFindJobs(t *testing.T) {
 		"of an executor":          {&orrerypb.ListJobsRequest{Executor: "http"}, "report"},
 		"that run":                {&orrerypb.ListJobsRequest{Running: true}, "clean"},
 		"that failed":             {&orrerypb.ListJobsRequest{Status: "failed"}, "report"},
-		"that are disabled":       {&orrerypb.ListJobsRequest{Disabled: onlyDisabled, Search: "c"}, "clean"},
+		"that are disabled":       {&orrerypb.ListJobsRequest{Disabled: reads.OnlyDisabled, Search: "c"}, "clean"},
 		"that are not disabled": {
-			&orrerypb.ListJobsRequest{Disabled: onlyEnabled, Descending: true}, "report Backup-db",
+			&orrerypb.ListJobsRequest{Disabled: reads.OnlyEnabled, Descending: true}, "report Backup-db",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,6 +12,9 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/backup"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 type quotas = map[orrery.Quota]int64
@@ -33,7 +36,7 @@ func (s *script) fills(author *orrerypb.Author) string {
 	for _, f := range slices.Concat(r.Quotas, r.Full) {
 		all = append(all,
 			fmt.Sprintf("%s %s %d/%d", f.Scope, f.Of, f.Used, f.Limit)+
-				ifElse(f.Waiting > 0, fmt.Sprint("+", f.Waiting), "")+ifElse(f.Exhausted, " exhausted", ""))
+				pick.If(f.Waiting > 0, fmt.Sprint("+", f.Waiting), "")+pick.If(f.Exhausted, " exhausted", ""))
 	}
 	return strings.Join(all, ", ")
 }
@@ -142,20 +145,20 @@ func TestTheStateAssignsNoRunBeyondTheQuota(t *testing.T) {
 func TestARestoreKeepsTheQuotas(t *testing.T) {
 	now := twoTeams(t)
 	now.limit(nil, quotas{orrery.QuotaJobs: 1, orrery.QuotaRuns: 0})
-	backup := newScript()
-	defer backup.state.Close()
+	saved := newScript()
+	defer saved.state.Close()
 	for _, line := range []string{
 		fmt.Sprint("raise-version ", feature.Quotas.Version()-1),
 		"put a scope=busy",
 		"put b scope=busy",
 		"run a",
 	} {
-		backup.run(line)
+		saved.run(line)
 	}
-	backup.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch, Above: Counters{UID: 2}, Work: now.state.work()})
-	backup.wantFills(t, nil, "busy jobs 2/1, busy runs 0/0+1")
-	if err := backup.state.CheckInvariants(); err != nil || !feature.Has(backup.state.Meta().Version, feature.Quotas) {
-		t.Errorf("version %d: %v", backup.state.Meta().Version, err)
+	saved.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch, Above: Counters{UID: 2}, Work: backup.WorkOf(&now.state.data)})
+	saved.wantFills(t, nil, "busy jobs 2/1, busy runs 0/0+1")
+	if err := saved.state.CheckInvariants(); err != nil || !feature.Has(saved.state.Meta().Version, feature.Quotas) {
+		t.Errorf("version %d: %v", saved.state.Meta().Version, err)
 	}
 }
 
@@ -196,9 +199,9 @@ func TestAFullTableIsReportedToThoseItAffects(t *testing.T) {
 	s.addTokens("busy", 8997)
 	s.wantFills(t, nil, "")
 	s.addTokens("busy", 1)
-	s.within(func(c *transaction) {
+	s.within(func(tx *txn.Tx) {
 		for range audit.MaxRows {
-			c.auditLog().Add(&orrerypb.AuditRecord{Action: ActionRunJob, Scope: "busy"})
+			tx.AuditLog().Add(&orrerypb.AuditRecord{Action: ActionRunJob, Scope: "busy"})
 		}
 	})
 	s.wantFills(t, busy, "busy tokens 8999/10000, busy audit 100000/100000")

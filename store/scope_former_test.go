@@ -9,6 +9,9 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/formerscope"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 var (
@@ -80,7 +83,7 @@ func TestAnUpgradeClosesTheScopesThatWereDeleted(t *testing.T) {
 func TestAForgottenScopeStaysClosed(t *testing.T) {
 	s := formerTeam(newStoring(t))
 	s.deleteScope("shop")
-	s.state.kv.Update(func(t *tx) { newTransaction(s.state, t).trimFormerScopes(0) })
+	s.state.data.KV.Update(func(t *kv.Tx) { catalog.TrimFormerScopes(txn.New(&s.state.data, t), 0) })
 	s.define("shop", "devs")
 	s.wantFirstRun(shopWriter, false)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/snapshot"
 )
@@ -15,9 +16,9 @@ import (
 // stateOfRecords returns a state of today's version with some audit rows and many other records.
 func stateOfRecords(t *testing.T, count uint64) *State {
 	s := newState(t)
-	s.meta.Version = Version
-	s.kv.Update(func(t *tx) {
-		t.Put(records.Meta.Key(), records.Encode(s.meta))
+	s.data.Meta.Version = Version
+	s.data.KV.Update(func(t *kv.Tx) {
+		t.Put(records.Meta.Key(), records.Encode(s.data.Meta))
 		for i := range count {
 			t.Put(records.Due.Key(int64(i), i), "")
 		}
@@ -70,7 +71,7 @@ func TestTheFormForOldClientsRestoresWhole(t *testing.T) {
 			t.Errorf("%v: restored with hash %x and version %d, want %x: %v",
 				c, restored.Hash(), restored.Meta().Version, s.Hash(), err)
 		}
-		restored.offers = Version - 1
+		restored.data.Offers = Version - 1
 		if _, newer := errors.AsType[*snapshotfile.Newer](restored.Restore(&old)); !newer {
 			t.Errorf("%v: a server that cannot apply it does not refuse it", c)
 		}
@@ -84,7 +85,7 @@ func TestOnlyAnIntactSnapshotCountsAsNewer(t *testing.T) {
 	format = snapshotfile.AppendFrame(format, 9, []byte("a frame of a new kind"))
 	format = snapshotfile.AppendFrame(format, snapshotfile.Trailer, marshal(&orrerypb.SnapshotTrailer{Records: 1}))
 	older := newState(t)
-	older.offers = Version - 1
+	older.data.Offers = Version - 1
 	isNewer := func(snapshot []byte) bool {
 		err := older.Restore(bytes.NewReader(snapshot))
 		if orrery.CodeOf(err) != orrery.Invalid {

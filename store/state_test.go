@@ -10,7 +10,10 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
+	"github.com/orrery-scheduler/orrery/store/internal/leader"
 	"github.com/orrery-scheduler/orrery/store/internal/notices"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 func TestApplyPanicsOnUnusableEntry(t *testing.T) {
@@ -105,9 +108,9 @@ func TestARecordKeepsTheNewestAttempts(t *testing.T) {
 		s.run("done 1 fail")
 		s.run(fmt.Sprintf("assign 1 slot=0 n=%d on=m1", n))
 	}
-	attempts := s.state.Executions([]orrery.ExecutionID{1})[0].Execution.Slots[0].Attempts
-	if len(attempts) != attemptsKept || attempts[len(attempts)-1].N != more {
-		t.Errorf("%d attempts are kept, the last is %d", len(attempts), attempts[len(attempts)-1].N)
+	tries := s.state.Executions([]orrery.ExecutionID{1})[0].Execution.Slots[0].Attempts
+	if len(tries) != attempts.AttemptsKept || tries[len(tries)-1].N != more {
+		t.Errorf("%d attempts are kept, the last is %d", len(tries), tries[len(tries)-1].N)
 	}
 	if err := s.state.CheckInvariants(); err != nil {
 		t.Error(err)
@@ -149,7 +152,7 @@ func TestTheDaysAreBounded(t *testing.T) {
 		s.run(fmt.Sprintf("assign %d on=m1", id))
 		s.run(fmt.Sprintf("done %d ok", id))
 	}
-	for day := range daysKept + 5 {
+	for day := range txn.DaysKept + 5 {
 		end(day)
 	}
 	end(2) // older than all that is kept
@@ -157,39 +160,14 @@ func TestTheDaysAreBounded(t *testing.T) {
 		t.Error(err)
 	}
 	days := s.state.Answer(&orrerypb.Request{Body: &orrerypb.Request_Stats{Stats: &orrerypb.StatsRequest{}}}).Days
-	if oldest := days[0].DayNs; len(days) != daysKept || oldest != ns(5*24*time.Hour) {
+	if oldest := days[0].DayNs; len(days) != txn.DaysKept || oldest != ns(5*24*time.Hour) {
 		t.Errorf("%d days are kept, the oldest is %s", len(days), since(oldest))
 	}
 	r := s.state.Answer(&orrerypb.Request{
-		Body: &orrerypb.Request_Stats{Stats: &orrerypb.StatsRequest{Days: daysKept + 1}},
+		Body: &orrerypb.Request_Stats{Stats: &orrerypb.StatsRequest{Days: txn.DaysKept + 1}},
 	})
 	if r.Answer.Code != string(orrery.Invalid) {
 		t.Errorf("more than a year was asked for: %v", r.Answer)
-	}
-}
-
-// The cache of versions affects only performance.
-func TestVersionCacheIsBounded(t *testing.T) {
-	var v versionCache
-	for uid := uint64(1); uid <= 3*versionsCached; uid++ {
-		v.put(define(&orrerypb.JobRecord{Uid: uid, Version: 1, Job: &orrerypb.Job{}}, orrery.CompatDefault))
-		if v.get(1, 1) == nil {
-			t.Fatalf("a version that is asked for all the time was given up for uid %d", uid)
-		}
-		if uid%3 == 0 {
-			v.drop(uid, 1)
-			if v.get(uid, 1) != nil {
-				t.Fatalf("uid %d was dropped and is there", uid)
-			}
-		}
-		if len(v.dial) > versionsCached || len(v.at) != len(v.dial) {
-			t.Fatalf("%d versions on the dial, %d in the table", len(v.dial), len(v.at))
-		}
-	}
-	for id, i := range v.at {
-		if v.dial[i].id != id || v.dial[i].def.Record.Uid != id[0] {
-			t.Fatalf("the table has %v where the dial has %v", id, v.dial[i].id)
-		}
 	}
 }
 
@@ -202,7 +180,7 @@ func TestParsedScheduleIsShared(t *testing.T) {
 	if again, _ := s.state.InForce("a"); first.Schedule == nil || again != first {
 		t.Errorf("%p and %p, with the schedule %p; want one with a schedule", first, again, first.Schedule)
 	}
-	s.state.meta.Config = &orrerypb.ClusterConfig{Zone: "Asia/Tokyo"}
+	s.state.data.Meta.Config = &orrerypb.ClusterConfig{Zone: "Asia/Tokyo"}
 	moved, _ := s.state.InForce("a")
 	if moved.Schedule.Zone().String() != "Asia/Tokyo" || first.Schedule.Zone().String() != "UTC" {
 		t.Errorf("in %s; before in %s", moved.Schedule.Zone(), first.Schedule.Zone())
@@ -213,7 +191,7 @@ func TestParsedScheduleIsShared(t *testing.T) {
 // ahead.
 func TestTimersExpireInLeaderTime(t *testing.T) {
 	gained := epoch.Add(time.Hour)
-	leader := LeaderTime{Term: 7, Gained: gained, Ahead: 20 * time.Minute}
+	clock := LeaderTime{Term: 7, Gained: gained, Ahead: 20 * time.Minute}
 	set := func(term uint64, at, span time.Duration) Timer {
 		return Timer{Term: term, Set: gained.Add(at), For: span, At: gained.Add(at + span)}
 	}
@@ -230,7 +208,7 @@ func TestTimersExpireInLeaderTime(t *testing.T) {
 		"another's, by a clock that was ahead by little": {set(6, time.Second, time.Minute), time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := leader.expiresAt(tt.timer).Sub(gained); got != tt.want {
+			if got := leader.ExpiresAt(clock, tt.timer).Sub(gained); got != tt.want {
 				t.Errorf("goes off %v after the gain, want %v", got, tt.want)
 			}
 		})

@@ -48,7 +48,7 @@ func (l *steadyLoad) run(runs int) {
 		for back := uint64(steadyBatch); back > 0; back-- {
 			l.running = append(l.running, &orrerypb.FinishItem{
 				Attempt: &orrerypb.AttemptRef{
-					Execution: l.meta.LastExecution - back + 1, N: 1, Fence: l.meta.LastFence - back + 1,
+					Execution: l.data.Meta.LastExecution - back + 1, N: 1, Fence: l.data.Meta.LastFence - back + 1,
 				},
 				Result: &orrerypb.Result{Succeeded: true, StartedNs: fire.AtNs, FinishedNs: fire.AtNs + 1e6},
 			})
@@ -66,7 +66,7 @@ func TestClosedRunsShareObjects(t *testing.T) {
 	if grown := int64(liveHeap().HeapObjects - before); grown > 2*runs {
 		t.Errorf("%d runs in the history are %d objects", runs, grown)
 	}
-	if kept := l.kv.Count(records.Closed.Prefix); kept != runs {
+	if kept := l.data.KV.Count(records.Closed.Prefix); kept != runs {
 		t.Errorf("%d runs are kept, want %d", kept, runs)
 	}
 	if err := l.CheckInvariants(); err != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/reads"
 )
 
 // runsAt returns the script for runs such as "10s a fail", numbered from 1.
@@ -25,7 +26,7 @@ func runsAt(runs ...string) (script []string) {
 
 // failingJobs describes the streaks, the one that began last first.
 func failingJobs(s *State) string {
-	list := &orrerypb.ListJobsRequest{Status: statusFailed, Sort: "failing_since", Descending: true}
+	list := &orrerypb.ListJobsRequest{Status: reads.StatusFailed, Sort: "failing_since", Descending: true}
 	var all []string
 	for _, v := range s.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListJobs{ListJobs: list}}).GetJobs() {
 		runs := s.Answer(&orrerypb.Request{
@@ -62,7 +63,7 @@ func TestStreaks(t *testing.T) {
 			if got := failingJobs(s.state); got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
-			if got, want := len(s.state.jobIndex.streaks.of), strings.Count(test.want, "since"); got != want {
+			if got, want := len(s.state.data.JobIndex.Streaks.Of), strings.Count(test.want, "since"); got != want {
 				t.Errorf("%d streaks are kept, want %d", got, want)
 			}
 			if err := s.state.Restore(bytes.NewReader(written(s.state, 1<<20))); err != nil {

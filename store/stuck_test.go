@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 )
 
 // concernsOf returns the concerns of a kind at the script's time.
@@ -82,7 +83,7 @@ func TestWhenAWaitIsInVain(t *testing.T) {
 			s.do(t, "put w waits=a next=8h", "at 8h", "fire w fires=8h date=1 next=32h")
 			got := ""
 			for _, c := range s.concernsOf(attention.Stuck) {
-				got += ifElse(c.Stuck.Disabled, "disabled", "not due")
+				got += pick.If(c.Stuck.Disabled, "disabled", "not due")
 			}
 			if got != want {
 				t.Errorf("got %q, want %q", got, want)

@@ -9,7 +9,11 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/edits"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/upgrade"
 )
 
 // The release with version 6 applied some of its rules to earlier entries too. It refused jobs for
@@ -21,16 +25,6 @@ import (
 // rules, until the version is raised. If that release raised the version, the cluster has been
 // running on the twin, so the twin stays. Confirmed writes that only the discarded state has are
 // reported: see dropped.go.
-
-// replay is what a state knows while it replays the log of a release before 1.0.0. The zero value is nothing.
-type replay struct {
-	twin           *twin
-	isTwin         bool // this state is itself a twin
-	hasDisputedJob bool // the adopted records contain a job that needs a twin
-
-	dropped  []*orrerypb.DroppedWrite // see [State.DroppedWrites]
-	recalled []*orrerypb.DroppedWrite // see [State.RecallDropped]
-}
 
 // executeEntry executes an entry, in the twin as well if there must be one.
 func (s *State) executeEntry(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb.Event) {
@@ -46,7 +40,7 @@ func (s *State) executeEntry(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 // restartReplay forgets the log so far, after a snapshot was restored.
 func (s *State) restartReplay() {
 	s.endTwin()
-	s.dropped = s.recalled
+	s.data.Dropped = s.recalled
 	s.recalled = nil
 }
 
@@ -63,11 +57,11 @@ type twin struct {
 
 // disputed reports whether the release with version 6 treats a job differently below that version.
 func disputed(j *orrerypb.Job) bool {
-	return textsNeed(j) != 0 || j.GetStartDeadlineNs() > 0
+	return edits.TextsNeed(j) != 0 || j.GetStartDeadlineNs() > 0
 }
 
 // hasDisputed reports whether the records contain a disputed version of a job.
-func hasDisputed(t *tx) (found bool) {
+func hasDisputed(t *kv.Tx) (found bool) {
 	record := new(orrerypb.JobRecord)
 	t.Scan(records.Definitions.Prefix, "", func(_, value string) bool {
 		records.Decode(value, record)
@@ -79,11 +73,11 @@ func hasDisputed(t *tx) (found bool) {
 
 // needsTwin reports whether the second state must begin before an entry.
 func (s *State) needsTwin(e *orrerypb.Entry) bool {
-	if s.twin != nil || !feature.Has(s.offers, feature.Replay) || s.noHistory || s.has(feature.Ungated) {
+	if s.twin != nil || !feature.Has(s.data.Offers, feature.Replay) || s.data.NoHistory || s.data.Has(feature.Ungated) {
 		return false
 	}
 	return s.hasDisputedJob || slices.ContainsFunc(e.Commands, func(c *orrerypb.Command) bool {
-		return disputed(c.GetPutJob().GetJob()) || s.hasLaterFields(c)
+		return disputed(c.GetPutJob().GetJob()) || hasLaterFields(&s.data, c)
 	})
 }
 
@@ -91,8 +85,8 @@ func (s *State) needsTwin(e *orrerypb.Entry) bool {
 func (s *State) beginTwin() {
 	content, err := records.NewMap()
 	must(err)
-	s.kv.View(func(from *tx) {
-		content.Update(func(to *tx) {
+	s.data.KV.View(func(from *kv.Tx) {
+		content.Update(func(to *kv.Tx) {
 			from.Scan("", "", func(key, value string) bool {
 				to.Put(key, value)
 				return true
@@ -100,18 +94,18 @@ func (s *State) beginTwin() {
 		})
 	})
 	s.twin = &twin{
-		State:     &State{offers: s.offers, replay: replay{isTwin: true}},
+		State:     &State{data: txn.State{Offers: s.data.Offers, IsTwin: true}},
 		ownLacks:  map[string]int64{},
 		twinLacks: map[string]int64{},
 		whole:     map[string]*orrerypb.Job{},
 	}
-	s.twin.adopt(content, s.index, s.term)
+	s.twin.adopt(content, s.data.Index, s.data.Term)
 }
 
 // endTwin drops the second state, if there is one.
 func (s *State) endTwin() {
 	if s.twin != nil {
-		s.twin.kv.Retire()
+		s.twin.data.KV.Retire()
 		s.twin = nil
 	}
 }
@@ -119,18 +113,18 @@ func (s *State) endTwin() {
 // executeTwice executes an entry in both states. If it raises them to version 6 or later, one stays.
 func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb.Event) {
 	t := s.twin
-	t.index = s.index
-	t.term = s.term
+	t.data.Index = s.data.Index
+	t.data.Term = s.data.Term
 	answers, events := s.execute(e.Commands)
 	twinAnswers, twinEvents := t.execute(e.Commands)
 	for i, c := range e.Commands {
 		own := s.tookEffect(answers[i])
 		other := s.tookEffect(twinAnswers[i])
-		cut := s.hasLaterFields(c)
+		cut := hasLaterFields(&s.data, c)
 		track(t.twinLacks, c, other, own)
 		// If this state has refused a write for good, so has the earlier release.
 		track(t.ownLacks, c, own, other && orrery.Code(answers[i].Code) == orrery.Unavailable)
-		for _, name := range replacedJobs(c) {
+		for _, name := range upgrade.ReplacedJobs(c) {
 			if own {
 				delete(t.whole, name)
 			}
@@ -140,35 +134,35 @@ func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 			}
 		}
 	}
-	if !s.has(feature.Ungated) {
+	if !s.data.Has(feature.Ungated) {
 		return answers, events
 	}
 	dropped := t.compareJobs(s, t.State, t.ownLacks)
 	if slices.ContainsFunc(e.Commands, isRaiseByVersion6) {
 		dropped = t.compareJobs(t.State, s, t.twinLacks)
 		answers, events = twinAnswers, twinEvents
-		own := s.kv
-		s.adopt(t.kv, s.index, s.term)
-		t.kv = own
+		own := s.data.KV
+		s.adopt(t.data.KV, s.data.Index, s.data.Term)
+		t.data.KV = own
 	}
 	s.endTwin()
 	for _, d := range dropped {
 		events = append(events, &orrerypb.Event{
 			Kind:  EventWriteDropped,
-			Index: s.index,
+			Index: s.data.Index,
 			Nth:   uint32(len(events)),
 			AtNs:  d.AtNs,
 			Job:   d.Job,
 		})
 	}
-	if !s.has(feature.Replay) {
-		s.dropped = bounded(dropped)
+	if !s.data.Has(feature.Replay) {
+		s.data.Dropped = bounded(dropped)
 	}
 	return answers, events
 }
 
 // tookEffect reports whether a command of the current entry has changed the state.
-func (s *State) tookEffect(a *orrerypb.Answer) bool { return a.Changed && a.Index == s.index }
+func (s *State) tookEffect(a *orrerypb.Answer) bool { return a.Changed && a.Index == s.data.Index }
 
 func isRaiseByVersion6(c *orrerypb.Command) bool {
 	return c.GetRaiseVersion().GetVersion() == feature.Ungated.Version() && c.GetRaiseVersion().GetOffered() == 0
@@ -177,7 +171,7 @@ func isRaiseByVersion6(c *orrerypb.Command) bool {
 // track updates the writes that a state lacks. here says whether the command took effect in that
 // state, and there whether it did in the other.
 func track(lacks map[string]int64, c *orrerypb.Command, here, there bool) {
-	names := replacedJobs(c)
+	names := upgrade.ReplacedJobs(c)
 	switch {
 	case here:
 		for _, name := range names {
@@ -193,24 +187,6 @@ func track(lacks map[string]int64, c *orrerypb.Command, here, there bool) {
 	}
 }
 
-// replacedJobs returns the jobs that a command writes as a whole, or deletes.
-func replacedJobs(c *orrerypb.Command) (names []string) {
-	switch body := c.Body.(type) {
-	case *orrerypb.Command_PutJob:
-		names = append(names, body.PutJob.GetJob().GetName())
-	case *orrerypb.Command_DeleteJob:
-		names = append(names, body.DeleteJob.GetName())
-	case *orrerypb.Command_WriteJobs:
-		for _, put := range body.WriteJobs.GetPuts() {
-			names = append(names, put.GetJob().GetName())
-		}
-		for _, d := range body.WriteJobs.GetDeletes() {
-			names = append(names, d.GetName())
-		}
-	}
-	return names
-}
-
 // compareJobs returns, by job, the writes that the state kept lacks, if they make a difference.
 func (t *twin) compareJobs(kept, other *State, lacks map[string]int64) (dropped []*orrerypb.DroppedWrite) {
 	for _, name := range slices.Sorted(maps.Keys(lacks)) {
@@ -220,7 +196,7 @@ func (t *twin) compareJobs(kept, other *State, lacks map[string]int64) (dropped 
 		} else if confirmed != nil && kept == t.State {
 			confirmed.Legacy = true // an earlier release wrote it
 		}
-		if !sameDefinition(kept.currentJob(name), confirmed) {
+		if !upgrade.SameDefinition(kept.currentJob(name), confirmed) {
 			dropped = append(dropped, &orrerypb.DroppedWrite{
 				Job:        name,
 				AtNs:       lacks[name],
@@ -230,16 +206,6 @@ func (t *twin) compareJobs(kept, other *State, lacks map[string]int64) (dropped 
 		}
 	}
 	return dropped
-}
-
-// sameDefinition compares what users wrote: Legacy and Rules are inferred. Either may be nil.
-func sameDefinition(a, b *orrerypb.Job) bool {
-	if a != nil {
-		a = proto.CloneOf(a)
-		a.Legacy = b.GetLegacy()
-		a.Rules = b.GetRules()
-	}
-	return proto.Equal(a, b)
 }
 
 // currentJob returns the current definition of a job, or nil.

@@ -8,6 +8,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
@@ -29,7 +32,7 @@ func (s *script) listAttention(job string) (lines []string) {
 		add("bookings", c.Bookings)
 		add("more", c.More)
 		add("dropped", c.Dropped)
-		lines = append(lines, line+ifElse(attention.IsAcknowledged(c, epoch.Add(s.now)), " known", ""))
+		lines = append(lines, line+pick.If(attention.IsAcknowledged(c, epoch.Add(s.now)), " known", ""))
 	}
 	slices.Sort(lines)
 	return lines
@@ -37,9 +40,9 @@ func (s *script) listAttention(job string) (lines []string) {
 
 // recoveries returns the executions whose ends were notified as recoveries.
 func (s *script) recoveries() (ids []string) {
-	s.state.kv.View(func(t *tx) {
-		for _, r := range recordsOf(t, records.Notifications.Prefix) {
-			if n := records.Load[orrerypb.Notification](t, r.key); n.Recovers != 0 {
+	s.state.data.KV.View(func(t *kv.Tx) {
+		for _, r := range load.Records(t, records.Notifications.Prefix) {
+			if n := records.Load[orrerypb.Notification](t, r.Key); n.Recovers != 0 {
 				ids = append(ids, fmt.Sprint(n.Execution))
 			}
 		}

@@ -66,8 +66,8 @@ func raising(version uint32) *orrerypb.Command {
 	}
 }
 
-// history is a script whose state has records of all kinds, by a release.
-func history(t *testing.T, release uint32) *script {
+// randomHistory is a script whose state has records of all kinds, by a release.
+func randomHistory(t *testing.T, release uint32) *script {
 	s := newScriptAs(release)
 	t.Cleanup(func() { _ = s.state.Close() })
 	for _, line := range strings.Split("put a retries=1 next=1m\nput b needs=a\nrun a request=r\nassign 1 on=m1\ndone 1 ok output=x\nrun a\nassign 2 on=m1\ndone 2 fail", "\n") {
@@ -79,7 +79,7 @@ func history(t *testing.T, release uint32) *script {
 // This release continues from an earlier one's snapshot, and only adds to its records once the
 // state is raised.
 func TestTheStateOfAFormerReleaseIsTakenOver(t *testing.T) {
-	former, now := history(t, 1), history(t, 2)
+	former, now := randomHistory(t, 1), randomHistory(t, 2)
 	if former.state.Hash() != now.state.Hash() {
 		t.Fatal("the two releases have two states before any of them was raised")
 	}
@@ -108,7 +108,7 @@ func TestTheStateOfAFormerReleaseIsTakenOver(t *testing.T) {
 // A state that was raised is refused by a release that does not offer the version; that
 // release's own state stays.
 func TestARaisedStateIsRefusedByAFormerRelease(t *testing.T) {
-	now, former := history(t, 2), history(t, 1)
+	now, former := randomHistory(t, 2), randomHistory(t, 1)
 	now.run("raise-version 2")
 	before := former.state.Hash()
 	err := former.state.Restore(bytes.NewReader(written(now.state, 1<<20)))

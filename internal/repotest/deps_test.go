@@ -81,12 +81,6 @@ var mayImport = map[string][]string{
 	"store/internal/audit":    forSubject("listing", "teams", "archive"),
 	"store/internal/access":   append(forSubject("teams", "audit"), "internal/placement"),
 	"store/internal/secrets":  append(forSubject("teams", "access"), "internal/receiver"),
-	"store": append(
-		forSubject(
-			"snapshot", "listing", "fired", "teams", "requests", "notices", "archive", "audit", "access", "secrets",
-		),
-		"internal/attention", "internal/gate", "internal/job", "internal/pause", "internal/placement", "internal/schedule",
-		"internal/clusterid", "internal/execution", "internal/items", "internal/receiver", "internal/restore", "internal/snapshotfile"),
 	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
 	"actors": {
@@ -141,6 +135,34 @@ var mayImport = map[string][]string{
 	},
 	"sim/simtest": {".", "proto", "proto/orrerypb", "sim", "sim/scenario", "sim/promise"},
 	"sim/report":  {".", "proto", "proto/orrerypb", "store", "sim", "sim/scenario", "sim/promise", "sim/raft"},
+}
+
+// storeLevels lists the packages of store/internal that know jobs and executions, from the bottom up. Each imports only
+// the packages before it, so no package before life can admit or close an execution.
+var storeLevels = []string{
+	"pick", "field", "event", "action", "answers", "load", "spans", "facts", "defs", "values", "index", "cache",
+	"txn", "lazy",
+	"dues", "stats", "history", "limits", "alerts", "owed", "catalog", "bookings", "chains", "attempts",
+	"life",
+	"runs", "repairs", "starts", "edits", "retention", "upgrade",
+	"forecast", "concerns", "reads", "leader",
+	"backup", "invariants",
+}
+
+func init() {
+	below := append(
+		forSubject(
+			"snapshot", "listing", "fired", "teams", "requests", "notices", "archive", "audit", "access", "secrets",
+		),
+		"internal/attention", "internal/clusterid", "internal/execution", "internal/gate", "internal/items",
+		"internal/job", "internal/pause", "internal/placement", "internal/receiver", "internal/restore",
+		"internal/schedule", "internal/snapshotfile",
+	)
+	for _, name := range storeLevels {
+		mayImport["store/internal/"+name] = slices.Clone(below)
+		below = append(below, "store/internal/"+name)
+	}
+	mayImport["store"] = below
 }
 
 // forSubject returns what each subject of the store may import, and some more of the packages in store/internal.

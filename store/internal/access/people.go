@@ -108,7 +108,7 @@ func (w Writer) followLogin(login *orrerypb.TokenRecord) {
 	}
 	isOwn := func(record string) bool { return creatorOf(record) == person || w.isOwnLogin(record, login.Name) }
 	isLost := func(group string) bool { return !slices.Contains(login.Groups, group) }
-	for _, token := range findTokens(w.Tx, isOwn) {
+	for _, token := range findTokens(w.KV, isOwn) {
 		if !slices.Contains(authorNames(token), orrery.FoldGroup(login.Name)) {
 			token.Aliases = append(token.Aliases[max(0, len(token.Aliases)+1-aliasesKept):], login.Name)
 		}
@@ -120,7 +120,7 @@ func (w Writer) followLogin(login *orrerypb.TokenRecord) {
 		default:
 			token.Groups = slices.DeleteFunc(token.Groups, isLost)
 		}
-		PutToken(w.Tx, token)
+		PutToken(w.KV, token)
 	}
 }
 
@@ -129,7 +129,7 @@ func (w Writer) endLogins() *orrerypb.Answer {
 	if w.Author.GetWay() != "" {
 		return apply.Refuse(orrery.Forbidden, "only members end the logins of a person who was refused")
 	}
-	logins := findTokens(w.Tx, func(record string) bool { return w.isOwnLogin(record, w.Author.GetWho()) })
+	logins := findTokens(w.KV, func(record string) bool { return w.isOwnLogin(record, w.Author.GetWho()) })
 	if len(logins) == 0 {
 		return apply.Unchanged()
 	}
@@ -180,7 +180,7 @@ func recordsOf(t *kv.Tx, who string) []*orrerypb.TokenRecord {
 func (w Writer) revokePerson(who string) *orrerypb.Answer {
 	var revoked []*orrerypb.TokenRecord
 	var left uint32
-	for _, token := range recordsOf(w.Tx, who) {
+	for _, token := range recordsOf(w.KV, who) {
 		switch {
 		case who == "":
 		case w.administers(token):
@@ -202,7 +202,7 @@ func (w Writer) revokePerson(who string) *orrerypb.Answer {
 
 // readsAuthorsScope reports whether a login may read in a scope that the author administers.
 func (w Writer) readsAuthorsScope(login *orrerypb.TokenRecord) bool {
-	theirs := wire.ToRights(Directory{w.Tx, w.Meta.Version, w.Scopes}.grantsOfPerson(login.Name, login.Groups))
+	theirs := wire.ToRights(Directory{w.KV, w.Meta.Version, w.Scopes}.grantsOfPerson(login.Name, login.Groups))
 	reads := func(scope string) bool { return theirs.May(orrery.RoleRead, scope) }
 	return slices.ContainsFunc(w.Rights.Where(orrery.RoleAdmin), reads)
 }
@@ -210,7 +210,7 @@ func (w Writer) readsAuthorsScope(login *orrerypb.TokenRecord) bool {
 // revokeByName is revokePerson for a state before version 7, which knows people only by their names.
 func (w Writer) revokeByName(who string) *orrerypb.Answer {
 	name := orrery.FoldGroup(who)
-	tokens := findTokens(w.Tx, func(record string) bool {
+	tokens := findTokens(w.KV, func(record string) bool {
 		created := orrery.FoldGroup(peek.Bytes(peek.Bytes(record, tokenAuthor), authorWho)) == name
 		return created || (isLogin(record) && orrery.FoldGroup(peek.Bytes(record, tokenName)) == name)
 	})

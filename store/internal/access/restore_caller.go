@@ -38,7 +38,7 @@ func (k Kept) Credential(author *orrerypb.Author) *orrerypb.TokenRecord {
 func (k Kept) IsAdminIn(restored Directory, author *orrerypb.Author, at int64) bool {
 	if credentialID(author) != 0 { // in the restored state, that id may be another token's
 		hash := k.Credential(author).GetHash()
-		id, found := restored.Tx.Get(HashKey(hash))
+		id, found := restored.KV.Get(HashKey(hash))
 		if !found {
 			return false
 		}

@@ -37,7 +37,7 @@ var AllRights = orrery.Rights{orrery.AllScopes: orrery.RoleAdmin}
 
 // Directory looks up the roles of authors in a state.
 type Directory struct {
-	Tx      *kv.Tx
+	KV      *kv.Tx
 	Version uint32 // of the state
 	Scopes  *Scopes
 }
@@ -64,12 +64,12 @@ func (d Directory) grants(author *orrerypb.Author, at int64) ([]*orrerypb.Grant,
 		}
 	case WayProxy:
 		checksProxy := author.Proxy != 0 && feature.Has(d.Version, feature.People)
-		if checksProxy && loadToken(d.Tx, author.Proxy).GetExpiresNs() <= at {
+		if checksProxy && loadToken(d.KV, author.Proxy).GetExpiresNs() <= at {
 			return nil, orrery.Errorf(orrery.Forbidden, "the token of the proxy has expired or was revoked")
 		}
 		return d.grantsOfPerson(author.Who, author.Groups), nil
 	case WayWorker:
-		w := LoadWorker(d.Tx, author.Who)
+		w := LoadWorker(d.KV, author.Who)
 		if !IsMember(w) || w.Admission != author.Token {
 			return nil, orrery.Errorf(orrery.Forbidden, "worker %s was removed", author.Who)
 		}
@@ -78,7 +78,7 @@ func (d Directory) grants(author *orrerypb.Author, at int64) ([]*orrerypb.Grant,
 	case WayPipeline:
 		return d.Scopes.grantsOfPipelines(author.Pipelines)
 	case WayToken, WayLogin:
-		token := loadToken(d.Tx, author.Token)
+		token := loadToken(d.KV, author.Token)
 		switch {
 		case token == nil || token.ExpiresNs <= at:
 			return nil, orrery.Errorf(orrery.Forbidden, "the %s has expired or was revoked", author.Way)
@@ -96,8 +96,8 @@ func (d Directory) grants(author *orrerypb.Author, at int64) ([]*orrerypb.Grant,
 // roles. Without a hash, it returns the roles of the author. The error is that of [Directory.Rights].
 func (d Directory) Identify(hash []byte, author *orrerypb.Author, r *orrerypb.Response) (err error) {
 	r.Scoped = d.Scopes.Scoped()
-	if id, ok := d.Tx.Get(HashKey(hash)); ok {
-		token := loadToken(d.Tx, records.ParseNumber(id))
+	if id, ok := d.KV.Get(HashKey(hash)); ok {
+		token := loadToken(d.KV, records.ParseNumber(id))
 		token.Hash = nil
 		r.Tokens = append(r.Tokens, token)
 		author = &orrerypb.Author{Way: WayToken, Token: token.Id}
@@ -111,16 +111,16 @@ func (d Directory) Identify(hash []byte, author *orrerypb.Author, r *orrerypb.Re
 // Authenticate sets the rights of a command's author, and replaces the author by the form in which it is stored. The
 // error is that of [Directory.Rights].
 func Authenticate(c *apply.Context, scopes *Scopes) (err error) {
-	c.Rights, err = Directory{c.Tx, c.Meta.Version, scopes}.Rights(c.Author, c.At)
+	c.Rights, err = Directory{c.KV, c.Meta.Version, scopes}.Rights(c.Author, c.At)
 	if err != nil || c.Author.GetWay() == "" {
 		return err
 	}
 	author := proto.CloneOf(c.Author)
 	if author.Way == WayLogin && c.Has(feature.People) { // the person of a login is in the state
-		author.Person = loadToken(c.Tx, author.Token).GetAuthor().GetPerson()
+		author.Person = loadToken(c.KV, author.Token).GetAuthor().GetPerson()
 	}
 	if author.Way == WayToken && c.Has(feature.Approvals) {
-		author.Maker = makerOf(loadToken(c.Tx, author.Token))
+		author.Maker = makerOf(loadToken(c.KV, author.Token))
 	}
 	author.Admin = c.Rights.May(orrery.RoleAdmin, orrery.AllScopes)
 	author.Pipelines = nil

@@ -37,27 +37,27 @@ func CountValid(t *kv.Tx, scope string, at int64) int64 {
 func (w Writer) makeRoom(scope string, replaced []*orrerypb.TokenRecord) *orrerypb.Answer {
 	switch {
 	case !w.Has(feature.Shares):
-		if w.Tx.Count(records.Tokens.Prefix)-len(replaced) >= orrery.MaxTokens {
+		if w.KV.Count(records.Tokens.Prefix)-len(replaced) >= orrery.MaxTokens {
 			return apply.Refuse(orrery.Conflict,
 				"the cluster has %d tokens and logins, which is the most it keeps; revoke one first", orrery.MaxTokens)
 		}
 	case scope == "":
-		if CountLogins(w.Tx)-int64(len(replaced)) >= orrery.MaxLogins {
+		if CountLogins(w.KV)-int64(len(replaced)) >= orrery.MaxLogins {
 			w.endSpareLogin()
 		}
 	case w.checkRoom(scope) != nil:
-		expired := findTokens(w.Tx, func(record string) bool { return !isLogin(record) && expiryOf(record) <= w.At })
-		dropTokens(w.Tx, expired...) // they were only kept to explain why they fail
+		expired := findTokens(w.KV, func(record string) bool { return !isLogin(record) && expiryOf(record) <= w.At })
+		dropTokens(w.KV, expired...) // they were only kept to explain why they fail
 		if refused := w.checkRoom(scope); refused != nil {
 			return refused
 		}
 	}
-	dropTokens(w.Tx, replaced...)
+	dropTokens(w.KV, replaced...)
 	return nil
 }
 
 func (w Writer) checkRoom(scope string) *orrerypb.Answer {
-	f := TokenFill(w.Tx, scope)
+	f := TokenFill(w.KV, scope)
 	if f.IsFull() {
 		return apply.Refuse(orrery.Conflict, "the cluster has %d tokens, which is the most it keeps; revoke one first",
 			f.Limit)
@@ -68,12 +68,12 @@ func (w Writer) checkRoom(scope string) *orrerypb.Answer {
 // endSpareLogin ends the oldest login of the person who has most, under whichever names.
 func (w Writer) endSpareLogin() {
 	byPerson := map[string][]uint64{}
-	w.Tx.Scan(records.Tokens.Prefix, "", func(key, record string) bool {
+	w.KV.Scan(records.Tokens.Prefix, "", func(key, record string) bool {
 		if isLogin(record) {
 			person := cmp.Or(creatorOf(record), peek.Bytes(record, tokenName))
 			byPerson[person] = append(byPerson[person], records.LastNumber(key))
 		}
 		return true
 	})
-	w.revoke(loadToken(w.Tx, teams.OldestOfMost(byPerson)))
+	w.revoke(loadToken(w.KV, teams.OldestOfMost(byPerson)))
 }

@@ -136,13 +136,13 @@ func (w Writer) writeToken(command *orrerypb.WriteToken) *orrerypb.Answer {
 		return w.createToken(change.Create)
 	case *orrerypb.WriteToken_Used:
 		today := w.At - w.At%records.DayNs
-		if token := loadToken(w.Tx, change.Used); token != nil && token.UsedNs < today {
+		if token := loadToken(w.KV, change.Used); token != nil && token.UsedNs < today {
 			token.UsedNs = today
-			PutToken(w.Tx, token)
+			PutToken(w.KV, token)
 		}
 		return apply.Unchanged()
 	case *orrerypb.WriteToken_Revoke:
-		token := loadToken(w.Tx, change.Revoke)
+		token := loadToken(w.KV, change.Revoke)
 		if token == nil || !w.administers(token) {
 			return apply.Refuse(orrery.NotFound, "no token %d", change.Revoke)
 		}
@@ -169,7 +169,7 @@ func (w Writer) createToken(request *orrerypb.TokenRecord) *orrerypb.Answer {
 	if err := w.checkToken(request); err != nil {
 		return apply.Refusal(err)
 	}
-	dropTokens(w.Tx, findTokens(w.Tx, func(record string) bool {
+	dropTokens(w.KV, findTokens(w.KV, func(record string) bool {
 		expires := expiryOf(record)
 		return expires <= w.At && (isLogin(record) || expires+int64(expiredKept) <= w.At)
 	})...)
@@ -190,7 +190,7 @@ func (w Writer) createToken(request *orrerypb.TokenRecord) *orrerypb.Answer {
 	token.CreatedNs = w.At
 	token.UsedNs = 0
 	token.Author = w.Author
-	PutToken(w.Tx, token)
+	PutToken(w.KV, token)
 	w.auditToken(token, ActionCreateToken, audit.ActionLogIn)
 	return &orrerypb.Answer{Changed: true, Tokens: []uint64{token.Id}}
 }
@@ -199,10 +199,10 @@ func (w Writer) createToken(request *orrerypb.TokenRecord) *orrerypb.Answer {
 // person beyond [LoginsKept].
 func (w Writer) replacedBy(request *orrerypb.TokenRecord) (replaced []*orrerypb.TokenRecord, refused *orrerypb.Answer) {
 	if request.Scope == "" {
-		own := findTokens(w.Tx, func(record string) bool { return w.isOwnLogin(record, request.Name) })
+		own := findTokens(w.KV, func(record string) bool { return w.isOwnLogin(record, request.Name) })
 		return own[:max(0, len(own)+1-LoginsKept)], nil
 	}
-	same := findTokens(w.Tx, func(record string) bool {
+	same := findTokens(w.KV, func(record string) bool {
 		return peek.Bytes(record, tokenName) == request.Name && peek.Bytes(record, tokenScope) == request.Scope
 	})
 	if len(same) > 0 && same[0].ExpiresNs > w.At {
@@ -214,7 +214,7 @@ func (w Writer) replacedBy(request *orrerypb.TokenRecord) (replaced []*orrerypb.
 }
 
 func (w Writer) checkToken(t *orrerypb.TokenRecord) error {
-	_, taken := w.Tx.Get(HashKey(t.GetHash()))
+	_, taken := w.KV.Get(HashKey(t.GetHash()))
 	forWorkers := t.GetWorker() && w.Has(feature.Workers)
 	switch role := orrery.Role(t.GetRole()); {
 	case len(t.GetHash()) != sha256.Size || taken:
@@ -244,7 +244,7 @@ func (w Writer) checkToken(t *orrerypb.TokenRecord) error {
 
 func (w Writer) revoke(tokens ...*orrerypb.TokenRecord) *orrerypb.Answer {
 	answer := apply.Changed()
-	dropTokens(w.Tx, tokens...)
+	dropTokens(w.KV, tokens...)
 	for _, token := range tokens {
 		answer.Tokens = append(answer.Tokens, token.Id)
 		w.auditToken(token, ActionRevokeToken, audit.ActionEndLogin)

@@ -16,7 +16,7 @@ const copyNotedEvery = time.Hour
 
 // admitted returns the worker with a name if it is still a member under that admission, or nil.
 func (w Writer) admitted(name string, admission uint64) *orrerypb.WorkerRecord {
-	if worker := LoadWorker(w.Tx, name); IsMember(worker) && worker.Admission == admission {
+	if worker := LoadWorker(w.KV, name); IsMember(worker) && worker.Admission == admission {
 		return worker
 	}
 	return nil
@@ -46,7 +46,7 @@ func (w Writer) noteWorkers(all *orrerypb.SeenWorkers) *orrerypb.Answer {
 
 // RedateAbsences moves the start of each absence with a step of the cluster's time, so that it keeps its length.
 func (w Writer) RedateAbsences(move func(ns *int64)) {
-	for _, worker := range FindWorkers(w.Tx, "") {
+	for _, worker := range FindWorkers(w.KV, "") {
 		if IsMember(worker) && worker.AwaySinceNs != 0 {
 			move(&worker.AwaySinceNs)
 			w.publishWorker(worker, placement.EventWorkerChanged)
@@ -69,7 +69,7 @@ func (w Writer) release(worker *orrerypb.WorkerRecord, action string) *orrerypb.
 
 // changeWorker writes no audit row for a drain, which the API records as for any member.
 func (w Writer) changeWorker(change *orrerypb.ChangeWorker) *orrerypb.Answer {
-	worker := LoadWorker(w.Tx, change.Name)
+	worker := LoadWorker(w.KV, change.Name)
 	if !IsMember(worker) {
 		return apply.Refuse(orrery.NotFound, "no remote worker %q", change.Name)
 	}

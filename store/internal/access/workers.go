@@ -90,7 +90,7 @@ var writeWorkerCommand = apply.Declare(apply.Command[Writer, *orrerypb.WriteWork
 })
 
 func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
-	token := loadToken(w.Tx, w.Author.GetToken())
+	token := loadToken(w.KV, w.Author.GetToken())
 	if w.Author.GetWay() != WayToken || !token.GetWorker() {
 		return apply.Refuse(orrery.Forbidden,
 			"this token admits no workers: "+
@@ -102,7 +102,7 @@ func (w Writer) admitWorker(request *orrerypb.AdmitWorker) *orrerypb.Answer {
 	if len(request.KeyHash) != sha256.Size {
 		return apply.Refuse(orrery.Invalid, "key: expected the SHA-256 of the worker's key")
 	}
-	found := surveyWorkers(w.Tx, request)
+	found := surveyWorkers(w.KV, request)
 	f := teams.FillOf(found.byScope, token.Scope, orrery.MaxRemoteWorkers)
 	switch owner := found.keyOwner; {
 	case owner != nil && !IsMember(owner):
@@ -190,7 +190,7 @@ func surveyWorkers(t *kv.Tx, request *orrerypb.AdmitWorker) survey {
 }
 
 func (w Writer) removeWorker(name string) *orrerypb.Answer {
-	worker := LoadWorker(w.Tx, name)
+	worker := LoadWorker(w.KV, name)
 	if !IsMember(worker) {
 		return apply.Refuse(orrery.NotFound, "no remote worker %q", name)
 	}
@@ -199,8 +199,8 @@ func (w Writer) removeWorker(name string) *orrerypb.Answer {
 
 // voidKey removes a worker that is a member.
 func (w Writer) voidKey(worker *orrerypb.WorkerRecord, action string) *orrerypb.Answer {
-	if removed := slices.DeleteFunc(FindWorkers(w.Tx, ""), IsMember); len(removed) >= RemovedKept {
-		w.Tx.Del(records.Workers.Key(slices.MinFunc(removed, byWorth).Name))
+	if removed := slices.DeleteFunc(FindWorkers(w.KV, ""), IsMember); len(removed) >= RemovedKept {
+		w.KV.Del(records.Workers.Key(slices.MinFunc(removed, byWorth).Name))
 	}
 	worker.RemovedNs = max(w.At, 1)
 	return w.saveWorker(worker, EventWorkerRemoved, action)
@@ -227,7 +227,7 @@ func (w Writer) saveWorker(worker *orrerypb.WorkerRecord, event, action string) 
 
 // publishWorker stores a worker, and emits an event about it.
 func (w Writer) publishWorker(worker *orrerypb.WorkerRecord, event string) *orrerypb.Answer {
-	PutWorker(w.Tx, worker)
+	PutWorker(w.KV, worker)
 	w.Emit(&orrerypb.Event{Kind: event, Member: worker.Name, Admission: worker.Admission, Scope: worker.Scope})
 	return &orrerypb.Answer{Changed: true, Uid: worker.Admission}
 }

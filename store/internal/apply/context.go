@@ -10,9 +10,9 @@ import (
 )
 
 // Context is what the commands of one entry may read and change, apart from their own subject. Everything that they
-// change is rolled back with Tx.
+// change is rolled back with KV.
 type Context struct {
-	Tx     *kv.Tx
+	KV     *kv.Tx
 	Meta   *orrerypb.StateMeta // it is written at the end of the entry
 	Index  uint64              // of the entry
 	Events []*orrerypb.Event   // so far; see [Context.Emit]

@@ -82,7 +82,7 @@ func (w Writer) seal(*orrerypb.Seal) *orrerypb.Answer {
 	}
 	var fileDay, size int64
 	file := &orrerypb.ArchiveFile{}
-	w.Tx.Scan(records.Archive.Prefix, "", func(key, value string) bool {
+	w.KV.Scan(records.Archive.Prefix, "", func(key, value string) bool {
 		times := timesOf(value)
 		day := records.DayOf(times.at)
 		n := records.LastNumber(key)
@@ -164,7 +164,7 @@ func (w Writer) copyHistory(*orrerypb.CopyHistory) *orrerypb.Answer {
 		space = records.Audit
 	}
 	var keys []string
-	w.Tx.Scan(space.Prefix, a.Copy.Next, func(key, _ string) bool {
+	w.KV.Scan(space.Prefix, a.Copy.Next, func(key, _ string) bool {
 		keys = append(keys, key)
 		return len(keys) <= CopyBatch
 	})
@@ -225,15 +225,15 @@ func copyAgain(a *orrerypb.ArchiveState, after, to uint64) {
 // canCopy reports whether the state has the subject of a row, so that a copy of the history would add it again.
 func (w Writer) canCopy(row *orrerypb.ArchiveRow) bool {
 	if entry := row.GetAudit(); entry != nil {
-		_, has := w.Tx.Get(records.Audit.Key(entry.AtNs, entry.Id))
+		_, has := w.KV.Get(records.Audit.Key(entry.AtNs, entry.Id))
 		return has
 	}
 	return row.GetExecution() != nil && w.CanCopy(row.GetExecution().Id)
 }
 
 func (w Writer) copyAudit(key string) {
-	if entry := records.Load[orrerypb.AuditRecord](w.Tx, key); w.lacks(entry.ArchiveRow) {
+	if entry := records.Load[orrerypb.AuditRecord](w.KV, key); w.lacks(entry.ArchiveRow) {
 		w.AddAudit(entry)
-		w.Tx.Put(key, records.Encode(entry))
+		w.KV.Put(key, records.Encode(entry))
 	}
 }

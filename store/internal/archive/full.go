@@ -46,7 +46,7 @@ func (o Outbox) makeRoom() {
 // nextToDrop returns the key of a row of the team that holds most, or "" if all are sealed: its oldest execution, or
 // else its oldest audit entry. The cost grows only with the scopes.
 func (o Outbox) nextToDrop() string {
-	accounts, unsealed := o.Tx.Usage(Table).Accounts(), o.firstUnsealed()
+	accounts, unsealed := o.KV.Usage(Table).Accounts(), o.firstUnsealed()
 	holdings := map[string]kv.Holding{}
 	var most kv.Holding
 	for _, owner := range slices.Sorted(maps.Keys(accounts)) {
@@ -72,7 +72,7 @@ func (o Outbox) moveNextToGap() bool {
 	if key == "" {
 		return false
 	}
-	row := records.Load[orrerypb.ArchiveRow](o.Tx, key)
+	row := records.Load[orrerypb.ArchiveRow](o.KV, key)
 	g := gapOf(gap.Full, row)
 	g.Job = "" // a gap for each job might take as much room as it makes
 	g.Uid = 0
@@ -97,7 +97,7 @@ func (o Outbox) moveOldestToGap() bool {
 	var oldest string
 	var n uint64
 	from := records.Archive.Key(max(a.Gap, a.Sealed.GetLast()) + 1)
-	o.Tx.Scan(records.Archive.Prefix, from, func(key, value string) bool {
+	o.KV.Scan(records.Archive.Prefix, from, func(key, value string) bool {
 		oldest = value
 		n = records.LastNumber(key)
 		return false
@@ -106,7 +106,7 @@ func (o Outbox) moveOldestToGap() bool {
 		return false
 	}
 	at := int64(peek.Number(oldest, rowAt))
-	row := records.Load[orrerypb.ArchiveRow](o.Tx, records.Archive.Key(a.Gap))
+	row := records.Load[orrerypb.ArchiveRow](o.KV, records.Archive.Key(a.Gap))
 	if row != nil && a.Gap > a.Sealed.GetLast() && records.DayOf(row.AtNs) == records.DayOf(at) {
 		o.drop(n)
 	} else { // a new gap takes the place of the row

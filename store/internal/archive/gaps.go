@@ -92,7 +92,7 @@ func Collect(gaps []*orrerypb.ArchiveGap, g *orrerypb.ArchiveGap) []*orrerypb.Ar
 
 // extendGap adds g to a gap that is not sealed, and returns the number of that row, or 0. It may widen g.
 func (o Outbox) extendGap(g *orrerypb.ArchiveGap) uint64 {
-	gaps := o.Tx.Usage(GapTable).Accounts()
+	gaps := o.KV.Usage(GapTable).Accounts()
 	if gaps[dailySubjectOf(g)] == nil {
 		widen(g, len(gaps), exactGaps)
 	}
@@ -100,7 +100,7 @@ func (o Outbox) extendGap(g *orrerypb.ArchiveGap) uint64 {
 	if key == "" {
 		return 0
 	}
-	row := records.Load[orrerypb.ArchiveRow](o.Tx, key)
+	row := records.Load[orrerypb.ArchiveRow](o.KV, key)
 	gap.Extend(row.GetGap(), g)
 	o.put(row)
 	return row.Number
@@ -141,9 +141,9 @@ func (o Outbox) Awaits(row uint64) (cause gap.Cause, awaits bool) {
 
 // ForgetAudit deletes an entry of the audit log, and leaves a gap if the archive awaits it.
 func (o Outbox) ForgetAudit(key string) {
-	stored, _ := o.Tx.Get(key)
+	stored, _ := o.KV.Get(key)
 	if cause, awaits := o.Awaits(peek.Number(stored, auditRow)); awaits {
-		o.AddGap(gap.OfAudit(cause, records.Load[orrerypb.AuditRecord](o.Tx, key)))
+		o.AddGap(gap.OfAudit(cause, records.Load[orrerypb.AuditRecord](o.KV, key)))
 	}
-	o.Tx.Del(key)
+	o.KV.Del(key)
 }

@@ -53,7 +53,7 @@ func (w Writer) link() {
 	if settled, known := w.settled(); known {
 		a.SettledNs = settled
 	}
-	first := records.Load[orrerypb.ArchiveRow](w.Tx, records.Archive.Key(a.Sealed.First))
+	first := records.Load[orrerypb.ArchiveRow](w.KV, records.Archive.Key(a.Sealed.First))
 	first.Link = &orrerypb.ArchiveLink{Previous: a.LastFile, SettledNs: a.SettledNs}
 	w.put(first)
 }
@@ -63,12 +63,12 @@ const settledExamined = 10_000
 
 // settled returns the earliest creation of all that is in no file yet, sealed or written, unless that takes too long.
 func (w Writer) settled() (ns int64, known bool) {
-	left := settledExamined - w.Tx.Count(records.Open.Prefix)
+	left := settledExamined - w.KV.Count(records.Open.Prefix)
 	if w.Meta.Archive.Copy != nil || left < 0 {
 		return 0, false
 	}
-	ns = OpenSince(w.Tx, w.At)
-	w.Tx.Scan(records.Archive.Prefix, w.firstUnsealed(), func(_, row string) bool {
+	ns = OpenSince(w.KV, w.At)
+	w.KV.Scan(records.Archive.Prefix, w.firstUnsealed(), func(_, row string) bool {
 		ns = min(ns, timesOf(row).created)
 		left--
 		return left >= 0

@@ -63,7 +63,7 @@ func (o Outbox) IsOn() bool { return o.Meta.Archive.GetLocation() != nil }
 func (o Outbox) AddExecution(x *orrerypb.ExecutionRecord) uint64 {
 	row := &orrerypb.ArchiveRow{AtNs: x.ClosedNs, Body: &orrerypb.ArchiveRow_Execution{Execution: x}}
 	if x.ArchiveRow > o.Meta.Archive.Sealed.GetLast() {
-		former, _ := o.Tx.Get(records.Archive.Key(x.ArchiveRow))
+		former, _ := o.KV.Get(records.Archive.Key(x.ArchiveRow))
 		if peek.Number(peek.Bytes(former, rowExecution), executionID) == x.Id {
 			row.Number = x.ArchiveRow
 			row.AddedNs = int64(peek.Number(former, rowAdded))
@@ -100,25 +100,25 @@ func (o Outbox) add(row *orrerypb.ArchiveRow) uint64 {
 func (o Outbox) put(row *orrerypb.ArchiveRow) {
 	key := records.Archive.Key(row.Number)
 	value := records.Encode(row)
-	former, had := o.Tx.Get(key)
+	former, had := o.KV.Get(key)
 	if !had {
 		o.Meta.Archive.Rows++
 	}
 	o.Meta.Archive.Bytes += int64(len(value) - len(former))
-	o.Tx.Put(key, value)
+	o.KV.Put(key, value)
 }
 
 func (o Outbox) drop(n uint64) {
 	key := records.Archive.Key(n)
-	value, _ := o.Tx.Get(key)
+	value, _ := o.KV.Get(key)
 	o.Meta.Archive.Rows--
 	o.Meta.Archive.Bytes -= int64(len(value))
-	o.Tx.Del(key)
+	o.KV.Del(key)
 }
 
 // dropUpTo drops the rows up to and including a number.
 func (o Outbox) dropUpTo(last uint64) {
-	rows, bytes := o.Tx.DelUpTo(records.Archive.Key(last))
+	rows, bytes := o.KV.DelUpTo(records.Archive.Key(last))
 	o.Meta.Archive.Rows -= uint64(rows)
 	o.Meta.Archive.Bytes -= int64(bytes)
 }

@@ -39,7 +39,7 @@ func (w Writer) continueAfter(command *orrerypb.SetArchive) {
 func (w Writer) FinishRecovery() {
 	w.Meta.Archive.Recovered = false
 	w.skipForeignIDs(0)
-	w.recordRollback(OpenSince(w.Tx, w.Meta.LastAtNs), w.Meta.LastAtNs, "recovery from a lost quorum")
+	w.recordRollback(OpenSince(w.KV, w.Meta.LastAtNs), w.Meta.LastAtNs, "recovery from a lost quorum")
 }
 
 // skipForeignIDs raises the ids above those of another state, whose rows are known to reach a number. All counters get

@@ -173,7 +173,7 @@ func (w Writer) allowForOthers(command *orrerypb.SetArchive) {
 // their history is copied.
 func (w Writer) skipDropped() {
 	a := w.Meta.Archive
-	oldest, _ := Oldest(w.Tx)
+	oldest, _ := Oldest(w.KV)
 	last := cmp.Or(oldest, a.LastRow+1) - 1
 	if a.Location == nil {
 		copyAgain(a, a.Written, last)
@@ -244,8 +244,8 @@ func (w Writer) delete() *orrerypb.Answer {
 
 // gapsOfOutbox returns the gaps that dropping all rows leaves.
 func (w Writer) gapsOfOutbox() (gaps []*orrerypb.ArchiveGap) {
-	for _, n := range records.AllIDs(w.Tx, records.Archive.Prefix) {
-		if row := records.Load[orrerypb.ArchiveRow](w.Tx, records.Archive.Key(n)); !w.canCopy(row) {
+	for _, n := range records.AllIDs(w.KV, records.Archive.Prefix) {
+		if row := records.Load[orrerypb.ArchiveRow](w.KV, records.Archive.Key(n)); !w.canCopy(row) {
 			gaps = Collect(gaps, gapOf(gap.Off, row))
 		}
 	}

@@ -13,7 +13,7 @@ func (q Query) completeness(fromNs int64, r *orrerypb.Response) {
 	lowest := next
 	var seen, gapless uint64
 	r.OrderedFrom = next
-	q.Tx.ScanDown(records.Audit.Prefix, "", func(key, _ string) bool {
+	q.KV.ScanDown(records.Audit.Prefix, "", func(key, _ string) bool {
 		id := records.LastNumber(key)
 		if id+1 == r.OrderedFrom && next-r.OrderedFrom == seen {
 			r.OrderedFrom = id
@@ -29,7 +29,7 @@ func (q Query) completeness(fromNs int64, r *orrerypb.Response) {
 	if gapless == q.Meta.GetLastAudit() {
 		return
 	}
-	if count := q.Tx.Count(records.Audit.Prefix); gapless == uint64(count) && count < MaxRows { // the others were too old
+	if count := q.KV.Count(records.Audit.Prefix); gapless == uint64(count) && count < MaxRows { // the others were too old
 		since = min(since, q.Meta.GetLastAtNs()-int64(MaxAge))
 	}
 	if since > fromNs {

@@ -57,14 +57,14 @@ func (l Log) Add(row *orrerypb.AuditRecord) {
 	row.Author = l.Author
 	row.Index = l.Index
 	l.Outbox.AddAudit(row)
-	l.Tx.Put(records.Audit.Key(row.AtNs, row.Id), records.Encode(row))
+	l.KV.Put(records.Audit.Key(row.AtNs, row.Id), records.Encode(row))
 	l.Trim()
 }
 
 // Trim drops the rows beyond [MaxRows].
 func (l Log) Trim() {
-	for l.Tx.Count(records.Audit.Prefix) > MaxRows {
-		l.ForgetAudit(l.Teams.NextToDrop(l.Tx, Table, records.Audit.Prefix))
+	for l.KV.Count(records.Audit.Prefix) > MaxRows {
+		l.ForgetAudit(l.Teams.NextToDrop(l.KV, Table, records.Audit.Prefix))
 	}
 }
 

@@ -24,7 +24,7 @@ var (
 
 // Query reads the log for one reader.
 type Query struct {
-	Tx     *kv.Tx
+	KV     *kv.Tx
 	Meta   *orrerypb.StateMeta
 	Rights orrery.Rights
 	Former formerscope.List
@@ -44,9 +44,9 @@ func (q Query) List(req *orrerypb.ListAuditRequest, r *orrerypb.Response) (err e
 		return nil
 	}
 	l := listing.List[string]{
-		Tx:         q.Tx,
+		KV:         q.KV,
 		Each:       func(descending bool, fn func(row string) bool) { q.each(req, descending, fn) },
-		Total:      q.Tx.Count(records.Audit.Prefix),
+		Total:      q.KV.Count(records.Audit.Prefix),
 		Descending: !req.Ascending,
 		Page:       listing.Page{Start: req.Start, Limit: req.Limit},
 		Show: func(row string) {
@@ -103,9 +103,9 @@ func (q Query) each(req *orrerypb.ListAuditRequest, descending bool, fn func(row
 	if req.ToNs != 0 {
 		upTo = records.Audit.Key(req.ToNs, 0)
 	}
-	scan, begin := q.Tx.Scan, from
+	scan, begin := q.KV.Scan, from
 	if descending {
-		scan, begin = q.Tx.ScanDown, upTo
+		scan, begin = q.KV.ScanDown, upTo
 	}
 	scan(records.Audit.Prefix, begin, func(key, row string) bool {
 		switch {

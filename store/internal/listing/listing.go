@@ -16,7 +16,7 @@ import (
 // List is a requested list: its source, filters and order. T is a record that is decoded
 // lazily. Only its id is kept, so Each may reuse it.
 type List[T any] struct {
-	Tx *kv.Tx
+	KV *kv.Tx
 
 	// Each calls fn for the candidates until fn returns false: in index order, unless there is a Key.
 	Each       func(descending bool, fn func(T) bool)
@@ -137,7 +137,7 @@ func (l *List[T]) runSorted() (n int) {
 			return true
 		}
 		if at, full := l.positionOf(record), wanted.ends(n); !full || l.precedes(at, last) {
-			l.Tx.Spend(kv.WorkOfLookup)
+			l.KV.Spend(kv.WorkOfLookup)
 			first.Load(at)
 			if full {
 				first.PopMax()
@@ -149,7 +149,7 @@ func (l *List[T]) runSorted() (n int) {
 	})
 	i := 0
 	first.Scan(func(at Position) bool {
-		l.Tx.Spend(1)
+		l.KV.Spend(1)
 		if l.Page.has(i) {
 			record, _ := l.WithID(at.ID)
 			l.Show(record)
@@ -191,7 +191,7 @@ func (l *List[T]) precedes(a, b Position) bool {
 
 func (l *List[T]) keeps(record T) bool {
 	for _, keep := range l.Keep {
-		l.Tx.Spend(kv.WorkOfVisit)
+		l.KV.Spend(kv.WorkOfVisit)
 		if !keep(record) {
 			return false
 		}

@@ -37,11 +37,11 @@ func (o Outbox) Add(n *orrerypb.Notification) {
 	o.Meta.Notifications++
 	n.Id = o.Meta.LastNotification
 	n.AtNs = o.At
-	o.Tx.Put(records.Notifications.Key(n.Id), records.Encode(n))
+	o.KV.Put(records.Notifications.Key(n.Id), records.Encode(n))
 	if o.Meta.Notifications <= MaxRows {
 		return
 	}
-	key := o.Teams.NextToDrop(o.Tx, Table, records.Notifications.Prefix)
+	key := o.Teams.NextToDrop(o.KV, Table, records.Notifications.Prefix)
 	dropped := o.Remove(records.LastNumber(key))
 	o.Emit(&orrerypb.Event{
 		Kind:         EventDropped,
@@ -54,22 +54,22 @@ func (o Outbox) Add(n *orrerypb.Notification) {
 
 // Remove removes a row and returns it, or nil if there is none with that id.
 func (o Outbox) Remove(id uint64) *orrerypb.Notification {
-	n := records.Load[orrerypb.Notification](o.Tx, records.Notifications.Key(id))
+	n := records.Load[orrerypb.Notification](o.KV, records.Notifications.Key(id))
 	if n == nil {
 		return nil
 	}
-	o.Tx.Del(records.Notifications.Key(id))
+	o.KV.Del(records.Notifications.Key(id))
 	o.Meta.Notifications--
 	return n
 }
 
 // Redate lets move change the time of each row, so that a step of the cluster's time does not change its age.
 func (o Outbox) Redate(move func(ns *int64)) {
-	for _, id := range records.AllIDs(o.Tx, records.Notifications.Prefix) {
+	for _, id := range records.AllIDs(o.KV, records.Notifications.Prefix) {
 		key := records.Notifications.Key(id)
-		n := records.Load[orrerypb.Notification](o.Tx, key)
+		n := records.Load[orrerypb.Notification](o.KV, key)
 		move(&n.AtNs)
-		o.Tx.Put(key, records.Encode(n))
+		o.KV.Put(key, records.Encode(n))
 	}
 }
 

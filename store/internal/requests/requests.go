@@ -17,7 +17,7 @@ import (
 // Answered returns the earlier answer to the current command, or nil if it is new. issued is when the client first sent
 // it, in Unix nanoseconds. A request from before the oldest kept answer gets Unknown: its own answer may be forgotten.
 func Answered(c *apply.Context, issued int64) *orrerypb.Answer {
-	if record := load(c.Tx, c.Request); record != nil {
+	if record := load(c.KV, c.Request); record != nil {
 		return record.Answer
 	}
 	if issued < c.Meta.RequestFloorNs {
@@ -33,7 +33,7 @@ func Remember(c *apply.Context, among teams.Teams, issued int64, answer *orreryp
 	if orrery.Code(answer.Code) == orrery.Unavailable {
 		return
 	}
-	c.Tx.Put(records.Requests.Key(c.Request), records.Encode(&orrerypb.RequestRecord{
+	c.KV.Put(records.Requests.Key(c.Request), records.Encode(&orrerypb.RequestRecord{
 		RequestId: c.Request,
 		Answer:    answer,
 		AtNs:      c.At,
@@ -41,7 +41,7 @@ func Remember(c *apply.Context, among teams.Teams, issued int64, answer *orreryp
 		Index:     c.Index,
 		Scope:     askingTeam(c, among),
 	}))
-	c.Tx.Put(records.RequestAges.Key(issued, c.Request), "")
+	c.KV.Put(records.RequestAges.Key(issued, c.Request), "")
 	c.Meta.Requests++
 }
 
@@ -62,8 +62,8 @@ func askingTeam(c *apply.Context, among teams.Teams) string {
 // the answer Unknown.
 func Forget(c *apply.Context, ageKey string) {
 	issued, id := records.RequestAges.Split(ageKey)
-	c.Tx.Del(ageKey)
-	c.Tx.Del(records.Requests.Key(id))
+	c.KV.Del(ageKey)
+	c.KV.Del(records.Requests.Key(id))
 	c.Meta.Requests--
 	c.Meta.RequestFloorNs = max(c.Meta.RequestFloorNs, issued+1)
 }

@@ -58,9 +58,9 @@ var putCommand = apply.Declare(apply.Command[Writer, *orrerypb.PutSecret]{
 
 // put sets a secret. Only admins can set a secret that is restricted to the jobs of admins.
 func (w Writer) put(command *orrerypb.PutSecret) *orrerypb.Answer {
-	former := Load(w.Tx, command.Name)
+	former := Load(w.KV, command.Name)
 	switch {
-	case former == nil && w.Tx.Count(records.Secrets.Prefix) >= MaxSecrets:
+	case former == nil && w.KV.Count(records.Secrets.Prefix) >= MaxSecrets:
 		return apply.Refuse(orrery.Conflict,
 			"secret %q: the cluster has %d, which is the most it keeps; remove one that no job refers to",
 			command.Name, MaxSecrets)
@@ -86,7 +86,7 @@ func (w Writer) put(command *orrerypb.PutSecret) *orrerypb.Answer {
 			secret.Name, apply.JoinNames(before))
 	}
 	w.NoteMove("secret", former.GetScope(), secret.Scope)
-	w.Tx.Put(records.Secrets.Key(command.Name), records.Encode(secret))
+	w.KV.Put(records.Secrets.Key(command.Name), records.Encode(secret))
 	w.Emit(&orrerypb.Event{Kind: EventSet, Scope: secret.Scope})
 	w.Changed()
 	return apply.Changed()
@@ -95,12 +95,12 @@ func (w Writer) put(command *orrerypb.PutSecret) *orrerypb.Answer {
 // checkNewInScope refuses a secret if its scope has no room for it, or if jobs that refer to it could not use it there.
 // Jobs that the author cannot see do not block the change.
 func (w Writer) checkNewInScope(secret *orrerypb.SecretRecord) *orrerypb.Answer {
-	fill := Fill(w.Tx, secret.Scope)
+	fill := Fill(w.KV, secret.Scope)
 	refused := w.Teams.CheckShare(secret.Scope, fill, 1, "secrets", "delete one that no job refers to")
 	if refused != nil {
 		return refused
 	}
-	excluded := slices.DeleteFunc(users(w.Tx, secret.Name), func(uid uint64) bool {
+	excluded := slices.DeleteFunc(users(w.KV, secret.Name), func(uid uint64) bool {
 		scope := w.JobScope(uid)
 		return !w.Rights.May(orrery.RoleRead, scope) || mayUse(w.Scopes, scope, secret)
 	})
@@ -114,7 +114,7 @@ func (w Writer) checkNewInScope(secret *orrerypb.SecretRecord) *orrerypb.Answer 
 
 // scopeAfter returns the scope that a secret has after it is set. The error says that the author must name one.
 func (w Writer) scopeAfter(command *orrerypb.PutSecret) (string, error) {
-	switch former := Load(w.Tx, command.Name); {
+	switch former := Load(w.KV, command.Name); {
 	case command.Scope == orrery.AllScopes:
 		return "", nil
 	case command.Scope != "":
@@ -138,8 +138,8 @@ var removeCommand = apply.Declare(apply.Command[Writer, *orrerypb.RemoveSecret]{
 
 // remove removes a secret. Jobs that refer to it would fail, so that must be forced.
 func (w Writer) remove(command *orrerypb.RemoveSecret) *orrerypb.Answer {
-	former := Load(w.Tx, command.Name)
-	jobs := users(w.Tx, command.Name)
+	former := Load(w.KV, command.Name)
+	jobs := users(w.KV, command.Name)
 	scopes := w.notifying(former)
 	switch {
 	case former == nil:
@@ -154,7 +154,7 @@ func (w Writer) remove(command *orrerypb.RemoveSecret) *orrerypb.Answer {
 			"secret %q: the notify of scope %s refers to it, and its messages would stop",
 			command.Name, apply.JoinNames(scopes))
 	}
-	w.Tx.Del(records.Secrets.Key(command.Name))
+	w.KV.Del(records.Secrets.Key(command.Name))
 	w.Emit(&orrerypb.Event{Kind: EventRemoved, Scope: former.Scope})
 	w.Changed()
 	return apply.Changed()
@@ -162,7 +162,7 @@ func (w Writer) remove(command *orrerypb.RemoveSecret) *orrerypb.Answer {
 
 // checkWrite checks the role write in the scope of a secret, if it is set: see [apply.Context.CheckRole].
 func (w Writer) checkWrite(name string, errIfInvisible error) error {
-	secret := Load(w.Tx, name)
+	secret := Load(w.KV, name)
 	switch {
 	case secret == nil:
 		return nil

@@ -17,7 +17,7 @@ const jobsShown = 100
 
 // Query reads the secrets for one reader.
 type Query struct {
-	Tx     *kv.Tx
+	KV     *kv.Tx
 	Rights orrery.Rights
 	Scopes *access.Scopes
 
@@ -32,7 +32,7 @@ var secretSealed = peek.FieldOf((*orrerypb.SecretRecord)(nil), "sealed")
 func (q Query) List(req *orrerypb.ListSecretsRequest) (views []*orrerypb.SecretView) {
 	names := req.Names
 	if len(names) == 0 {
-		q.Tx.Scan(records.Secrets.Prefix+req.Prefix, "", func(key, value string) bool {
+		q.KV.Scan(records.Secrets.Prefix+req.Prefix, "", func(key, value string) bool {
 			if len(req.WithoutMark) == 0 || !strings.HasPrefix(peek.Bytes(value, secretSealed), string(req.WithoutMark)) {
 				names = append(names, records.Secrets.Name(key))
 			}
@@ -40,7 +40,7 @@ func (q Query) List(req *orrerypb.ListSecretsRequest) (views []*orrerypb.SecretV
 		})
 	}
 	for _, name := range names {
-		secret := Load(q.Tx, name)
+		secret := Load(q.KV, name)
 		if secret == nil || !isVisible(q.Scopes, q.Rights, secret) {
 			continue
 		}
@@ -55,7 +55,7 @@ func (q Query) List(req *orrerypb.ListSecretsRequest) (views []*orrerypb.SecretV
 
 func (q Query) view(secret *orrerypb.SecretRecord) *orrerypb.SecretView {
 	hidesScope := func(scope string) bool { return !q.Rights.May(orrery.RoleRead, scope) }
-	jobs := slices.DeleteFunc(users(q.Tx, secret.Name), q.HidesJob)
+	jobs := slices.DeleteFunc(users(q.KV, secret.Name), q.HidesJob)
 	view := &orrerypb.SecretView{
 		Name:     secret.Name,
 		Scope:    secret.Scope,

@@ -74,7 +74,7 @@ func Sealed(t *kv.Tx, scopes *access.Scopes, scope string, names []string, admin
 // not set yet are accepted.
 func CheckAuthor(c *apply.Context, names []string) *orrerypb.Answer {
 	for _, name := range names {
-		if Load(c.Tx, name).GetAdmin() && !c.Author.GetAdmin() {
+		if Load(c.KV, name).GetAdmin() && !c.Author.GetAdmin() {
 			return apply.Refuse(orrery.Invalid, "secret %q is for jobs of admins alone: "+
 				"expected one that may be used with the scope write, or a write with the scope admin", name)
 		}

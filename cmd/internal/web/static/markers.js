@@ -3,8 +3,8 @@
 
 /**
  * isWithheld reports whether the API has put words in the place of a job's name, which has no spaces.
- * Written in store as "a job of scope "
- * Written in store as "a job without a scope"
+ * Written in store/internal/answers as "a job of scope "
+ * Written in store/internal/answers as "a job without a scope"
  * @param {string} name
  */
 export const isWithheld = (name) => name.includes(" ");

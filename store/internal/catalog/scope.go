@@ -1,0 +1,62 @@
+package catalog
+
+import (
+	"fmt"
+
+	"github.com/orrery-scheduler/orrery"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/access"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/cache"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/field"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/secrets"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// JobsIn returns the jobs of a scope.
+func JobsIn(tx *txn.Tx, scope string) []uint64 {
+	tx.Flush() // updates the index
+	var uids []uint64
+	wanted := tx.State.JobIndex.InScope(scope)
+	tx.State.JobIndex.Rows.Each(false, func(uid uint64, row *cache.JobRow) bool {
+		tx.KV.Spend(1)
+		if row.Scope != nil && *row.Scope == scope {
+			uids = append(uids, uid)
+		}
+		return len(uids) < wanted
+	})
+	return uids
+}
+
+// checkEmpty rejects the deletion of a scope while anything belongs to it: its jobs would run unconfined.
+func checkEmpty(tx *txn.Tx, scope string) *orrerypb.Answer {
+	var left []string
+	for _, name := range tx.ShownNames(JobsIn(tx, scope)) {
+		left = append(left, "job "+name)
+	}
+	for _, id := range records.AllIDs(tx.KV, records.Open.Prefix) {
+		if len(left) > 0 {
+			break
+		}
+		record, _ := tx.KV.Get(records.Executions.Key(id))
+		if peek.Bytes(record, field.ExecutionScope) == scope {
+			left = append(left, fmt.Sprintf("execution %d", id))
+		}
+	}
+	for _, ref := range defs.Refs(tx.State.Catalog, "") {
+		if named := defs.Current(tx.State.Catalog, ref).Named; named.Kind != wire.KindScope && wire.ScopeOf(named) == scope {
+			left = append(left, named.Kind+" "+named.Name)
+		}
+	}
+	left = append(left, secrets.Holdings(tx.KV, scope)...)
+	left = append(left, access.Holdings(tx.KV, scope, tx.At)...)
+	if len(left) > 0 && scope != orrery.AllScopes { // the scope * exists without a definition
+		return apply.Refuse(orrery.Conflict, "scope %q still has %s; move or remove them first",
+			scope, apply.JoinNames(left))
+	}
+	return nil
+}

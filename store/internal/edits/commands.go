@@ -1,0 +1,15 @@
+package edits
+
+import (
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// Commands are the commands that change definitions and settings.
+var Commands = []txn.Command{
+	putJobCommand, writeJobsCommand, deleteJobCommand, setEnabledCommand, renameJobCommand, detachCommand,
+	writeNamedCommand, setPausedCommand, setClusterConfigCommand,
+}
+
+// editTable lets a trial find the rights that a write needs.
+var editTable = apply.NewTable(Commands)

@@ -1,0 +1,119 @@
+package edits
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/action"
+	"github.com/orrery-scheduler/orrery/store/internal/answers"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/index"
+	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/starts"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+var detachCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Detach]{
+	Since: feature.Detach,
+	Permit: func(tx *txn.Tx, command *orrerypb.Detach) error {
+		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Job)
+	},
+	Apply:   detach,
+	NoAudit: apply.WritesOwnRows,
+})
+
+// detach ends the dependencies of other scopes' jobs on a job. It is the one command that changes jobs of a scope in
+// which its author has no role: otherwise a team could never delete the job, nor keep its output to itself.
+func detach(tx *txn.Tx, command *orrerypb.Detach) *orrerypb.Answer {
+	j := tx.JobNamed(command.Job)
+	if j == nil {
+		return apply.Refusal(answers.NoJob(command.Job))
+	}
+	if writesPaused(tx) {
+		return refusedByPause()
+	}
+	uids := slices.DeleteFunc(load.LinkedIDs(tx.KV, j.Name, load.EdgeAny), func(uid uint64) bool {
+		scope := tx.ScopeOf(uid)
+		return scope == j.Scope || (command.Scope != "" && scope != command.Scope)
+	})
+	if len(uids) == 0 {
+		return apply.Refuse(orrery.Conflict, "no job of %s depends on job %q",
+			pick.If(command.Scope == "" || command.Scope == j.Scope, "another scope", "scope "+command.Scope), j.Name)
+	}
+	tx.AuditLog().Add(&orrerypb.AuditRecord{
+		Action:  action.DetachJob,
+		Job:     j.Name,
+		Version: j.Version,
+		Scope:   j.Scope,
+		About:   "from " + scopesOf(tx, uids),
+	})
+	for _, uid := range uids {
+		if child := tx.Job(uid); child != nil && !child.Deleted {
+			dropParent(tx, child, j.Name)
+			tx.AuditLog().Add(&orrerypb.AuditRecord{
+				Action:  action.DetachJob,
+				Job:     child.Name,
+				Version: child.Version,
+				Scope:   child.Scope,
+				About:   "from job " + j.Name,
+			})
+		}
+	}
+	return txn.ChangedJob(j)
+}
+
+// scopesOf describes jobs by their scopes alone.
+func scopesOf(tx *txn.Tx, uids []uint64) string {
+	var all []string
+	for _, uid := range uids {
+		all = append(all, pick.If(tx.ScopeOf(uid) == "", "jobs without a scope", "scope "+tx.ScopeOf(uid)))
+	}
+	slices.Sort(all)
+	return strings.Join(slices.Compact(all), ", ")
+}
+
+// dropParent writes a version of a job that neither needs nor waits for another. A job that relied on that parent must
+// not run without it, so it is disabled, and its runs that wait are skipped.
+func dropParent(tx *txn.Tx, j *txn.Job, parent string) {
+	was := j.Def.Record.Job
+	optional := j.Def.Job.Join == orrery.JoinAny && len(was.Needs) > 1 &&
+		!slices.Contains(NamesOfNeeds(was.WaitFor), parent)
+	if !optional {
+		for _, id := range records.AllIDs(tx.KV, records.Queued.Of(j.Uid, index.LaneAwaiting)) {
+			if x := tx.Execution(id); x != nil && !x.Closed() {
+				life.Skip(tx, x, orrery.ReasonDisabled, 0)
+			}
+		}
+		if head := wire.Time(facts.DueOf(j.JobState)); !head.IsZero() && wire.Nanos(head) <= tx.At {
+			starts.Settle(tx, j, wire.FromDecision(orrery.Decision{
+				Due:     head,
+				Skipped: orrery.Span{From: head, To: head, Reason: orrery.ReasonDisabled},
+			}))
+		}
+	}
+	record := toggled(tx, j, j.Disabled || !optional)
+	next := proto.CloneOf(record.Job)
+	next.Needs, next.WaitFor = without(next.Needs, parent), without(next.WaitFor, parent)
+	if len(next.Needs)+len(next.Triggers) == 0 && next.Schedule == "" {
+		next.Schedule = "@manually"
+	}
+	if next.MemberOf == parent {
+		next.MemberOf = ""
+	}
+	record.Job = next
+	setVersion(tx, j, record, facts.DueOf(j.JobState))
+	emitWritten(tx, j, event.JobPut)
+	life.FollowEdit(tx, j)
+	life.ReviewWaitsAfterEdit(tx, j)
+}

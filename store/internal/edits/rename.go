@@ -1,0 +1,266 @@
+package edits
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/action"
+	"github.com/orrery-scheduler/orrery/store/internal/answers"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/bookings"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/starts"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// Most records refer to a job by its uid, and outlast a change of its name. A rename rewrites those that have the name:
+// the needs of other jobs, pauses, executions, trees and backfills. It is refused unless its author may change them.
+//
+// Earlier versions, audit rows, queued notifications and the parents of executions keep the name that they were written
+// with. The job remembers its former names for them.
+
+// FormerNamesKept is how many former names a job remembers: each costs every write of its state.
+const FormerNamesKept = 8
+
+var renameJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RenameJob]{
+	Since: feature.Rename,
+	Permit: func(tx *txn.Tx, command *orrerypb.RenameJob) error {
+		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Job)
+	},
+	Apply:   renameJob,
+	NoAudit: apply.WritesOwnRows,
+})
+
+// renameJob gives a job another name, as a new version of it and of each job that depends on it.
+func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
+	j := tx.JobNamed(command.Job)
+	if j == nil {
+		return apply.Refusal(answers.NoJob(command.Job))
+	}
+	if refused := checkRename(tx, j, command); refused != nil {
+		return refused
+	}
+	to := command.To
+	dependents := load.LinkedIDs(tx.KV, j.Name, load.EdgeAny)
+	from := j.Name
+	catalog.MoveSkip(tx, command.Skip)
+	renameInPauses(tx, j, to)
+	tx.KV.Del(records.Names.Key(from))
+	tx.KV.Put(records.Names.Key(to), records.Number(j.Uid))
+	tx.EmitJob(j, &orrerypb.Event{Kind: event.JobRenamed, Name: to})
+	setName(tx, j, to)
+	renameInRuns(tx, j, from)
+	renamed := []*txn.Job{j}
+	rewrite(tx, j, func(definition *orrerypb.Job) { definition.Name = to })
+	tx.AuditLog().Add(&orrerypb.AuditRecord{
+		Action:  action.RenameJob,
+		Job:     to,
+		Version: j.Version,
+		Scope:   j.Scope,
+		About:   audit.AboutRename(from),
+	})
+	for _, uid := range dependents {
+		child := tx.Job(uid)
+		rewrite(tx, child, func(definition *orrerypb.Job) {
+			renameNeed(definition, child.Def.Job, from, to)
+			if owed.FollowsItemsOf(tx, child, j, from) {
+				definition.Each.From = to
+			}
+		})
+		tx.AuditLog().Add(&orrerypb.AuditRecord{
+			Action:  action.UpdateJob,
+			Job:     child.Name,
+			Version: child.Version,
+			Scope:   child.Scope,
+		})
+		renamed = append(renamed, child)
+	}
+	renameInForecasts(tx, j, from)
+	if command.MovesDue { // only now: what it decides may start the jobs after it
+		starts.Settle(tx, j, command.Settle)
+		if facts.IsEnabled(j.JobState) {
+			catalog.SetHead(tx, j, command.NextNs)
+			tx.SaveJob(j)
+		}
+	}
+	for _, j := range renamed {
+		emitWritten(tx, j, event.JobPut)
+		life.FollowEdit(tx, j)
+		life.ReviewWaitsAfterEdit(tx, j)
+	}
+	return txn.ChangedJob(j)
+}
+
+// checkRename rejects a rename that would break something, or change what its author may not.
+func checkRename(tx *txn.Tx, j *txn.Job, command *orrerypb.RenameJob) *orrerypb.Answer {
+	if writesPaused(tx) {
+		return refusedByPause()
+	}
+	if refused := tx.CheckJobVersion(j.Name, j, command.CheckVersion, command.Base); refused != nil {
+		return refused
+	}
+	switch other := tx.JobNamed(command.To); {
+	case other == j:
+		return apply.Refuse(orrery.Invalid, "job %q has that name already", j.Name)
+	case other != nil && !tx.Rights.May(orrery.RoleRead, other.Scope):
+		return apply.Refusal(apply.NameTaken("job", command.To))
+	case other != nil:
+		return apply.Refuse(orrery.Conflict, "job %q exists: choose another name, or delete that job first", command.To)
+	}
+	dependents := load.LinkedIDs(tx.KV, j.Name, load.EdgeAny)
+	foreign := slices.DeleteFunc(slices.Clone(dependents), func(uid uint64) bool {
+		return mayWrite(tx, tx.Job(uid).Scope)
+	})
+	if len(foreign) > 0 {
+		return apply.Refuse(orrery.Forbidden, "job %q has dependents that you may not change: %s; ask somebody with the role write there too, or detach them first",
+			j.Name, apply.JoinNames(slices.Compact(tx.ShownNames(foreign))))
+	}
+	for _, uid := range dependents {
+		child := tx.Job(uid)
+		if _, ambiguous := orrery.RenameInPaths(child.Def.Job, j.Name, command.To); ambiguous != "" {
+			return apply.Refuse(orrery.Conflict,
+				"job %q: params.%s.from would mean another result; choose another name, or change that first",
+				child.Name, ambiguous)
+		}
+		first, _, _ := strings.Cut(command.To, ".")
+		_, isParam := child.Def.Job.Params[first]
+		shadows := jobs.ShadowsEach(child.Def.Job, j.Name, command.To) || (isParam && owed.FollowsItemsOf(tx, child, j, j.Name))
+		if tx.Has(feature.CurrentValues) && shadows {
+			return apply.Refuse(orrery.Conflict,
+				"job %q: each.%s would confuse %q with a parameter; choose another name, or rename that parameter first",
+				child.Name, child.Def.Job.Each.Name, command.To)
+		}
+	}
+	if slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), func(id uint64) bool { return !mayWrite(tx, tx.ScopeOfExecution(id)) }) {
+		return apply.Refuse(orrery.Conflict, "job %q still has a run in the scope that it has left: wait for its end",
+			j.Name)
+	}
+	if refused := checkPausesFollow(tx, j, command.To); refused != nil || !command.MovesDue {
+		return refused
+	}
+	return starts.CheckSettle(tx, j, command.Settle, command.NextNs, 0)
+}
+
+func mayWrite(tx *txn.Tx, scope string) bool { return tx.Rights.May(orrery.RoleWrite, scope) }
+
+// setName changes the name in a job's state, and remembers the former one.
+func setName(tx *txn.Tx, j *txn.Job, to string) {
+	former := &orrerypb.FormerName{Name: j.Name, FromNs: j.Def.Record.CreatedNs, UntilNs: tx.At}
+	if n := len(j.FormerNames); n > 0 {
+		former.FromNs = j.FormerNames[n-1].UntilNs
+	}
+	j.Name = to
+	j.FormerNames = append(j.FormerNames, former)
+	if len(j.FormerNames) > FormerNamesKept {
+		j.FormerNames = slices.Delete(j.FormerNames, 1, 2) // brokers know the first
+	}
+}
+
+// rewrite writes a version of a job that differs only in names. The job stays due, or over, as it was.
+func rewrite(tx *txn.Tx, j *txn.Job, change func(*orrerypb.Job)) {
+	record := toggled(tx, j, j.Disabled)
+	over := j.Over
+	revision := j.Revision
+	record.Job = proto.CloneOf(record.Job)
+	change(record.Job)
+	setVersion(tx, j, record, j.NextNs)
+	// Nobody has computed its due time from newer calendars.
+	j.Over = over
+	j.Revision = revision
+}
+
+// renameNeed renames a job in the needs, waits and parameters of a definition. parsed is the same definition.
+func renameNeed(definition *orrerypb.Job, parsed orrery.Job, from, to string) {
+	for _, need := range slices.Concat(definition.Needs, definition.WaitFor) {
+		if need.Job == from {
+			need.Job = to
+		}
+	}
+	if definition.MemberOf == from {
+		definition.MemberOf = to
+	}
+	paths, _ := orrery.RenameInPaths(parsed, from, to)
+	for name, path := range paths {
+		if name == parsed.Each.Name {
+			definition.Each.From = path
+		} else {
+			definition.Params[name].From = path
+		}
+	}
+}
+
+// renameInRuns puts the new name of a job into its executions, and into the trees and backfills that it is part of.
+// Executions that it has left in another scope keep theirs if they have ended, or the author may not write there.
+func renameInRuns(tx *txn.Tx, j *txn.Job, from string) {
+	for _, id := range slices.Concat(load.OpenIDs(tx.KV, j.Uid), load.KeptIDs(tx.KV, j.Uid)) {
+		x := tx.Execution(id)
+		isLeft := tx.Has(feature.LeftNames) && x.Closed() && x.Scope != j.Scope
+		if !isLeft && mayWrite(tx, x.Scope) {
+			x.JobName = j.Name
+			tx.Save(x)
+		}
+	}
+	for _, root := range idsContaining(tx.KV, records.Trees.Prefix, from) {
+		tree := load.Tree(tx.KV, root)
+		for _, ended := range tree.Ended {
+			if ended.Job == from {
+				ended.Job = j.Name
+			}
+		}
+		tx.SaveTree(tree)
+	}
+	for _, id := range idsContaining(tx.KV, records.Backfills.Prefix, from) {
+		tx.UpdateBackfill(id, func(b *orrerypb.BackfillRecord) {
+			if part := bookings.PartOf(b, j.Uid); part != nil {
+				part.Name = j.Name
+				replaceName(b.Request.GetNames(), from, j.Name)
+			}
+		})
+	}
+}
+
+// idsContaining returns the records of a space that contain a text anywhere. It spares decoding the others.
+func idsContaining(t *kv.Tx, space, text string) (ids []uint64) {
+	t.Scan(space, "", func(key, value string) bool {
+		if strings.Contains(value, text) {
+			ids = append(ids, records.LastNumber(key))
+		}
+		return true
+	})
+	return ids
+}
+
+// renameInForecasts puts the new name of a job into the broken promises that it is part of.
+func renameInForecasts(tx *txn.Tx, j *txn.Job, from string) {
+	for _, uid := range tx.Descendants(j, load.EdgeAny) {
+		if last := tx.Job(uid); last.Late != nil && mayWrite(tx, last.Scope) {
+			last.Late = proto.CloneOf(last.Late) // it may be part of an entry
+			last.Late.Job = last.Name
+			replaceName(last.Late.Path, from, j.Name)
+			replaceName(last.Late.Unmeasured, from, j.Name)
+			tx.SaveJob(last)
+		}
+	}
+}
+
+func replaceName(names []string, from, to string) {
+	for i, name := range names {
+		if name == from {
+			names[i] = to
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package reads
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/limits"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// A list of named definitions is cut so that it fits a message and takes a few milliseconds.
+const (
+	namedBytesListed = 1 << 20
+	namedJobsListed  = 2000
+)
+
+// listNamed lists named definitions by kind and name.
+func listNamed(q txn.Query, req *orrerypb.ListNamedRequest, r *orrerypb.Response) error {
+	named := q.State.Catalog
+	hides := func(ref string) bool { return !txn.Shows(q.Rights, defs.Current(named, ref).GetNamed()) }
+	refs := slices.DeleteFunc(defs.Refs(named, req.Kind), hides)
+	switch _, known := limits.NamedKept[req.Kind]; {
+	case !known && (req.Kind != "" || req.Name != ""):
+		return orrery.Invalidf("list: unknown kind %q, want calendar, pause, resource or scope", req.Kind)
+	case req.Name != "":
+		if refs = []string{defs.RefOf(req.Kind, req.Name)}; hides(refs[0]) {
+			return orrery.Errorf(orrery.NotFound, "no %s %q", req.Kind, req.Name)
+		}
+	}
+	r.Total, r.Revision = uint64(len(refs)), named.Revision()
+	bytes, jobs := 0, 0
+	for _, ref := range slices.DeleteFunc(refs, func(ref string) bool { return ref <= req.After }) {
+		r.Cut = bytes > namedBytesListed || jobs > namedJobsListed
+		if r.Cut {
+			break
+		}
+		view, versions := catalog.NamedView(q, ref), defs.VersionsOf(named, ref)
+		for i := len(versions) - 2; req.Former && i >= 0; i-- {
+			if txn.Shows(q.Rights, versions[i].Named) {
+				view.Former = append(view.Former, versions[i].NamedRecord)
+			}
+		}
+		r.Named = append(r.Named, view)
+		bytes = bytes + proto.Size(view)
+		jobs = jobs + len(view.Jobs)
+	}
+	return nil
+}

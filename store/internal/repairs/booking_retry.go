@@ -1,0 +1,54 @@
+package repairs
+
+import (
+	"cmp"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/answers"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/bookings"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// LastRun returns the execution to repair for a booking. If it has left the history, a stand-in is made
+// from the booking.
+func LastRun(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *orrerypb.Answer) {
+	j := tx.JobNamed(command.Job)
+	if j == nil {
+		return nil, apply.Refuse(orrery.NotFound, "no job %q", command.Job)
+	}
+	key, b := command.Booking, load.Booking(tx.KV, j.Uid, command.Booking)
+	switch {
+	case b == nil:
+		return nil, apply.Refuse(orrery.NotFound, "%v", answers.NoBooking(j.Name, key))
+	case b.Held:
+		return nil, apply.Refuse(orrery.Conflict, "booking %q is held by a restore; release it to run it", key)
+	case bookings.IsWaiting(b):
+		return nil, apply.Refuse(orrery.Conflict, "booking %q has not run yet", key)
+	case b.Execution == 0:
+		return nil, apply.Refuse(orrery.Conflict, "booking %q was cancelled before it ran, and its values are gone",
+			key)
+	case b.Outcome == uint32(orrery.OutcomeSucceeded):
+		return nil, apply.Refuse(orrery.Conflict, "booking %q has succeeded, as execution %d", key, b.Execution)
+	}
+	if x := bookings.RunOf(tx, j, key, b); x != nil {
+		return x, nil
+	}
+	if b.DueNs == 0 && command.Values == nil && len(j.Def.Job.Params) > 0 {
+		return nil, apply.Refuse(orrery.Conflict,
+			"booking %q: its values were not kept, and execution %d has left the history; give them again",
+			key, b.Execution)
+	}
+	x := &txn.Execution{Gone: true, ExecutionRecord: &orrerypb.ExecutionRecord{
+		Id: b.Execution, Root: b.Execution, Uid: j.Uid, JobName: j.Name, Booking: key, Outcome: b.Outcome,
+		DueNs: cmp.Or(b.DueNs, b.AtNs), Date: b.Date, Given: b.Values, Scope: pick.If(b.DueNs != 0, b.Scope, j.Scope),
+		Author: b.Author,
+	}}
+	owed.Mark(tx, j, x)
+	bookings.PlaceBooked(tx, j, x, b)
+	return x, nil
+}

@@ -1,0 +1,86 @@
+package runs
+
+import (
+	"cmp"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/answers"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
+	"github.com/orrery-scheduler/orrery/store/internal/chains"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// This file has who may answer a question, and the audit rows of answers and of whatever gets around one.
+
+var approveCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Approve]{
+	Since: feature.Approvals,
+	Permit: func(tx *txn.Tx, command *orrerypb.Approve) error {
+		if x := tx.Execution(command.Execution); x != nil {
+			return tx.CheckRole(gate.ApproverRole(x.Approval.GetRule()), catalog.OwningScope(tx, x), answers.NoExecution(x.Id))
+		}
+		return nil
+	},
+	Apply: approve,
+	Audit: func(tx *txn.Tx, command *orrerypb.Approve, _ *orrerypb.Answer) *orrerypb.AuditRecord {
+		x := tx.Executions[command.Execution] // it may have left the history already
+		return &orrerypb.AuditRecord{
+			Action:    pick.If(command.Reject, gate.ActionReject, gate.ActionApprove),
+			Job:       x.JobName,
+			Version:   x.JobVersion,
+			Execution: x.Id,
+			About:     command.Note,
+		}
+	},
+})
+
+// approve lets an execution that waits for an approval continue, or ends it.
+func approve(tx *txn.Tx, command *orrerypb.Approve) *orrerypb.Answer {
+	x := tx.Execution(command.Execution)
+	if x == nil {
+		return apply.Refusal(answers.NoExecution(command.Execution))
+	}
+	if err := cmp.Or(attention.CheckNote(command.Note), checkAnswer(tx, x, command)); err != nil {
+		return apply.Refusal(err)
+	}
+	j, a := tx.Job(x.Uid), x.Approval
+	a.DecidedNs = tx.At
+	a.By = chains.IdentityOf(tx.Author)
+	a.Rejected = command.Reject
+	a.Note = command.Note
+	if command.Reject {
+		life.StopAttempts(tx, x, orrery.ReasonRejected)
+	} else {
+		tx.EmitExecution(x, &orrerypb.Event{Kind: gate.EventApproved})
+		life.EndQuestion(tx, j, x)
+	}
+	return txn.CreatedExecution(j, x)
+}
+
+// checkAnswer rejects an answer to a question that is not open, or that its author may not approve.
+func checkAnswer(tx *txn.Tx, x *txn.Execution, command *orrerypb.Approve) error {
+	a := x.Approval
+	switch state := gate.ApprovalStateOf(x.ExecutionRecord); {
+	case state == gate.Approved, state == gate.Rejected:
+		return orrery.Errorf(orrery.Conflict, "execution %d was already %s by %s",
+			x.Id, state, cmp.Or(a.By.GetWho(), "a user"))
+	case state == gate.Expired:
+		return orrery.Errorf(orrery.Conflict, "execution %d was not approved in time; retry it to ask again", x.Id)
+	case facts.AwaitsJobs(x.ExecutionRecord):
+		return orrery.Errorf(orrery.Conflict, "execution %d waits for other jobs, and has not asked for an approval", x.Id)
+	case state != gate.Unanswered:
+		return orrery.Errorf(orrery.Conflict, "execution %d does not wait for an approval", x.Id)
+	case command.Digest != "" && command.Digest != a.Digest:
+		return orrery.Errorf(orrery.Conflict, "execution %d has changed since you saw it; review it again", x.Id)
+	case command.Reject, tx.Knob("approve-own-run"):
+		return nil
+	}
+	return gate.CheckSecondPerson(a, chains.IdentityOf(tx.Author))
+}

@@ -1,0 +1,111 @@
+package runs
+
+import (
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/index"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// A test run has no execution, so what it holds of the cluster's resources is a record of its own. Its member renews
+// and releases it. The leader lets it expire by its boot-time clock, so that no step of the time ends it early.
+
+var holdForTestCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.HoldForTest]{
+	Since:     feature.TestHolds,
+	AdminOnly: true,
+	Apply:     holdForTest,
+	NoAudit:   apply.Internal,
+})
+
+// holdForTest takes one step of a hold. Only members send it, after they have checked their caller's rights.
+func holdForTest(tx *txn.Tx, command *orrerypb.HoldForTest) *orrerypb.Answer {
+	id := command.GetTake().GetId() + command.GetRenew() + command.GetRelease() + command.GetExpire().GetId()
+	i := slices.IndexFunc(tx.Meta.TestHolds, func(h *orrerypb.TestHold) bool { return h.Id == id })
+	switch {
+	case i < 0 && command.GetTake() != nil:
+		if refused := checkTestHold(tx, command.GetTake()); refused != nil {
+			return refused
+		}
+		putTestHold(tx, command.GetTake())
+	case i < 0 && command.GetRenew() != "":
+		return apply.Refuse(orrery.NotFound, "the test run no longer holds its resources")
+	case i < 0, command.GetTake() != nil:
+		return apply.Unchanged()
+	case command.GetRenew() != "":
+		putTestHold(tx, removeTestHold(tx, i))
+	case command.GetExpire() != nil && command.GetExpire().Renewed != tx.Meta.TestHolds[i].Renewed:
+		return apply.Unchanged()
+	default:
+		emitTestHold(tx, placement.EventTestReleased, removeTestHold(tx, i))
+	}
+	return apply.Changed()
+}
+
+// checkTestHold refuses a hold unless all that it asks for is free, and open to its scope.
+func checkTestHold(tx *txn.Tx, h *orrerypb.TestHold) *orrerypb.Answer {
+	for _, name := range slices.Sorted(maps.Keys(h.Uses)) {
+		refused := apply.Refusal(attempts.CheckResourceScope(
+			defs.Current(tx.State.Catalog, defs.RefOf(wire.KindResource, name)).GetNamed(), h.Scope,
+		))
+		if refused != nil {
+			return refused
+		}
+		capacity, ok := tx.State.Catalog.Capacity(name)
+		if ok && h.Uses[name] > capacity {
+			return apply.Refuse(orrery.Conflict,
+				"job %q uses %d of %s, but its capacity is %d: use less, or raise that with orrery resource set %[3]s",
+				h.Job, h.Uses[name], name, capacity)
+		}
+		if used := InUse(tx.KV, tx.Meta, name); ok && used+h.Uses[name] > capacity {
+			return apply.Refuse(orrery.Conflict, "job %q uses %d of %s, and %d of %d are in use: test it when that is free; orrery resource queue %[3]s shows the holders",
+				h.Job, h.Uses[name], name, used, capacity)
+		}
+	}
+	others := slices.DeleteFunc(slices.Clone(tx.Meta.TestHolds), func(other *orrerypb.TestHold) bool {
+		// The scopes that are not defined count as one.
+		return tx.State.Catalog.Scope(other.Scope) != tx.State.Catalog.Scope(h.Scope)
+	})
+	if len(others) >= placement.MaxTestHolds {
+		return apply.Refuse(orrery.Conflict,
+			"%d test runs already hold resources, the maximum: retry when one has ended", len(others))
+	}
+	return nil
+}
+
+func putTestHold(tx *txn.Tx, h *orrerypb.TestHold) {
+	h = proto.CloneOf(h) // the entry and earlier events must not be modified
+	h.Renewed = tx.Index
+	tx.Meta.TestHolds = append(slices.Clone(tx.Meta.TestHolds), h)
+	emitTestHold(tx, placement.EventTestHolds, h)
+}
+
+func removeTestHold(tx *txn.Tx, i int) *orrerypb.TestHold {
+	h := tx.Meta.TestHolds[i]
+	tx.Meta.TestHolds = slices.Delete(slices.Clone(tx.Meta.TestHolds), i, i+1)
+	return h
+}
+
+func emitTestHold(tx *txn.Tx, kind string, h *orrerypb.TestHold) {
+	tx.Emit(&orrerypb.Event{Kind: kind, Scope: h.Scope, Member: h.Member, TestHold: h})
+}
+
+// InUse returns how much of a resource executions and test runs hold.
+func InUse(t *kv.Tx, meta *orrerypb.StateMeta, name string) int64 {
+	n := index.Held(t, name)
+	for _, h := range meta.TestHolds {
+		n += h.Uses[name]
+	}
+	return n
+}

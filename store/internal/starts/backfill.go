@@ -1,0 +1,177 @@
+package starts
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/action"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/bookings"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/limits"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/repairs"
+	"github.com/orrery-scheduler/orrery/store/internal/teams"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// A backfill runs past due times of some jobs, and the chains after them. Its executions have a
+// lane of their own, which is served last, and the lowest rank, so they only use capacity that
+// today's runs leave free. The backfill's record counts its executions, as they soon leave the
+// history.
+
+var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartBackfill]{
+	Since: feature.Dates,
+	Fields: func(command *orrerypb.StartBackfill) feature.Feature {
+		return pick.If(len(command.GetRequest().GetRepairs()) > 0, feature.ItemRows, 0)
+	},
+	Permit: func(tx *txn.Tx, command *orrerypb.StartBackfill) error {
+		err := repairs.PermitBackfillRepairs(tx, command.Request.GetRepairs())
+		for _, part := range slices.Backward(command.Jobs) { // the audit row names the first
+			err = cmp.Or(err, tx.CheckRoleOnJob(orrery.RoleRun, part.Job))
+		}
+		return err
+	},
+	Basis: func(*orrerypb.StartBackfill) apply.Basis { return apply.AllDefinitions },
+	Apply: startBackfill,
+	Audit: func(_ *txn.Tx, command *orrerypb.StartBackfill, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		request := command.Request
+		from, to := orrery.Date(request.GetFromDate()), orrery.Date(request.GetToDate())
+		return &orrerypb.AuditRecord{
+			Action:    action.BackfillJob,
+			Job:       command.Jobs[0].Job,
+			Version:   answer.Version,
+			Execution: answer.Execution,
+			About:     fmt.Sprintf("%s, %v to %v", strings.Join(request.GetNames(), ", "), from, to),
+		}
+	},
+})
+
+// startBackfill creates all executions of a backfill. Before version 6 there is no record, and they
+// share the lane of catch-ups.
+func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer {
+	if len(command.Jobs) == 0 {
+		return apply.Refuse(orrery.Invalid, "a backfill without jobs; at least one is expected")
+	}
+	failed := command.Request.GetRepairs()
+	var jobs []*txn.Job
+	for _, part := range command.Jobs {
+		j := tx.JobNamed(part.Job)
+		if j == nil {
+			return apply.Refuse(orrery.NotFound, "no job %q", part.Job)
+		}
+		if n := len(part.DueNs); n+len(failed) == 0 || n > repairs.BackfillMax {
+			return apply.Refuse(orrery.Invalid, "a backfill of %q with %d due times; between 1 and %d are accepted",
+				j.Name, n, repairs.BackfillMax)
+		}
+		jobs = append(jobs, j)
+	}
+	if refused := txn.RefuseElsewhere(jobs...); refused != nil {
+		return refused
+	}
+	if refused := repairs.RefuseBackfillRepairs(tx, failed); refused != nil {
+		return refused
+	}
+	answer, id := txn.ChangedJob(jobs[0]), uint64(0)
+	answer.Execution = tx.Meta.LastExecution + 1
+	if tx.Has(feature.Dates) {
+		if refused := makeRoomForBackfill(tx, jobs[0].Scope); refused != nil {
+			return refused
+		}
+		id = answer.Execution
+		openBackfill(tx, id, command, jobs)
+		repairs.RepairInBackfill(tx, id, command.Request)
+	}
+	for i, part := range command.Jobs {
+		for n, due := range part.DueNs {
+			x := tx.NewExecution(jobs[i], orrery.CauseBackfill)
+			x.DueNs = due
+			x.Date = tx.DateAt(part.Dates, n)
+			x.Given = part.Values
+			x.RequestId = tx.Request
+			x.Author = starter(tx)
+			bookings.JoinBackfill(x, id, command.Request.GetParallel())
+			owed.Mark(tx, jobs[i], x)
+			tx.NoteAffected(x)
+			life.Admit(tx, jobs[i], x, nil)
+		}
+	}
+	life.ReviewBackfill(tx, id)
+	return answer
+}
+
+// makeRoomForBackfill makes room for a scope's record by dropping the oldest one that has ended, of the team
+// that has most.
+func makeRoomForBackfill(tx *txn.Tx, scope string) *orrerypb.Answer {
+	if tx.State.Teams().Exist() {
+		tx.Flush() // updates the index
+	}
+	open, ended := limits.BackfillsByScope(tx.State, tx.KV)
+	f := teams.FillOf(limits.Lengths(open), scope, limits.BackfillsKept)
+	if f.All >= limits.BackfillsKept {
+		return apply.Refuse(orrery.Conflict, "%d backfills are in progress, which is the limit; cancel one or wait",
+			limits.BackfillsKept)
+	}
+	refused := tx.State.Teams().CheckShare(scope, f, 1, "backfills in progress", "cancel one or wait")
+	if refused == nil && tx.KV.Count(records.Backfills.Prefix) >= limits.BackfillsKept {
+		tx.KV.Del(records.Backfills.Key(teams.OldestOfMost(ended)))
+	}
+	return refused
+}
+
+// openBackfill writes the record of a new backfill. The record also lists the jobs that run after
+// the given ones, as other jobs may wait for those.
+func openBackfill(tx *txn.Tx, id uint64, command *orrerypb.StartBackfill, jobs []*txn.Job) {
+	b := &orrerypb.BackfillRecord{Id: id, Request: command.Request, CreatedNs: tx.At, Author: tx.Author, Reach: tx.WritableScopes()}
+	for i, j := range jobs {
+		n := uint64(len(command.Jobs[i].DueNs))
+		bookings.AddPart(tx, b, j).Total = n
+		b.Open = b.Open + n
+	}
+	for _, j := range jobs {
+		for _, uid := range tx.Descendants(j, load.EdgeNeeds) {
+			bookings.AddPart(tx, b, tx.Job(uid))
+		}
+	}
+	for _, broken := range command.Request.GetRepairs() {
+		bookings.AddRun(tx, b, tx.Execution(broken))
+	}
+	tx.KV.Put(records.Backfills.Key(id), records.Encode(b))
+	tx.EmitJob(jobs[0], &orrerypb.Event{Kind: event.BackfillStarted, Backfill: id, Count: b.Open})
+}
+
+var cancelBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.CancelBackfill]{
+	Since: feature.Dates,
+	Permit: func(tx *txn.Tx, command *orrerypb.CancelBackfill) error {
+		return checkRoleOnBackfill(tx, load.Backfill(tx.KV, command.Id))
+	},
+	Apply: cancelBackfill,
+	Audit: func(tx *txn.Tx, _ *orrerypb.CancelBackfill, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		job := load.Backfill(tx.KV, answer.Execution).Jobs[0].Name
+		return &orrerypb.AuditRecord{Action: action.CancelBackfill, Job: job, Execution: answer.Execution}
+	},
+})
+
+// cancelBackfill cancels the executions that have not started, in the scopes in which the author has the role run. Runs
+// that are allowed to finish still start their dependents.
+func cancelBackfill(tx *txn.Tx, command *orrerypb.CancelBackfill) *orrerypb.Answer {
+	b := load.Backfill(tx.KV, command.Id)
+	switch {
+	case b == nil:
+		return apply.Refuse(orrery.NotFound, "no backfill %d", command.Id)
+	case b.Open == 0:
+		return apply.Refuse(orrery.Conflict, "backfill %d has ended", command.Id)
+	case tx.Knob("cancel-reaches-all"):
+		return life.CancelWithin(tx, b, nil, command.Running)
+	}
+	return life.CancelWithin(tx, b, tx.WritableScopes(), command.Running)
+}

@@ -1,0 +1,119 @@
+package starts
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/action"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/dues"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/fired"
+	"github.com/orrery-scheduler/orrery/store/internal/repairs"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// A run is early if its due time is ahead again after the cluster's time has stepped back. It does not
+// repeat by itself (see fired.go). The job lists such runs for a day, so that a user can ask to repeat
+// them.
+
+// maxExamined bounds the due times that PlanRerun compares with the early ones: a day of seconds, in
+// tens of milliseconds.
+const maxExamined = 100_000
+
+// PlanRerun returns the command that repeats the early runs of a job. Of the due times that have passed, it
+// runs the latest [orrery.MaxFires]. The error is that of an unreadable schedule.
+func PlanRerun(def *defs.Definition, j *orrerypb.JobState, now time.Time) (*orrerypb.RerunEarly, error) {
+	if def.Schedule == nil {
+		return nil, def.Unreadable
+	}
+	first, last := dues.EarlyRuns(j, now)
+	schedule := def.Schedule.Reaching(now).Reaching(first)
+	command := &orrerypb.RerunEarly{Job: def.Job.Name, Base: def.Base(), NextNs: wire.Nanos(schedule.Next(now))}
+	if first.IsZero() || def.Job.Elsewhere() {
+		return command, nil
+	}
+	if now.Before(last) {
+		last = now
+	}
+	part := &orrerypb.Backfill{Job: def.Job.Name}
+	due := schedule.Prev(last)
+	for n := 0; n < maxExamined && !due.Before(first) &&
+		len(part.DueNs) < repairs.BackfillMax; n, due = n+1, schedule.Prev(due.Add(-1)) {
+		if facts.RanEarly(j, due.UnixNano()) {
+			part.DueNs, part.Dates = append(part.DueNs, due.UnixNano()), append(part.Dates, int32(schedule.DateOf(due)))
+		}
+	}
+	if n := len(part.DueNs); n > 0 {
+		slices.Reverse(part.DueNs)
+		slices.Reverse(part.Dates)
+		request := &orrerypb.StartBackfillRequest{
+			Names:    []string{part.Job},
+			FromDate: part.Dates[0],
+			ToDate:   part.Dates[n-1],
+		}
+		command.Passed = &orrerypb.StartBackfill{Jobs: []*orrerypb.Backfill{part}, Request: request}
+	}
+	return command, nil
+}
+
+var rerunEarlyCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RerunEarly]{
+	Since: feature.FiredOnce,
+	Permit: func(tx *txn.Tx, command *orrerypb.RerunEarly) error {
+		return tx.CheckRoleOnJob(orrery.RoleRun, command.Job)
+	},
+	Apply: rerunEarly,
+	Audit: func(_ *txn.Tx, command *orrerypb.RerunEarly, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		return &orrerypb.AuditRecord{
+			Action:    action.RerunEarly,
+			Job:       command.Job,
+			Version:   answer.Version,
+			Execution: answer.Execution,
+		}
+	},
+})
+
+// rerunEarly repeats the early runs of a job. Due times that are ahead fire again when they come, and those that
+// have passed run as a backfill, whose id is the answer's execution.
+func rerunEarly(tx *txn.Tx, command *orrerypb.RerunEarly) *orrerypb.Answer {
+	j := tx.JobNamed(command.Job)
+	if j == nil {
+		return apply.Refuse(orrery.NotFound, "no job %q", command.Job)
+	}
+	if refused := tx.CheckJobVersion(command.Job, j, 0, command.Base); refused != nil {
+		return refused
+	}
+	if !dues.RecentlyEarly(j.JobState, tx.At) {
+		return apply.Refuse(orrery.Conflict, "job %q has no early runs to repeat", j.Name)
+	}
+	_, ahead := fired.Spans(j.Early).Split(tx.At)
+	if len(ahead) > 0 && (ahead[0].FromNs <= tx.Meta.LastAtNs || tx.Revised) {
+		return apply.Outdated("job %q: a due time passed, or a calendar changed, while its rerun was computed", j.Name)
+	}
+	answer := txn.ChangedJob(j)
+	if command.Passed != nil {
+		if answer = startBackfill(tx, command.Passed); answer.Code != "" {
+			return answer
+		}
+	}
+	j.Early = nil
+	if len(ahead) > 0 {
+		j.Fired, _ = fired.Spans(j.Fired).Split(tx.At)
+		dues.MarkEarly(tx, j)
+		j.LastDecidedNs = min(j.LastDecidedNs, tx.At)
+		if head := j.NextNs; facts.IsEnabled(j.JobState) && command.NextNs > tx.At && (head == 0 || command.NextNs < head) {
+			catalog.SetHead(tx, j, command.NextNs)
+			tx.EmitJob(j, &orrerypb.Event{Kind: event.DueAgain, DueNs: head, NextNs: command.NextNs})
+			tx.CheckSoon(j, 0)
+		}
+	}
+	tx.SaveJob(j)
+	return answer
+}
