@@ -13,7 +13,7 @@ import (
 )
 
 // The API only checks that a caller has the role of an operation somewhere. Each request to the state carries the
-// caller, and the state decides about each job, execution and definition: see store/rights.go.
+// caller, and the state decides about each job, execution and definition: see each command's Permit.
 
 // Caller is the identity and the rights of a client. The zero value may do nothing.
 type Caller struct {

@@ -8,7 +8,6 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // During an upgrade, the server that answers may run an older release, and the state has an older version until all
@@ -156,75 +155,6 @@ func (c *Client) awaitSettings(suffice func(Settings) bool) (latest Settings) {
 			return latest
 		}
 	}
-}
-
-// checkSupported refuses a write until the state has the version that its command needs. The leader checks this too,
-// but one of an earlier release would confirm the write and ignore the fields that it does not know.
-func (c *Client) checkSupported(r *orrerypb.Request) error {
-	w := checkedWriteOf(r)
-	needs := store.NeedsVersion(w.command)
-	if w.command == nil || !feature.Has(needs, w.from) {
-		return nil
-	}
-	suffice := func(s Settings) bool { return s.Has(feature.Of(needs)) }
-	s, err := c.Settings()
-	if err != nil || suffice(s) {
-		return err
-	}
-	s = c.awaitSettings(suffice)
-	if err := store.CheckRaised(w.command, max(s.version, feature.Basics.Version())); err != nil {
-		return orrery.Errorf(w.code, "%v", err)
-	}
-	return nil
-}
-
-// checkedWrite is a request whose version the member checks. The version itself is in the row of its command.
-type checkedWrite struct {
-	command *orrerypb.Command // as far as the request determines it; nil: every leader checks the request itself
-	from    feature.Feature   // the first that an earlier leader could ignore
-	code    orrery.Code       // that the leader would refuse it with
-}
-
-func checkedWriteOf(r *orrerypb.Request) checkedWrite {
-	command := new(orrerypb.Command)
-	switch body := r.Body.(type) {
-	case *orrerypb.Request_PutJob:
-		command.Body = &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: body.PutJob.GetJob()}}
-		return checkedWrite{command, feature.Compat, orrery.Unavailable}
-	case *orrerypb.Request_WriteJobs:
-		list := &orrerypb.WriteJobs{}
-		for _, put := range body.WriteJobs.GetPuts() {
-			list.Puts = append(list.Puts, &orrerypb.PutJob{Job: put.GetJob()})
-		}
-		command.Body = &orrerypb.Command_WriteJobs{WriteJobs: list}
-		return checkedWrite{command, feature.FanOut, orrery.Unavailable}
-	case *orrerypb.Request_PutSecret:
-		command.Body = &orrerypb.Command_PutSecret{PutSecret: body.PutSecret}
-		return checkedWrite{command, feature.Scopes, orrery.Unavailable}
-	case *orrerypb.Request_WriteNamed:
-		command.Body = &orrerypb.Command_WriteNamed{WriteNamed: body.WriteNamed}
-		return checkedWrite{command, feature.Pipelines, orrery.Unavailable}
-	case *orrerypb.Request_Repair:
-		command.Body = &orrerypb.Command_Repair{Repair: body.Repair}
-		return checkedWrite{command, feature.BookingRetries, orrery.Conflict}
-	case *orrerypb.Request_RepairItems:
-		command.Body = &orrerypb.Command_Repair{Repair: body.RepairItems}
-		return checkedWrite{command, feature.ItemRows, orrery.Conflict}
-	case *orrerypb.Request_CancelItems:
-		command.Body = &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Items: body.CancelItems.GetItems()}}
-		return checkedWrite{command, feature.ItemRows, orrery.Conflict}
-	case *orrerypb.Request_RunItems:
-		manual := &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Items: body.RunItems.GetItems()}}
-		command.Body = &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{Cause: manual}}
-		return checkedWrite{command, feature.ItemRows, orrery.Conflict}
-	case *orrerypb.Request_SetArchive:
-		command.Body = &orrerypb.Command_SetArchive{SetArchive: body.SetArchive}
-		return checkedWrite{command, feature.Archive, orrery.Conflict}
-	case *orrerypb.Request_Config:
-		command.Body = &orrerypb.Command_SetClusterConfig{SetClusterConfig: body.Config}
-		return checkedWrite{command, feature.Compat, orrery.Conflict}
-	}
-	return checkedWrite{}
 }
 
 // CheckSealed returns an error if a secret of [Client.LatestSealedSecrets] came without its value, as from
