@@ -1,0 +1,159 @@
+package backupcmd
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
+)
+
+// ArchiveCommand returns `orrery archive` with its subcommands.
+func ArchiveCommand() *cobra.Command {
+	return command.Group("archive", "Keep history and output in a bucket or a shared folder",
+		archiveSetCommand(), archiveGetCommand(), archiveFlushCommand(), archiveDeleteCommand())
+}
+
+const addressingHelp = "`STYLE` of a bucket's address: path, or virtual for BUCKET.HOST (default: by the endpoint)"
+
+func archiveSetCommand() *cobra.Command {
+	var to api.ArchiveLocation
+	var takeOver bool
+	cmd := connect.WithClient(&cobra.Command{
+		Use:   "set URL",
+		Short: "Point the cluster at an S3-compatible bucket or a shared folder",
+		Long: "Set the archive, once every server has written and read a test object there. The servers take their\n" +
+			"credentials from the AWS variables, files or roles. The history that the cluster still has is written\n" +
+			"first. Needs the role admin.\n\n" +
+			"The archive of another cluster is refused, unless this cluster was restored from its snapshot.",
+		Example: "  orrery archive set s3://acme-orrery/prod --endpoint https://s3.example.com\n  orrery archive set file:///mnt/orrery",
+		Args:    command.CheckArgs(cobra.ExactArgs(1)),
+	}, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		to.URL = args[0]
+		progress := printer.NewProgress(cmd.ErrOrStderr(), 0)
+		progress.Announce("every server writes and reads a test object")
+		set := c.SetArchive
+		if takeOver {
+			set = c.TakeOverArchive
+		}
+		a, err := set(cmd.Context(), to)
+		progress.Hide()
+		output.PrintWarnings(cmd.ErrOrStderr(), "archive", a.URL, a.Warnings)
+		return output.PrintOnSuccess(cmd, err, "the archive is "+printer.Plain(a.URL))
+	})
+	cmd.Flags().StringVar(&to.Endpoint, "endpoint", "", "address of the S3 server (default: Amazon S3)")
+	cmd.Flags().StringVar(
+		&to.Region, "region", "", "region of the bucket (default: the servers' AWS_REGION, or what the S3 server says)",
+	)
+	cmd.Flags().StringVar(&to.Addressing, "addressing", "", addressingHelp)
+	cmd.Flags().BoolVar(&takeOver, "take-over", false,
+		"use the storage although it has the archive of another cluster, which then stops writing, or has lost this one's")
+	return cmd
+}
+
+func archiveGetCommand() *cobra.Command {
+	return verbs.List(
+		"get",
+		"Show the archive, and what waits to be written",
+		true,
+		(*client.Client).Archive,
+		func(a api.Archive) printer.Table {
+			t := printer.Table{Columns: []string{"ARCHIVE", output.OrDash(a.URL)}}
+			if a.URL == "" {
+				t.Add("state", "off: see orrery archive set --help")
+				return t
+			}
+			if a.Endpoint != "" {
+				t.Add("endpoint", a.Endpoint)
+			}
+			if a.Region != "" {
+				t.Add("region", a.Region)
+			}
+			if a.Addressing != "" {
+				t.Add("addressing", a.Addressing)
+			}
+			t.Add("last written", printer.Time(a.WrittenAt))
+			t.Add("waiting", fmt.Sprintf("%d executions and audit entries", a.Waiting))
+			if a.OutputWaiting > 0 {
+				t.Add("output waits", fmt.Sprintf("of %s, on %s",
+					printer.Plural(a.OutputWaiting, "attempt"), api.ListNames(a.OutputMembers)))
+			}
+			if len(a.Unreachable) > 0 {
+				t.Add("not known", unknownOutput(a))
+			}
+			if a.Error != "" {
+				t.Add("failing since", printer.Time(a.FailingSince))
+				t.Add("error", a.Error)
+			}
+			if d := a.Dropped; d != nil {
+				t.Add("dropped", fmt.Sprintf("%d executions and %d audit entries, from %s to %s",
+					d.Executions, d.AuditEntries, printer.Time(d.From), printer.Time(d.To)))
+			}
+			return t
+		},
+	)
+}
+
+func archiveFlushCommand() *cobra.Command {
+	return connect.WithClient(&cobra.Command{
+		Use:   "flush",
+		Short: "Write the executions, audit entries and output that wait",
+		Long: "Write the executions, audit entries and output that wait, and return once they are stored. Otherwise\n" +
+			"executions and audit entries are written after an hour, or when they fill a file.",
+		Args: command.CheckArgs(cobra.NoArgs),
+	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		if err := flushArchive(cmd, c); err != nil {
+			return err
+		}
+		a, err := c.Archive(cmd.Context())
+		if len(a.Unreachable) > 0 {
+			return output.PrintOnSuccess(cmd, err, "executions and audit entries are written, but "+unknownOutput(a))
+		}
+		return output.PrintOnSuccess(cmd, err, "the archive is up to date")
+	})
+}
+
+func flushArchive(cmd *cobra.Command, c *client.Client) error {
+	progress := printer.NewProgress(cmd.ErrOrStderr(), 5*time.Second)
+	defer progress.Hide()
+	return c.FlushArchive(cmd.Context(), func(waiting uint64) {
+		progress.Printf("%d executions, audit entries and outputs wait", waiting)
+	})
+}
+
+func unknownOutput(a api.Archive) string {
+	return "output may wait on " + printer.Plain(api.ListNames(a.Unreachable)) + ", which cannot be asked"
+}
+
+func archiveDeleteCommand() *cobra.Command {
+	var force bool
+	cmd := connect.WithClient(&cobra.Command{
+		Use:   "delete",
+		Short: "Turn the archive off, and leave its files",
+		Long: "Write what waits, then stop writing to the archive and reading from it. Its files stay, and setting the\n" +
+			"same URL again continues it.",
+		Args: command.CheckArgs(cobra.NoArgs),
+	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		former, err := c.Archive(cmd.Context())
+		if err != nil {
+			return err
+		}
+		if !force && former.URL != "" {
+			if err := flushArchive(cmd, c); err != nil {
+				return fmt.Errorf("%w; --force turns the archive off without writing what waits", err)
+			}
+		}
+		a, err := c.DeleteArchive(cmd.Context())
+		output.PrintWarnings(cmd.ErrOrStderr(), "archive", former.URL, a.Warnings)
+		return output.PrintOnSuccess(cmd, err, "the archive is off; its files stay in "+printer.Plain(former.URL))
+	})
+	cmd.Flags().BoolVar(&force, "force", false, "do not write what waits, as when the bucket is gone")
+	return cmd
+}

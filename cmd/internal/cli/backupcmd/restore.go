@@ -1,0 +1,285 @@
+package backupcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/restore"
+)
+
+// restoreFlags are the flags of snapshot restore.
+type restoreFlags struct {
+	force, runMissed, allNames bool
+	access, archive            string
+	source                     snapshotSource
+}
+
+func snapshotRestoreCommand() *cobra.Command {
+	var f restoreFlags
+	cmd := connect.WithClient(&cobra.Command{
+		Use:   "restore FILE",
+		Short: "Replace the cluster's state with a snapshot",
+		Long: "Replace the jobs, history and settings of the cluster with those of a snapshot. FILE can be - for stdin.\n" +
+			"The command first prints a plan of all that will be run, held, stopped, dropped or revived. Without --force,\n" +
+			"it changes nothing.\n\n" +
+			"What the cluster, the archive or a broker knows to have run since the snapshot does not run again. Other due\n" +
+			"times are skipped, and other bookings, files and messages are held until you release or discard them.\n" +
+			"With --run-missed they run instead, by each job's misfire and on_lost policies.\n\n" + fromArchiveHelp,
+		Args: command.CheckArgs(cobra.ExactArgs(1)),
+	}, func(cmd *cobra.Command, c *client.Client, files []string) error { return f.restore(cmd, c, files[0]) })
+	f.source.addFlags(cmd)
+	cmd.Flags().BoolVar(&f.force, "force", false, "really replace the cluster's state")
+	cmd.Flags().BoolVar(&f.runMissed, "run-missed", false, "run the work that was due or unfinished since the snapshot")
+	cmd.Flags().StringVar(&f.access, "access", "",
+		"`WHOSE` roles, tokens, remote workers and secrets to have, cluster or snapshot; default: the cluster's if the snapshot is its own, else the snapshot's and yours")
+	cmd.Flags().StringVar(&f.archive, "archive", "",
+		"`URL` of the archive that knows what has run since; default: the one that FILE is in, or that the snapshot names")
+	cmd.Flags().BoolVar(&f.allNames, "all-names", false, "print each name in the plan, not only the first of each line")
+	return cmd
+}
+
+// options checks the flags, and returns the options for the restore request and the source from which to fetch file.
+func (f restoreFlags) options(file string) (how api.RestoreOptions, source snapshotSource, err error) {
+	how = api.RestoreOptions{RunMissed: f.runMissed, Archive: api.ArchiveAddress(f.source.location)}
+	how.Access, err = restore.ParseAccess(f.access)
+	if err != nil {
+		return how, source, exit.Usagef("--%v", err)
+	}
+	how.Archive.URL = f.archive
+	switch inArchive := strings.Contains(file, "://"); {
+	case f.archive == "" && inArchive:
+		how.Archive.URL, _ = splitSnapshotURL(file)
+	case f.archive != "" && !inArchive:
+		return how, snapshotSource{}, nil // the snapshot is a local file, so --endpoint and --region apply to --archive
+	}
+	return how, f.source, nil
+}
+
+func (f restoreFlags) restore(cmd *cobra.Command, c *client.Client, file string) error {
+	how, source, err := f.options(file)
+	if err != nil {
+		return err
+	}
+	path, remove, err := source.fetch(cmd, file, true)
+	if err != nil {
+		return err
+	}
+	defer remove()
+	if path == "-" { // stdin can be read only once, but the snapshot is inspected, planned and sent
+		copied, err := copyToTemp(cmd.InOrStdin())
+		if err != nil {
+			return err
+		}
+		defer os.Remove(copied)
+		path = copied
+	}
+	info, err := inspectSnapshot(path)
+	if err != nil {
+		return err
+	}
+	report := cmd.ErrOrStderr()
+	contains, restored := "a state", "the snapshot"
+	if info.Note == "" {
+		contains = fmt.Sprintf("%d jobs", *info.Jobs)
+		restored = fmt.Sprintf("%d jobs and %d executions", *info.Jobs, *info.Executions)
+	} else { // the snapshot is too new for this program, but the cluster may be able to read it
+		fmt.Fprintln(report, "note:", info.Note)
+	}
+	if err := f.preview(cmd.Context(), c, path, how, report); err != nil {
+		return err
+	}
+	if !f.force {
+		return exit.Usagef("%s contains %s as of index %d: add --force to replace the cluster's state with it",
+			filearg.Name(file), contains, info.Index)
+	}
+	snapshot, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close()
+	if err := c.RestoreSnapshot(cmd.Context(), snapshot, how); err != nil {
+		return err
+	}
+	fmt.Fprintln(report, "restored", restored)
+	if strings.Contains(file, "://") {
+		fmt.Fprintln(report,
+			"a restore does not set the archive: unless this cluster has it already, run orrery archive set")
+	}
+	return nil
+}
+
+// preview asks the cluster what a restore would do, and prints that plan. An error means that the restore must not go
+// ahead. A cluster that is too old to plan causes only a warning, unless it would ignore --access or --archive.
+func (f restoreFlags) preview(
+	ctx context.Context, c *client.Client, path string, how api.RestoreOptions, w io.Writer,
+) error {
+	snapshot, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close()
+	plan, err := c.PlanRestore(ctx, snapshot, how)
+	isOlder := orrery.CodeOf(err) == orrery.NotFound || (err == nil && plan.Access == "")
+	switch {
+	case isOlder && f.access+f.archive != "":
+		return orrery.Errorf(orrery.Conflict, "--access and --archive: the cluster runs an older release; upgrade it first")
+	case err == nil:
+		return f.printPlan(w, plan)
+	case isOlder:
+		fmt.Fprintln(w, "warning: the cluster runs an older release: restoring runs the work missed since the snapshot, and lifts any pause")
+	case f.force:
+		return err
+	default:
+		fmt.Fprintf(w, "warning: cannot list the work missed since the snapshot: %v\n", err)
+	}
+	return nil
+}
+
+func (f restoreFlags) printPlan(w io.Writer, plan api.RestorePlan) error {
+	if plan.Access == "" {
+		printOlderPlan(w, plan)
+	} else {
+		printAccessAndEvidence(w, plan)
+	}
+	if err := f.printChanges(w, plan); err != nil {
+		return err
+	}
+	if err := f.printMissed(w, plan); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(plan.Changes, func(c api.RestoreChange) bool { return c.Effect == string(restore.Hold) }) {
+		fmt.Fprintln(w, "held work waits for orrery booking release --all, or orrery booking discard --all; --run-missed runs it at once")
+	}
+	if plan.SchedulePaused {
+		fmt.Fprintln(w, "the schedule stays paused until orrery resume")
+	}
+	if plan.WritesPaused {
+		fmt.Fprintln(w, "creating and changing jobs stays paused until orrery resume --writes")
+	}
+	return nil
+}
+
+// printAccessAndEvidence prints whether the roles, tokens and secrets after the restore are the cluster's or the
+// snapshot's. It also prints what evidence there is of the work done since the snapshot, such as an archive.
+func printAccessAndEvidence(w io.Writer, plan api.RestorePlan) {
+	whose := "the snapshot is of another cluster"
+	if plan.Own {
+		whose = "the snapshot is this cluster's own"
+	}
+	if plan.Access == string(restore.AccessOfCluster) {
+		fmt.Fprintf(w, "%s; roles, tokens, remote workers and secrets stay as they are (or use --access snapshot)\n", whose)
+	} else {
+		fmt.Fprintf(w, "%s; roles, tokens, remote workers and secrets become the snapshot's (or use --access cluster)\n", whose)
+	}
+	printCallerAccess(w, plan)
+	switch {
+	case plan.Own:
+	case plan.Archive == "":
+		fmt.Fprintln(w, "without an archive, nothing is known of what was booked, run, cancelled or revoked since the snapshot")
+	case len(plan.ArchiveWarnings) == 0:
+		fmt.Fprintf(w, "the archive %s knows the executions that have ended since the snapshot, except perhaps in the last hour\n",
+			plan.Archive)
+	}
+	fmt.Fprintln(w, "runs since the snapshot that the plan does not name leave the history, unless the archive has them")
+	for _, warning := range plan.ArchiveWarnings {
+		fmt.Fprintf(w, "warning: the archive %s: %s\n", plan.Archive, warning)
+	}
+}
+
+// printCallerAccess says whether the user's own credentials still work after the restore. It prints nothing if they do
+// because the cluster keeps all its tokens.
+func printCallerAccess(w io.Writer, plan api.RestorePlan) {
+	const advice = "if the restored jobs must not start, run orrery pause before the restore"
+	switch {
+	case plan.CallerAccess == api.CallerAccessLost:
+		fmt.Fprintln(w, "warning: you lose your access, and need an admin's token afterwards;", advice)
+	case plan.Access == string(restore.AccessOfCluster):
+	case plan.CallerAccess == api.CallerAccessKept:
+		fmt.Fprintln(w, "you keep your own access")
+	default:
+		fmt.Fprintln(w, "warning: the leader runs an older release, so you may lose your access;", advice)
+	}
+}
+
+// printOlderPlan prints the restore plan of a server of release 1.1.0 or older. Such a plan has no list of changes, but
+// names the tokens and remote workers that become valid again.
+func printOlderPlan(w io.Writer, plan api.RestorePlan) {
+	fmt.Fprintln(w, "warning: until the cluster is upgraded, bookings, files and messages since the snapshot may run again")
+	if len(plan.Tokens) > 0 {
+		fmt.Fprintf(w, "these tokens of the snapshot become valid, even if they were revoked since: %s\n",
+			strings.Join(plan.Tokens, ", "))
+	}
+	if len(plan.Workers) > 0 {
+		fmt.Fprintf(w, "these remote workers of the snapshot may connect, even if they were deleted since: %s\n",
+			strings.Join(plan.Workers, ", "))
+	}
+}
+
+func (f restoreFlags) printChanges(w io.Writer, plan api.RestorePlan) error {
+	if len(plan.Changes) == 0 {
+		return nil
+	}
+	t, isCut := printer.Table{Columns: []string{"EFFECT", "KIND", "JOB", "NAMES", "WHY"}}, false
+	for _, c := range plan.Changes {
+		if !f.allNames {
+			t.Add(c.Effect, c.Kind, output.OrDash(c.Job), c.FirstNames(), c.Why)
+			isCut = isCut || c.Count > api.NamesShown
+			continue
+		}
+		for _, name := range c.Names {
+			t.Add(c.Effect, c.Kind, output.OrDash(c.Job), name, c.Why)
+		}
+		if more := c.Count - len(c.Names); more > 0 {
+			t.Add(c.Effect, c.Kind, output.OrDash(c.Job), fmt.Sprintf("and %d more", more), c.Why)
+		}
+	}
+	if err := t.WithoutEmpty("JOB").Print(w); err != nil {
+		return err
+	}
+	if plan.MoreChanges > 0 {
+		fmt.Fprintf(w, "and %d more lines\n", plan.MoreChanges)
+	}
+	if isCut {
+		fmt.Fprintln(w, "--all-names prints the other names")
+	}
+	return nil
+}
+
+// printMissed lists for each job the due times that have passed since the snapshot, and the executions that were
+// unfinished in it. It also says how many executions --run-missed runs.
+func (f restoreFlags) printMissed(w io.Writer, plan api.RestorePlan) error {
+	if plan.Jobs == 0 {
+		return nil
+	}
+	t := printer.Table{Columns: []string{"JOB", "DUE FROM", "DUE TO", "OPEN", "TO RUN"}}
+	for _, m := range plan.Missed {
+		t.Add(m.Job, m.From, m.To, m.Open, m.Runs)
+	}
+	if err := t.Print(w); err != nil {
+		return err
+	}
+	if more := plan.Jobs - len(plan.Missed); more > 0 {
+		fmt.Fprintf(w, "and %d more jobs\n", more)
+	}
+	if f.runMissed {
+		fmt.Fprintf(w, "executions that run because of --run-missed: %d\n", plan.Runs)
+	} else {
+		fmt.Fprintf(w, "these due times and open executions are skipped; executions that --run-missed would run: %d\n", plan.Runs)
+	}
+	return nil
+}

@@ -1,0 +1,160 @@
+package bookingcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/complete"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/describe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+)
+
+// Command returns `orrery booking` with its subcommands.
+func Command() *cobra.Command {
+	cmd := command.Group("booking", "Inspect, cancel and retry booked executions", listCommand(), retryCommand(),
+		oneBookingCommand("get", "Show a booking, up to a week after its execution", (*client.Client).Booking),
+		oneBookingCommand("cancel", "Cancel a booking that is waiting", (*client.Client).CancelBooking),
+		releaseHeld.command(), discardHeld.command())
+	cmd.Long = "Inspect, cancel and retry bookings: the executions that `job run --at` or --key, a call, a file or a\n" +
+		"message asked for."
+	return cmd
+}
+
+func listCommand() *cobra.Command {
+	var out output.Flags
+	var q client.BookingQuery
+	cmd := connect.WithClient(&cobra.Command{
+		Use:               "list JOB",
+		Short:             "List the waiting, failed or held bookings of a job, earliest first",
+		Args:              command.CheckArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: complete.FirstName(lookup.JobNames),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if q.Limit < 1 {
+			return exit.Usagef("--limit %d: expected at least 1", q.Limit)
+		}
+		if q.Failed && q.Held {
+			return exit.Usagef("expected either --failed or --held")
+		}
+		return output.Show(cmd, out, func(ctx context.Context) ([]api.Booking, error) {
+			all, total, err := c.Bookings(ctx, names[0], q)
+			if total > len(all) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "showing %d of %d bookings\n", len(all), total)
+			}
+			if q.Held && total > 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "each may have run: settle them with orrery booking release %[1]s, "+
+					"or orrery booking discard %[1]s, and their keys or --all\n", names[0])
+			}
+			if slices.ContainsFunc(all, func(b api.Booking) bool { return b.Interrupted != "" }) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "one with an execution was interrupted:", doneHint("ID"))
+			}
+			if !q.Held && describe.CountHeldBookings(ctx, c, names[0]) > 0 {
+				fmt.Fprintln(cmd.ErrOrStderr(), "a restore holds other bookings: see",
+					describe.ListHeldCommand(names[0]))
+			}
+			return all, err
+		}, bookingTable)
+	})
+	out.AddTo(cmd, true)
+	cmd.Flags().IntVar(&q.Limit, "limit", 50, "maximum number to show")
+	cmd.Flags().BoolVar(&q.Failed, "failed", false, "list those whose last execution has failed or was lost")
+	cmd.Flags().BoolVar(&q.Held, "held", false, "list those that a restore holds")
+	return cmd
+}
+
+func retryCommand() *cobra.Command {
+	var failed, wait bool
+	cmd := &cobra.Command{
+		Use:   "retry JOB [KEY…]",
+		Short: "Run bookings again that did not succeed",
+		Long: "Run bookings again, up to a week after their execution, and print the IDs of the new executions. This\n" +
+			"works even if the history no longer has the old ones. Values that were missing in a call or a message\n" +
+			"are read from its body again, with today's definition.",
+		Example:           "  orrery booking retry order --failed\n  orrery booking retry order order-7 -p id=7",
+		Args:              command.CheckArgs(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: complete.FirstName(lookup.JobNames),
+	}
+	values := command.AddValuesFlag(cmd, "value to change")
+	cmd.Flags().BoolVar(&failed, "failed", false, "retry all whose last execution has failed or was lost")
+	cmd.Flags().BoolVar(&wait, "wait", false, "show the output of each, and wait until it ends")
+	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, given []string) (err error) {
+		job, keys := given[0], given[1:]
+		if failed == (len(keys) > 0) {
+			return exit.Usagef("expected either the keys of bookings or --failed")
+		}
+		if failed {
+			if keys, err = failedKeys(cmd.Context(), c, job); err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "failed bookings of %s: %d\n", job, len(keys))
+		}
+		return await.RetryEach(cmd, c, keys, wait, func(key string) ([]api.Execution, error) {
+			parts, err := c.RetryBooking(cmd.Context(), job, key, values)
+			if err != nil && len(keys) > 1 {
+				err = fmt.Errorf("%s: %w", printer.Plain(key), err)
+			}
+			return parts, err
+		})
+	})
+}
+
+// failedKeys returns the keys of all failed bookings of a job. All pages must be read before the first retry: a booking
+// that fails again joins the end of the list, and would be retried over and over.
+func failedKeys(ctx context.Context, c *client.Client, job string) (keys []string, err error) {
+	for q := (client.BookingQuery{Failed: true, Limit: 500}); ; {
+		page, _, err := c.Bookings(ctx, job, q)
+		for _, b := range page {
+			keys = append(keys, b.Key)
+			q.After = b
+		}
+		if err != nil || len(page) < q.Limit {
+			return keys, err
+		}
+	}
+}
+
+// oneBookingCommand builds a subcommand that takes JOB and KEY, calls do with them, and shows the resulting booking.
+func oneBookingCommand(
+	verb, short string, do func(c *client.Client, ctx context.Context, job, key string) (api.Booking, error),
+) *cobra.Command {
+	var out output.Flags
+	cmd := connect.WithClient(&cobra.Command{
+		Use:               verb + " JOB KEY",
+		Short:             short,
+		Args:              command.CheckArgs(cobra.ExactArgs(2)),
+		ValidArgsFunction: complete.FirstName(lookup.JobNames),
+	}, func(cmd *cobra.Command, c *client.Client, given []string) error {
+		return output.Show(cmd, out,
+			func(ctx context.Context) (api.Booking, error) { return do(c, ctx, given[0], given[1]) },
+			func(b api.Booking) printer.Table { return bookingTable([]api.Booking{b}) })
+	})
+	out.AddTo(cmd, false)
+	return cmd
+}
+
+func bookingTable(all []api.Booking) printer.Table {
+	t := printer.Table{Columns: []string{"KEY", "AT", "STATE", "EXECUTION", "FROM", "VALUES", "REASON"}}
+	for _, b := range all {
+		t.Add(
+			b.Key,
+			b.At,
+			b.State,
+			output.OrDash(cmp.Or(b.Execution, b.Interrupted)),
+			output.OrDash(b.BookedBy()),
+			output.OrDash(api.DescribeValues(b.Values)),
+			output.OrDash(cmp.Or(b.Error, b.Reason)),
+		)
+	}
+	return t.WithoutEmpty("EXECUTION", "VALUES", "REASON")
+}

@@ -1,0 +1,219 @@
+package executioncmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/complete"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
+)
+
+func approveCommand() *cobra.Command {
+	a := approvalAnswer{verb: "Approve", done: "approved", send: (*client.Client).Approve}
+	cmd := a.command(&cobra.Command{
+		Use:   "approve JOB | [JOB] ID",
+		Short: "Let an execution start that waits for an approval",
+		Long: "Show the command, the values and the items of an execution that waits for an approval, and approve it. A\n" +
+			"terminal asks first. If they change meanwhile, nothing is approved. JOB alone selects its only execution\n" +
+			"that waits.",
+		Example: "  orrery execution approve deploy --note 'tested on staging'\n  orrery execution approve 41 --wait",
+	})
+	cmd.Flags().BoolVar(&a.wait, "wait", false, "show the output and wait until it ends")
+	return cmd
+}
+
+func rejectCommand() *cobra.Command {
+	a := approvalAnswer{verb: "Reject", done: "rejected", send: (*client.Client).Reject}
+	return a.command(&cobra.Command{
+		Use:   "reject JOB | [JOB] ID",
+		Short: "End an execution that waits for an approval",
+		Long: "Show an execution that waits for an approval, and reject it. A terminal asks first. JOB alone selects\n" +
+			"its only execution that waits. To ask again, use `execution retry`.",
+		Example: "  orrery execution reject deploy --note 'not before the weekend'",
+	})
+}
+
+// approvalAnswer implements both `execution approve` and `execution reject`, which differ in their wording and in the
+// request that they send.
+type approvalAnswer struct {
+	verb, done string
+	send       func(*client.Client, context.Context, string, api.Decision) error
+
+	note, digest   string
+	all, yes, wait bool
+}
+
+func (a *approvalAnswer) command(cmd *cobra.Command) *cobra.Command {
+	cmd.Args = command.CheckArgs(cobra.RangeArgs(1, 2))
+	cmd.ValidArgsFunction = complete.FirstName(lookup.JobNames)
+	f := cmd.Flags()
+	f.StringVar(&a.note, "note", "", "the reason, for the execution and the audit log")
+	f.StringVar(&a.digest, "digest", "", "only if the question still has this digest, as shown by execution get")
+	f.BoolVar(&a.all, "all", false, "all executions of JOB that wait, oldest first")
+	prompt.AddYesFlag(cmd, &a.yes)
+	cmd.MarkFlagsMutuallyExclusive("all", "digest")
+	return connect.WithClient(cmd, a.run)
+}
+
+func (a *approvalAnswer) run(cmd *cobra.Command, c *client.Client, names []string) error {
+	if cmd.Flags().Changed("digest") && a.digest == "" {
+		// In a script, --digest "$UNSET" must not turn the check off and approve whatever is waiting.
+		return exit.Usagef("--digest cannot be empty")
+	}
+	asking, err := a.find(cmd.Context(), c, names)
+	if err != nil {
+		return err
+	}
+	if err := printQuestions(cmd, c, asking); err != nil {
+		return err
+	}
+	if err := prompt.Confirm(cmd, a.yes, a.verb+" "+printer.Plural(len(asking), "run")+"?"); err != nil {
+		return err
+	}
+	var failed []error
+	var answered []api.Execution
+	for _, x := range asking {
+		decision := api.Decision{Note: a.note, Digest: cmp.Or(a.digest, x.Approval.Digest)}
+		if err := a.send(c, cmd.Context(), x.ID, decision); err != nil {
+			failed = append(failed, err)
+			continue
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "execution %s is %s\n", x.ID, a.done)
+		answered = append(answered, x)
+	}
+	if a.wait {
+		for _, x := range answered {
+			failed = append(failed, await.ShowStarted(cmd, c, x.JobName, x.ID, true))
+		}
+	}
+	return errors.Join(failed...)
+}
+
+// find returns the executions to approve or reject, oldest first. On success there is at least one, and all belong to
+// the same job.
+func (a *approvalAnswer) find(ctx context.Context, c *client.Client, names []string) ([]api.Execution, error) {
+	if !namesOnlyJob(names) {
+		if a.all {
+			return nil, exit.Usagef("expected an ID or --all, not both")
+		}
+		x, err := findAsking(ctx, c, names)
+		return []api.Execution{x}, err
+	}
+	asking, err := c.Executions(ctx, client.ExecutionQuery{Job: names[0], State: "queued", NoArchive: true})
+	asking = slices.DeleteFunc(asking, func(x api.Execution) bool { return !x.AwaitsApproval() })
+	slices.SortFunc(asking, lookup.CompareIDs)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(asking) == 0:
+		return nil, orrery.Errorf(orrery.NotFound,
+			"no execution of job %q waits for an approval; see orrery execution why %[1]s", names[0])
+	case len(asking) > 1 && !a.all:
+		return nil, orrery.Invalidf("executions %s wait for an approval: expected one of these IDs, or --all",
+			listIDs(asking))
+	}
+	return asking, nil
+}
+
+// findAsking returns the execution that the arguments name by ID. The error has the code Conflict if that execution is
+// not waiting for an approval.
+func findAsking(ctx context.Context, c *client.Client, names []string) (api.Execution, error) {
+	job, id, err := byID(ctx, c, names)
+	if err != nil {
+		return api.Execution{}, err
+	}
+	x, err := c.Execution(ctx, job, id)
+	switch {
+	case err != nil, x.AwaitsApproval():
+		return x, err
+	case x.Approval != nil && !x.Approval.At.IsZero():
+		return x, orrery.Errorf(orrery.Conflict, "execution %s was already %s by %s",
+			id, x.Approval.State, cmp.Or(x.Approval.By, api.Anonymous))
+	}
+	return x, orrery.Errorf(orrery.Conflict,
+		"execution %s does not wait for an approval; see orrery execution why %[1]s", id)
+}
+
+// printQuestions shows what the user is asked to approve: the values and items of each execution, and the job's
+// definition. The definition is repeated only where its version differs from that of the previous execution.
+func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution) error {
+	versions, err := c.Versions(cmd.Context(), asking[0].JobName)
+	if err != nil {
+		return err
+	}
+	var shown uint64
+	var text strings.Builder
+	for _, x := range asking {
+		fields := questionOf(x)
+		if x.JobVersion != shown {
+			fields = append(fields, api.Field{Name: "job", Value: definitionAt(versions, x.JobVersion)})
+			shown = x.JobVersion
+		}
+		heading := fmt.Sprintf("execution %s of %s", x.ID, x.JobName)
+		if err := output.WriteYAML(&text, api.Fields{{Name: heading, Value: fields}}); err != nil {
+			return err
+		}
+	}
+	fmt.Fprint(cmd.ErrOrStderr(), text.String())
+	if strings.Contains(text.String(), orrery.Redacted) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "secret values are never shown, and a command's arguments only to the role write")
+	}
+	return nil
+}
+
+func questionOf(x api.Execution) api.Fields {
+	fields := api.Fields{{Name: "started_by", Value: cmp.Or(x.StartedBy(), x.Cause)}, {Name: "date", Value: x.Date}}
+	if x.Repairs != "" {
+		fields = append(fields, api.Field{Name: "retry_of", Value: x.Repairs})
+	}
+	var values api.Fields
+	for _, v := range x.Values {
+		values = append(values, api.Field{Name: v.Name, Value: v.Text})
+	}
+	if values != nil {
+		fields = append(fields, api.Field{Name: "values", Value: values})
+	}
+	if a := x.Approval; a.ItemCount > 0 {
+		name := "items"
+		if a.ItemCount > len(a.Items) {
+			name = fmt.Sprintf("first of %d items", a.ItemCount)
+		}
+		fields = append(fields, api.Field{Name: name, Value: a.Items})
+	}
+	return fields
+}
+
+// approvedKeys lists the keys of a job's definition that are shown before an approval: the keys that decide what runs,
+// and where.
+var approvedKeys = slices.Concat(
+	strings.Fields("command executor executor_config scope tags targets member_of parallel stop_after"),
+	api.CommandKeys(), api.ExecutorKeys(),
+)
+
+// definitionAt returns the [approvedKeys] of one version of a job, with their values. If versions no longer includes
+// that version, it returns a sentence that says so.
+func definitionAt(versions []api.Version, version uint64) any {
+	i := slices.IndexFunc(versions, func(v api.Version) bool { return v.Version == version })
+	if i < 0 {
+		return fmt.Sprintf("version %d, which can no longer be shown", version)
+	}
+	return slices.DeleteFunc(versions[i].Job.AsWritten(), func(f api.Field) bool {
+		return !slices.Contains(approvedKeys, f.Name)
+	})
+}

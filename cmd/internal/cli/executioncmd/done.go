@@ -1,0 +1,103 @@
+package executioncmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
+)
+
+func doneCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "done JOB | [JOB] ID",
+		Short: "Mark a failed execution or item as done, and let the chain continue",
+		Long: "Record a success in place of an execution that did not succeed, and print its ID. Nothing runs, but the\n" +
+			"jobs that need a success follow. A warning names each of them that the results do not fit, and the items\n" +
+			"that have never started. About those, a terminal asks first. JOB alone selects its only execution that is\n" +
+			"left undone, and --date chooses among several.\n\n" +
+			"With --item, or the ID of an item such as 41.3, only those items are marked, and `execution retry` runs\n" +
+			"the rest. JOB alone then selects the execution that has left the first of them undone.",
+		Example: "  orrery execution done 41 -p rows=0\n  orrery execution done invoice --item acme --skip",
+	}
+	var d doneFlags
+	d.results = command.AddValuesFlag(cmd, "result for the jobs that follow")
+	addItemFlag(cmd, &d.items, "mark")
+	cmd.Flags().BoolVar(&d.skip, "skip", false, "let the items go: the jobs that follow the items skip them too")
+	cmd.Flags().BoolVar(&d.force, "force", false, "do not warn of results that do not fit a job that follows")
+	prompt.AddYesFlag(cmd, &d.yes)
+	cmd.Flags().StringVar(&d.date, "date", "", "with JOB alone: its execution for this date, such as 2027-03-01")
+	cmd.MarkFlagsMutuallyExclusive("date", "item")
+	return withExecution(cmd, d.find, func(cmd *cobra.Command, c *client.Client, _, id string) error {
+		parts, err := d.mark(cmd, c, id)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(cmd.ErrOrStderr(), printer.Plain(d.describe(id, parts[0])))
+		await.ExplainUndoneItems(cmd, c, parts[0])
+		return await.ShowRepair(cmd, c, parts[0], false)
+	})
+}
+
+// doneFlags has the flags of execution done.
+type doneFlags struct {
+	results          command.Values
+	items            []string // the values of --item
+	date             string
+	skip, force, yes bool
+}
+
+// find resolves the arguments of `execution done`. JOB alone means the job's only execution whose work is undone, or
+// with --item, the execution that has left the first named item undone.
+func (d *doneFlags) find(ctx context.Context, c *client.Client, names []string) (job, id string, err error) {
+	_, invalidDate := orrery.ParseDate(d.date)
+	switch {
+	case d.date != "" && invalidDate != nil:
+		return "", "", exit.Usagef("--date: %v", invalidDate)
+	case d.date != "" && !namesOnlyJob(names):
+		return "", "", exit.Usagef("--date needs JOB alone, without an ID")
+	case !namesOnlyJob(names):
+		return byCheckedID(ctx, c, names)
+	case len(d.items) > 0:
+		id, err = findUndoneItem(ctx, c, names[0], d.items[0])
+	default:
+		id, err = findUndone(ctx, c, names[0], d.date)
+	}
+	return names[0], id, err
+}
+
+// describe returns the message that confirms what was marked in the execution id. record is the new execution that
+// stores the mark.
+func (d *doneFlags) describe(id string, record api.Execution) string {
+	what, as := nameExecution(id, record), "done"
+	if len(d.items) > 0 {
+		what = api.ListNames(d.items) + " in " + what
+	}
+	if d.skip {
+		as = "skipped"
+	}
+	return fmt.Sprintf("marked %s as %s; execution %d records that", what, as, record.Group)
+}
+
+func (d *doneFlags) mark(cmd *cobra.Command, c *client.Client, id string) ([]api.Execution, error) {
+	if len(d.items) > 0 || strings.Contains(id, ".") {
+		request := api.ItemRepair{Items: d.items, Values: api.GivenValues(d.results), Skip: d.skip}
+		return c.MarkItemsDone(cmd.Context(), id, request, d.force)
+	}
+	if d.skip {
+		return nil, exit.Usagef("--skip needs --item; to let a whole run go, use orrery job dismiss")
+	}
+	if err := confirmUnstarted(cmd, c, id, d.yes); err != nil {
+		return nil, err
+	}
+	return c.MarkDone(cmd.Context(), id, d.results, d.force)
+}

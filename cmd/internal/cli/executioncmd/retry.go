@@ -1,0 +1,240 @@
+package executioncmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/complete"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/describe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
+)
+
+// retryFlags has the flags that job retry and execution retry share.
+type retryFlags struct {
+	values    command.Values
+	items     []string // the values of --item
+	wait, yes bool
+}
+
+func (r *retryFlags) addFlags(cmd *cobra.Command) {
+	r.values = command.AddValuesFlag(cmd, "value to change")
+	cmd.Flags().BoolVar(
+		&r.wait,
+		"wait",
+		false,
+		"show the output and wait until it ends; of several jobs after a success, only the first",
+	)
+	addItemFlag(cmd, &r.items, "retry")
+	prompt.AddYesFlag(cmd, &r.yes)
+}
+
+// retry retries the execution id, or only the items that --item selects, and returns the parts of the new execution.
+func (r *retryFlags) retry(ctx context.Context, c *client.Client, id string) ([]api.Execution, error) {
+	if len(r.items) > 0 {
+		return c.RetryItems(ctx, id, api.ItemRepair{Items: r.items, Values: api.GivenValues(r.values)})
+	}
+	return c.Retry(ctx, id, r.values)
+}
+
+// JobRetryCommand returns `orrery job retry`, which chooses a failed execution of each job and retries it.
+func JobRetryCommand() *cobra.Command {
+	var r retryFlags
+	cmd := &cobra.Command{
+		Use:   "retry NAME…",
+		Short: "Retry the latest failure of jobs, and let their chains continue",
+		Long: "Retry the latest execution of each job that failed or was lost, and print the new execution's ID. Unlike\n" +
+			"`job run`, this keeps the date and the parameters, and the jobs that wait for the failed one follow. A\n" +
+			"failure that has stopped a chain comes first. Otherwise, if the job has run again since, a terminal asks\n" +
+			"first. For another execution, use `execution retry`.\n\n" +
+			"NAME can be a quoted pattern, such as 'web-*'. Without --all, patterns and --scope choose only jobs whose\n" +
+			"last execution has failed.",
+		Example: "  orrery job retry enrich --wait\n  orrery job retry 'import-*'\n  orrery job retry --scope shop",
+	}
+	verbs.AcceptJobPatterns(cmd)
+	r.addFlags(cmd)
+	all := cmd.Flags().Bool("all", false, "retry every execution that is not done, oldest first")
+	cmd.MarkFlagsMutuallyExclusive("all", "param")
+	cmd.MarkFlagsMutuallyExclusive("all", "item")
+	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
+		if *all {
+			jobs, err := lookup.MatchJobs(cmd.Context(), c, patterns)
+			return errors.Join(err, r.retryUndone(cmd, c, jobs))
+		}
+		jobs, err := lookup.MatchJobsWithStatus(cmd.Context(), c, "failed", patterns)
+		return errors.Join(err, r.retryJobs(cmd, c, withoutFollowers(cmd, c, jobs)))
+	})
+}
+
+func retryCommand() *cobra.Command {
+	var r retryFlags
+	cmd := &cobra.Command{
+		Use:   "retry JOB | [JOB] ID…",
+		Short: "Run again what failed, and let the chain continue",
+		Long: "Run again what did not succeed, and print the new execution's ID. Of several items or members, only\n" +
+			"those that failed or never started run again. If ID succeeded, the jobs after it that did not are retried. The date\n" +
+			"stays the same, and so do the parameters that -p does not change. The definition is today's, and the jobs\n" +
+			"that need a success follow. JOB alone selects the job's latest failure, as in `job retry`.\n\n" +
+			"With --item, or the ID of an item such as 41.3, only those items run, and only they decide the exit code\n" +
+			"of --wait. JOB alone then selects the execution that has left the first of them undone.",
+		Example: "  orrery execution retry 41\n  orrery execution retry 41 -p rows=12\n" +
+			"  orrery execution retry invoice --item acme --wait",
+		Args:              command.CheckArgs(cobra.MinimumNArgs(1)),
+		ValidArgsFunction: complete.FirstName(lookup.JobNames),
+	}
+	r.addFlags(cmd)
+	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		if namesOnlyJob(names) {
+			return r.retryJobs(cmd, c, names)
+		}
+		ids, err := findExecutions(cmd.Context(), c, names)
+		return errors.Join(err, await.RetryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
+			return r.retry(cmd.Context(), c, id)
+		}))
+	})
+}
+
+// retryJobs retries one execution of each job, and says which. It prefers the execution that the attention list
+// recommends, and otherwise takes the latest failure. If that failure is already repaired, it refuses instead of taking
+// an older one, so repeating the command does not work backwards through the history.
+func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []string) error {
+	return await.RetryEach(cmd, c, jobs, r.wait, func(job string) ([]api.Execution, error) {
+		ctx := cmd.Context()
+		if len(r.items) > 0 {
+			id, err := findUndoneItem(ctx, c, job, r.items[0])
+			if err != nil {
+				return nil, err
+			}
+			return r.retry(ctx, c, id)
+		}
+		problems, _ := c.Attention(ctx, job) // an older member has no attention list
+		if a := findRetryCure(problems, job); a.Cure.Execution != "" {
+			// This includes a failure for which dependent jobs still wait, even if the job has run on its own since.
+			fmt.Fprintf(cmd.ErrOrStderr(), "retrying execution %s of %s\n", a.Cure.Execution, job)
+			if a.More > 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "not done either: %s; to retry them too, run orrery job retry %s --all\n",
+					printer.Plural(a.More, "other run"), job)
+			}
+			return c.Retry(ctx, a.Cure.Execution, r.values)
+		}
+		hasOtherCure := warnOfProblems(cmd, problems, job)
+		failure, err := latestFailure(ctx, c, job)
+		if hasOtherCure && orrery.CodeOf(err) == orrery.NotFound && describe.CountHeldBookings(ctx, c, job) == 0 {
+			return nil, orrery.Errorf(orrery.NotFound, "job %q has no failed execution: use the cure above", job)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if failure.RepairedBy != "" {
+			return nil, orrery.Errorf(
+				orrery.Conflict,
+				"job %q has nothing to retry: execution %s has taken the place of its latest failure, %d",
+				job,
+				failure.RepairedBy,
+				failure.Group,
+			)
+		}
+		if err := checkStillWanted(failure); err != nil {
+			return nil, err
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "the latest failure of %s is execution %d, created at %s\n",
+			job, failure.Group, printer.Time(failure.CreatedAt))
+		latest, err := c.Executions(ctx, client.ExecutionQuery{
+			Job:       job,
+			State:     "running,backoff,succeeded",
+			Limit:     1,
+			NoArchive: true,
+		})
+		if len(latest) > 0 && latest[0].Group > failure.Group {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: the job has run again since, as execution %d\n", latest[0].Group)
+			err = prompt.Confirm(cmd, r.yes, fmt.Sprintf("Retry execution %d anyway?", failure.Group))
+		}
+		if err != nil {
+			return nil, err
+		}
+		return c.Retry(ctx, fmt.Sprint(failure.Group), r.values)
+	})
+}
+
+// latestFailure returns the latest execution of a job that has failed or was lost.
+func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execution, error) {
+	found, err := c.Executions(ctx, client.ExecutionQuery{Job: job, State: "failed,lost", Limit: 1, NoArchive: true})
+	if err != nil {
+		return api.Execution{}, err
+	}
+	if len(found) > 0 {
+		return found[0], nil
+	}
+	if held := describe.CountHeldBookings(ctx, c, job); held > 0 {
+		return api.Execution{}, orrery.Errorf(orrery.NotFound,
+			"job %q has no failed execution, but a restore holds %s: see %s",
+			job, printer.Plural(held, "booking"), describe.ListHeldCommand(job))
+	}
+	return api.Execution{}, orrery.Errorf(orrery.NotFound, "job %q has no failed execution; to retry one that was skipped or cancelled, use orrery execution retry ID, or start a new one with orrery job run %[1]s",
+		job)
+}
+
+// retryUndone implements `job retry --all`. For each job, it retries every execution for which the attention list
+// recommends a retry, oldest first. It skips an execution whose recommendation comes with a caution, because that
+// execution may have done its work.
+func (r *retryFlags) retryUndone(cmd *cobra.Command, c *client.Client, jobs []string) error {
+	var ids []string
+	for _, job := range jobs {
+		all, err := c.Attention(cmd.Context(), job)
+		if err != nil {
+			return err
+		}
+		slices.SortStableFunc(all, func(a, b api.Attention) int { return a.Since.Compare(b.Since) })
+		for _, a := range all {
+			switch {
+			case a.Job != job, !a.Dismissible, slices.Contains(ids, a.Cure.Execution):
+			case a.Cure.Action == api.CureRetry && a.Cure.Job == job && a.Cure.Advice == "":
+				ids = append(ids, a.Cure.Execution)
+			case a.Cure.Action == api.CureRetry && a.Cure.Job != job && slices.Contains(jobs, a.Cure.Job):
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s continues after the retry of execution %s of %s\n",
+					job, a.Cure.Execution, a.Cure.Job)
+			default:
+				fmt.Fprintln(cmd.ErrOrStderr(), printer.Plain("not retried: "+job+", "+a.Cause+"; "+a.Cure.String()))
+			}
+		}
+	}
+	if len(ids) == 0 && len(jobs) > 0 {
+		return orrery.Errorf(orrery.Conflict, "nothing was retried; see orrery job attention")
+	}
+	return await.RetryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
+		return c.Retry(cmd.Context(), id, nil)
+	})
+}
+
+// checkStillWanted returns an error with the code Conflict if a job's latest failure needs no retry. It is called when
+// the attention list recommends no retry for the job. If the cluster tracks the failure's work as owed, that silence
+// means that the work is done or under way. A failed booking is the exception, because the list shows bookings only as
+// a group.
+func checkStillWanted(failure api.Execution) error {
+	var state string
+	switch {
+	case failure.Dismissed:
+		state = "was dismissed"
+	case failure.Progress.OnlyAwaits(): // the member refuses the retry, and names the upstream execution to retry
+		return nil
+	case failure.Owed && failure.Booking == "":
+		state = "is done or under way"
+	default:
+		return nil
+	}
+	return orrery.Errorf(orrery.Conflict,
+		"job %q has nothing to retry: the work of its latest failure %s; to run it anyway, use orrery execution retry %d",
+		failure.JobName, state, failure.Group)
+}

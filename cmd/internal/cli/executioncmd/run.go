@@ -1,0 +1,155 @@
+package executioncmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/complete"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/describe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
+)
+
+// JobRunCommand returns `orrery job run`, which starts an execution or books one for later.
+func JobRunCommand() *cobra.Command {
+	var wait bool
+	var date, at, key string
+	var chosen []string
+	cmd := &cobra.Command{
+		Use:   "run NAME",
+		Short: "Run a job now, or book it for later",
+		Long: "Start an execution of a job and print its ID. With --wait, show its output, and exit with 1\n" +
+			"if it fails.\n\n" +
+			"With --at or --key, book the execution instead, and print the booking's key. Each key runs only once, so\n" +
+			"the command is safe to repeat. Before its time, the same key replaces the booking.\n\n" +
+			"With --item, the execution has only those items or members, and so have the jobs after it. If the job's\n" +
+			"list comes from a result or a parameter, they are the list. To repair an earlier execution, use\n" +
+			"`execution retry`.",
+		Example: "  orrery job run report -p customer=42 --wait\n" +
+			"  orrery job run remind -p customer=42 --at 2027-03-03T09:00 --key customer-42",
+		Args:              command.CheckArgs(cobra.ExactArgs(1)),
+		ValidArgsFunction: complete.Names(lookup.JobNames),
+	}
+	values, f := command.AddValuesFlag(cmd, "value of a parameter"), cmd.Flags()
+	f.BoolVar(&wait, "wait", false, "show the output and wait until it ends")
+	f.StringVar(
+		&date,
+		"date",
+		"",
+		"the date that the execution is for, such as 2027-01-31 (default: today, moved by the job's for_date)",
+	)
+	addItemFlag(cmd, &chosen, "run")
+	f.StringVar(&at, "at", "", "book it for this time, or after this duration"+timeflag.ZoneHelp("the job's zone"))
+	f.StringVar(&key, "key", "", "book the execution under this key (default: with --at, a new one)")
+	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		switch {
+		case f.Changed("at") && at == "", f.Changed("key") && key == "":
+			// In a script, --at "$UNSET" must not start the job at once, and --key "$UNSET" must not drop the
+			// protection against running twice.
+			return exit.Usagef("--at and --key cannot be empty")
+		case at+key != "" && date != "":
+			return exit.Usagef("--date cannot be combined with --at or --key: a booking has the date of its time")
+		case at+key != "" && len(chosen) > 0:
+			return exit.Usagef("--item cannot be combined with --at or --key: a booking runs all items")
+		case len(chosen) > 0:
+			request := api.ItemRun{Items: chosen, Values: api.GivenValues(values), Date: date}
+			id, err := c.RunItems(cmd.Context(), names[0], request)
+			if err != nil {
+				return err
+			}
+			return await.ShowStarted(cmd, c, names[0], id, wait)
+		case at+key != "":
+			at, err := timeflag.BookingTime(timeflag.InJobZone(cmd, c, names[0]), at, time.Now())
+			if err != nil {
+				return err
+			}
+			b, err := c.Book(cmd.Context(), names[0], at, key, values)
+			if err != nil {
+				return err
+			}
+			return showBooked(cmd, c, b, wait)
+		}
+		warnOfStoppedChains(cmd, c, names[0])
+		id, err := c.RunWith(cmd.Context(), names[0], date, values)
+		if err != nil {
+			return err
+		}
+		warnOfWaitingRuns(cmd, c, names[0], id)
+		return await.ShowStarted(cmd, c, names[0], id, wait)
+	})
+}
+
+// bookingWaiting is the state of a booking that has not become an execution yet.
+const bookingWaiting = "waiting"
+
+// showBooked prints the key of a booking or, with wait, follows its execution to the end.
+func showBooked(cmd *cobra.Command, c *client.Client, b api.Booking, wait bool) (err error) {
+	state := "is waiting; it is due at " + printer.Time(b.At)
+	switch {
+	case b.State == bookingWaiting:
+	case b.State == describe.BookingHeld:
+		state = "is held, as it may have run before a restore: see " + describe.ListHeldCommand(b.Job)
+	case b.Execution == "":
+		state = "was " + b.State + ", and its key runs nothing; use another key"
+	default:
+		state = fmt.Sprintf("has execution %s: %s", b.Execution, b.State)
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "booking", printer.Plain(b.Key), state)
+	if !wait {
+		fmt.Fprintln(cmd.OutOrStdout(), b.Key)
+		return nil
+	}
+	for b.State == bookingWaiting {
+		select {
+		case <-time.After(max(await.PollInterval, min(time.Until(b.At), time.Minute))):
+			// Check at least once a minute, because somebody may move or cancel the booking.
+		case <-cmd.Context().Done():
+			return exit.With(exit.Failed, errors.New("stopped waiting: the booking stays"))
+		}
+		if b, err = c.Booking(cmd.Context(), b.Job, b.Key); err != nil {
+			return err
+		}
+	}
+	if b.Execution == "" {
+		return exit.With(exit.Failed, fmt.Errorf("booking %s: %s", b.Key, b.State))
+	}
+	return await.ShowStarted(cmd, c, b.Job, b.Execution, true)
+}
+
+// waitersSearched is how many of the latest queued executions [warnOfWaitingRuns] examines.
+const waitersSearched = 1000
+
+// warnOfWaitingRuns warns after the manual run id of job if a waiting execution suggests that the user meant something
+// else. Either another job waits for this job's run of a different date, and will keep waiting; or the job's own
+// execution for the same date still waits, so the date would run twice. These are only hints, so it ignores errors.
+func warnOfWaitingRuns(cmd *cobra.Command, c *client.Client, job, id string) {
+	waiting, _ := c.Executions(cmd.Context(), client.ExecutionQuery{State: "queued", Limit: waitersSearched})
+	waiting = slices.DeleteFunc(waiting, func(x api.Execution) bool {
+		return x.Backfill != "" || len(x.Awaits) == 0 || (x.JobName != job && !slices.Contains(x.Awaits, job))
+	})
+	if len(waiting) == 0 {
+		return
+	}
+	run, err := c.Execution(cmd.Context(), job, id)
+	for _, x := range waiting {
+		switch {
+		case err != nil:
+		case x.JobName != job && x.Date != run.Date:
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: this run is for %s, but execution %s of %s waits for the one for %s: run orrery job run %s --date %[4]s\n",
+				run.Date, x.ID, printer.Plain(x.JobName), x.Date, job)
+		case x.JobName == job && x.Date == run.Date:
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: execution %s still waits to run for %s too: run orrery execution cancel %[1]s, and next time orrery execution release\n", x.ID, x.Date)
+		}
+	}
+}

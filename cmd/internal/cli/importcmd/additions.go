@@ -1,0 +1,132 @@
+package importcmd
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+)
+
+// keepAdditions merges each imported job with the cluster's job of the same name, and prints which fields are kept or
+// lost. For example, a user imports a crontab and then gives a job retries. A crontab cannot express retries, so a
+// second import must not remove them.
+func (conv *conversion) keepAdditions(cmd *cobra.Command, c *client.Client) error {
+	if len(conv.jobs) == 0 {
+		return nil
+	}
+	all, err := c.Jobs(cmd.Context(), client.JobQuery{})
+	if err != nil {
+		return err
+	}
+	existing := map[string]int{}
+	for n, job := range all {
+		existing[job.Name] = n
+	}
+	for n, job := range conv.jobs {
+		at, exists := existing[job.Name]
+		if !exists {
+			continue
+		}
+		if conv.replace != nil {
+			job, err = conv.replace(job, all[at])
+			if err != nil {
+				return err
+			}
+		}
+		var notes []string
+		conv.jobs[n], notes = withAdditions(job, all[at], conv.ownedFields)
+		for _, text := range notes {
+			fmt.Fprintf(cmd.ErrOrStderr(), "job %s %s\n", job.Name, text)
+		}
+	}
+	return nil
+}
+
+// addition is a value in a stored job that the source format cannot express and the import does not set. It is a whole
+// field, or one key of a map such as metadata.
+type addition struct {
+	name  string
+	addTo func(api.Job) api.Job
+}
+
+// withAdditions returns the imported job with the additions of the stored job. It leaves out an addition that would
+// make the job invalid, such as retries in a job that now has the executor "elsewhere". The notes name the additions
+// that are kept and those that are lost.
+func withAdditions(job, stored api.Job, ownedFields []string) (_ api.Job, notes []string) {
+	if stored.Overlap != "" {
+		// The stored overlap policy, such as queue or replace, is more specific than Dkron's field concurrency.
+		job.Concurrency = ""
+	}
+	all, whole := additions(job, stored, ownedFields), job
+	for _, a := range all {
+		whole = a.addTo(whole)
+	}
+	problem := func(j api.Job) error { _, err := j.ToDomain(orrery.ClusterConfig{}); return err }
+	// If either job is invalid even alone, its validity may depend on the cluster's settings, which are not known here.
+	// Keep all additions then, and let the cluster decide.
+	fits := problem(whole) == nil || problem(job) != nil || problem(stored) != nil
+	var kept []string
+	for _, a := range all {
+		longer := a.addTo(job)
+		if err := problem(longer); !fits && err != nil {
+			notes = append(notes, fmt.Sprintf("loses %s: %v", a.name, err))
+			continue
+		}
+		job, kept = longer, append(kept, a.name)
+	}
+	if kept != nil {
+		notes = append(notes, "keeps "+strings.Join(kept, ", "))
+	}
+	return job, notes
+}
+
+func additions(job, stored api.Job, ownedFields []string) (all []addition) {
+	given := job.Definition()
+	stored = stored.Folded()
+	for _, f := range stored.Definition() {
+		switch {
+		case f.Name == "legacy": // this field describes the options that the import replaces
+		case f.Name == "executor_config":
+			all = append(all, addedKeys(f.Name, func(j *api.Job) *map[string]string {
+				return (*map[string]string)(&j.ExecutorConfig)
+			}, job, stored, ownedFields)...)
+		case f.Name == "metadata":
+			all = append(all, addedKeys(f.Name, func(j *api.Job) *map[string]string {
+				return &j.Metadata
+			}, job, stored, ownedFields)...)
+		case !slices.Contains(ownedFields, f.Name) &&
+			!slices.ContainsFunc(given, func(g api.Field) bool { return g.Name == f.Name }):
+			all = append(all, addition{
+				f.Name, func(j api.Job) api.Job { return j.WithField(f.Name, stored.Field(f.Name)) },
+			})
+		}
+	}
+	return all
+}
+
+// addedKeys returns the additions within the map field that the function of selects. A key that begins with "orrery/"
+// is an addition even if the source format owns the whole field, because no other scheduler has such keys.
+func addedKeys(
+	field string, of func(*api.Job) *map[string]string, job, stored api.Job, ownedFields []string,
+) (all []addition) {
+	for _, key := range slices.Sorted(maps.Keys(*of(&stored))) {
+		said := (slices.Contains(ownedFields, field) && !strings.HasPrefix(key, "orrery/")) ||
+			slices.Contains(ownedFields, field+"."+key)
+		if _, given := (*of(&job))[key]; given || said {
+			continue
+		}
+		all = append(all, addition{field + "." + key, func(j api.Job) api.Job {
+			values := map[string]string{key: (*of(&stored))[key]}
+			maps.Copy(values, *of(&j))
+			*of(&j) = values
+			return j
+		}})
+	}
+	return all
+}

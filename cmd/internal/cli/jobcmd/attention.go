@@ -1,0 +1,154 @@
+package jobcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/command"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/complete"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/connect"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/describe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/verbs"
+	"github.com/orrery-scheduler/orrery/internal/attention"
+)
+
+func acknowledgeCommand() *cobra.Command {
+	var note string
+	span := attention.AcknowledgedFor
+	var withdraw bool
+	cmd := verbs.ForEachJob(&cobra.Command{
+		Use:   "acknowledge NAME…",
+		Short: "Say that somebody knows of a job's problems",
+		Long: "Acknowledge what a job needs attention for. It then no longer counts in `status` and in alerts, and is\n" +
+			"shown with your name and note. That ends when the problem is cured, and a new problem is shown at once.\n" +
+			"One that continues, and work that is still owed, is shown again after a day.\n\n" +
+			"With --for, it covers all problems of the same kinds for that long, even if the job succeeds in between.\n" +
+			"Nothing changes about what runs. To let work go for good, use `job dismiss`.",
+		Example: "  orrery job acknowledge price-feed --note 'the supplier is down, ticket 4711' --for 72h",
+	}, func(cmd *cobra.Command, c *client.Client, name string) error {
+		if withdraw {
+			err := c.Unacknowledge(cmd.Context(), name)
+			if err == nil {
+				fmt.Fprintln(cmd.OutOrStdout(), name, "is not acknowledged")
+			}
+			return err
+		}
+		request := api.Acknowledge{Note: note, For: api.Duration(span)}
+		// An explicit --for makes the acknowledgement outlast a success of the job. Older members refuse the field
+		// Lasting, so set it only if the duration does not imply it, and retry without it below.
+		request.Lasting = cmd.Flags().Changed("for") && !request.IsLasting()
+		all, err := c.Acknowledge(cmd.Context(), name, request)
+		if request.Lasting && orrery.CodeOf(err) == orrery.Invalid {
+			request.Lasting = false
+			all, err = c.Acknowledge(cmd.Context(), name, request)
+		}
+		for _, a := range all {
+			if a.Acknowledged != nil {
+				fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(describe.AcknowledgedProblem(a)))
+			}
+		}
+		return err
+	})
+	cmd.Flags().StringVar(&note, "note", "", "what the others should know, such as a ticket")
+	cmd.Flags().Var((*timeflag.Duration)(&span), "for", "how long it lasts, even if the job succeeds")
+	cmd.Flags().BoolVar(&withdraw, "undo", false, "remove the acknowledgement")
+	cmd.MarkFlagsMutuallyExclusive("undo", "note")
+	cmd.MarkFlagsMutuallyExclusive("undo", "for")
+	return cmd
+}
+
+func attentionCommand() *cobra.Command {
+	var out output.Flags
+	cmd := connect.WithClient(&cobra.Command{
+		Use:   "attention [NAME]",
+		Short: "List the work that is not done, and other problems of jobs",
+		Long: "List each reason why a job needs attention, with its cause and its cure. An execution for its own date\n" +
+			"or with its own values has its own row, until it has succeeded or is dismissed. Without NAME, each job\n" +
+			"shows its latest 20 executions at most.",
+		Example:           "  orrery job attention\n  orrery job attention invoice -o json",
+		Args:              command.CheckArgs(cobra.MaximumNArgs(1)),
+		ValidArgsFunction: complete.FirstName(lookup.JobNames),
+	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
+		list := func(ctx context.Context) ([]api.Attention, error) { return c.Attention(ctx, strings.Join(names, "")) }
+		return output.Show(cmd, out, list, attentionTable)
+	})
+	out.AddTo(cmd, true)
+	return cmd
+}
+
+func attentionTable(all []api.Attention) printer.Table {
+	t := printer.Table{Columns: []string{"JOB", "KIND", "SINCE", "EXECUTION", "CAUSE", "CURE", "KNOWN"}}
+	for _, a := range all {
+		known := "-"
+		if a.Acknowledged != nil {
+			known = describe.Acknowledgement(a.Acknowledged)
+		}
+		t.Add(
+			a.Job,
+			a.Kind,
+			a.Since,
+			output.OrDash(cmp.Or(a.Execution, a.Behind)),
+			causeWithMore(a),
+			a.Cure.String(),
+			known,
+		)
+	}
+	return t.WithoutEmpty("KNOWN")
+}
+
+// causeWithMore returns the cause of an entry in the attention list, followed by "(and N more)" if the job has further
+// entries that are not shown.
+func causeWithMore(a api.Attention) string {
+	if a.More == 0 {
+		return a.Cause
+	}
+	return fmt.Sprintf("%s (and %d more)", a.Cause, a.More)
+}
+
+func dismissCommand() *cobra.Command {
+	var request api.Dismiss
+	var all bool
+	cmd := verbs.ForEachJob(&cobra.Command{
+		Use:   "dismiss NAME…",
+		Short: "Let work go that is no longer needed",
+		Long: "Say that an execution which failed, was missed or is late need not be done. It no longer needs\n" +
+			"attention, nor do the jobs that are stranded behind it. Nothing runs, and it can still be retried. If\n" +
+			"the work was done by hand and its chain should continue, use `execution done` instead.\n\n" +
+			"If the job has left several executions undone, choose with --execution, --date or --all.",
+		Example: "  orrery job dismiss invoice --execution 41 --note 'the account is closed'",
+	}, func(cmd *cobra.Command, c *client.Client, name string) error {
+		before, err := c.Attention(cmd.Context(), name)
+		if err != nil {
+			return err
+		}
+		if n := describe.CountUndone(before, name); n > 1 && !all && request.Execution == "" && request.Date == "" {
+			return orrery.Invalidf("%d runs are not done: expected --execution, --date or --all; see orrery job attention %s",
+				n, name)
+		}
+		left, err := c.Dismiss(cmd.Context(), name, request)
+		if err != nil {
+			return err
+		}
+		had, has := describe.CountUndone(before, name), describe.CountUndone(left, name)
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: dismissed %d; %s left undone\n", name, max(1, had-has), printer.Plural(has, "run"))
+		return nil
+	})
+	cmd.Flags().StringVar(&request.Execution, "execution", "", "only the work of this `ID`")
+	cmd.Flags().StringVar(&request.Date, "date", "", "only the work for this date, such as 2027-03-01")
+	cmd.Flags().BoolVar(&all, "all", false, "all undone work of the job")
+	cmd.Flags().StringVar(&request.Note, "note", "", "the reason, for the audit log")
+	cmd.MarkFlagsMutuallyExclusive("all", "execution")
+	cmd.MarkFlagsMutuallyExclusive("all", "date")
+	return cmd
+}

@@ -1,0 +1,298 @@
+package orrerytest
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+// The state keeps one run of this job, and only the end of its output.
+const countingJob = `{name: count, schedule: "@manually", command: seq 5000, history: 1}`
+
+// networkShare is a folder behind a mount point. Create it before its clusters, so that it is removed after them.
+type networkShare struct {
+	t                     *testing.T
+	url, point, dir, bare string
+}
+
+func newNetworkShare(t *testing.T) networkShare {
+	point := filepath.Join(t.TempDir(), "mnt")
+	s := networkShare{t, "file://" + point, point, t.TempDir(), t.TempDir()}
+	s.show(s.dir)
+	return s
+}
+
+func (s networkShare) show(dir string) {
+	if err := os.Symlink(dir, s.point+".next"); err != nil {
+		s.t.Fatal(err)
+	}
+	if err := os.Rename(s.point+".next", s.point); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s networkShare) expectNoStrays() {
+	if stray, _ := os.ReadDir(s.bare); len(stray) > 0 {
+		s.t.Fatalf("below the mount point: %v", stray)
+	}
+}
+
+// untilStored waits until a folder has at least n files that match a pattern.
+func (s session) untilStored(pattern string, n int) {
+	s.Helper()
+	s.poll(func() error {
+		if found, _ := filepath.Glob(pattern); len(found) < n {
+			return fmt.Errorf("%s: %q, want %d", pattern, found, n)
+		}
+		return nil
+	})
+}
+
+// listsRuns checks how many runs of countingJob are listed.
+func (s session) listsRuns(n int) {
+	s.Helper()
+	if list := s.do("execution list count"); strings.Count(list, "succeeded") != n {
+		s.Fatalf("want %d runs:\n%s", n, list)
+	}
+}
+
+func (s session) untilFlushed() {
+	s.Helper()
+	s.until("archive flush", "up to date")
+}
+
+// setsQuietly sets an archive, which must give no warning.
+func (s session) setsQuietly(address string) {
+	s.Helper()
+	arguments := strings.Fields("archive set " + address + " --addr " + s.addr)
+	if _, stderr, code := run(s.T, "", arguments...); code != 0 || strings.Contains(stderr, "warning") {
+		s.Fatalf("set %s: exit code %d: %s", address, code, stderr)
+	}
+}
+
+// archivingCluster returns a cluster of one server and some workers that is not started yet, and its program.
+func archivingCluster(t *testing.T, workers int) (*live.Cluster, session, string) {
+	programs, err := live.Build{}.Make(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster, err := live.New(live.Options{
+		Programs: programs, Servers: 1, Agents: workers, Direct: true, Env: archivetest.Environment(),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { cluster.Close() })
+	return cluster, session{t, cluster.Member("m1").URL(), t.TempDir()}, programs.Agent
+}
+
+func TestRowsAndOutputWaitForAnUnmountedShare_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	share := newNetworkShare(t)
+	cluster, s, _ := archivingCluster(t, 1)
+	s.start(cluster.Member("m1"))
+	s.start(cluster.Member("m2"))
+	s.until("member list", "m2")
+	s.apply(countingJob)
+	s.setsQuietly(share.url)
+	s.do("job run count --wait")
+	s.do("archive flush", "up to date")
+
+	share.show(share.bare)
+	s.untilStatus("mount the share")
+	s.do("member drain m1")
+	s.do("job run count --wait")
+	s.do("job run count --wait")
+	s.do("execution list count", "warning: .*mount the share")
+	s.do("archive get", "output waits +of 2 attempts, on m2")
+	s.do("archive get -o json", `"id": "\w{8}"`)
+	s.pipe("", "archive flush", exit.Unavailable, "the output of 2 attempts")
+	s.pipe("", "archive delete", exit.Unavailable, "--force")
+	s.pipe("", "archive set "+share.url, exit.Conflict, "mount the share", "--take-over")
+	s.do("member drain --undo m1")
+	share.show(share.dir)
+	s.untilFlushed()
+	if sent, _ := filepath.Glob(share.dir + "/output/*/*.0.1"); len(sent) != 3 {
+		t.Errorf("after the flush, the archive has the output %q", sent)
+	}
+	s.until("status")
+	s.listsRuns(3)
+	share.expectNoStrays()
+
+	share.show(t.TempDir()) // for good
+	s.do("archive set --take-over "+share.url, "warning: .*lacks the latest file")
+	s.untilFlushed()
+	share.show(share.dir)
+	s.untilStatus("outdated copy")
+	s.do("job run count --wait")
+	s.do("archive delete --force", `output that waited on m.* \(attempts: 1\)`)
+
+	s.do("archive set --take-over " + share.url)
+	cluster.Member("m2").Kill()
+	s.do("archive flush", "output may wait on m2")
+	s.do("archive delete", "warning: .*m2 cannot be asked")
+}
+
+func TestOnlyARebuiltClusterTakesOverUnasked_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	share := newNetworkShare(t)
+	old, rebuilt := startSession(t), startSession(t)
+	old.apply(countingJob)
+	old.setsQuietly(share.url)
+	old.untilStored(share.dir+"/snapshots/*.snapshot", 1)
+	old.do("job run count --wait")
+	old.untilFlushed()
+
+	rebuilt.pipe("", "archive set "+share.url, exit.Conflict, "another address", "snapshot restore", "--take-over")
+	rebuilt.do("archive get", "off")
+	rebuilt.restore(share.url, "restored 1 jobs")
+	rebuilt.do("archive set "+share.url, "warning: .*still runs")
+	rebuilt.do("job run count --wait")
+	rebuilt.untilFlushed()
+	rebuilt.listsRuns(2)
+	rebuilt.untilStored(share.dir+"/snapshots/*.snapshot", 2)
+
+	old.untilStatus("has taken over", "--take-over")
+	old.pipe("", "archive flush", exit.Unavailable, "has taken over")
+	old.pipe("", "archive set "+share.url, exit.Conflict, "has taken over")
+	old.do("archive set --take-over "+share.url, "no longer writes")
+	old.do("audit", "take_over_archive")
+	old.untilFlushed()
+	old.until("status")
+	rebuilt.untilStatus("has taken over")
+	old.untilStored(share.dir+"/snapshots/*.snapshot", 3)
+
+	empty := startSession(t)
+	empty.do("archive set --take-over "+share.url, "it has executions already")
+	empty.untilStored(share.dir+"/snapshots/*.snapshot", 4)
+	empty.restore(share.url, "never had a job", "restored 1 jobs")
+	empty.listsRuns(2)
+}
+
+func TestAnArchiveIsKnownAtAnyAddress_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	first, second := archivetest.Start(t), archivetest.Start(t)
+	share, copied := newNetworkShare(t), t.TempDir()
+	first.ForbidOverwriting(archivetest.DenyExisting)
+	at := func(endpoint string) string { return first.Location.URL + " --region us-east-1 --endpoint " + endpoint }
+	cluster, s, _ := archivingCluster(t, 0)
+	s.start(cluster.Member("m1"))
+	s.apply(countingJob)
+	s.setsQuietly(share.url)
+	for range 3 {
+		s.do("job run count --wait")
+	}
+	s.untilFlushed()
+	s.untilStored(share.dir+"/snapshots/*.snapshot", 1)
+	if err := os.CopyFS(copied+"/runs", os.DirFS(share.dir+"/runs")); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.RemoveAll(copied + "/runs/identity"); err != nil {
+		t.Fatal(err)
+	}
+	s.setsQuietly("file://" + copied)
+	s.listsRuns(3)
+
+	s.do("archive set "+at(first.Location.Endpoint), "no longer read")
+	s.untilFlushed()
+	s.setsQuietly(at(first.Location.Endpoint))
+	s.setsQuietly(at(strings.Replace(first.Location.Endpoint, "127.0.0.1", "localhost", 1)))
+	s.untilFlushed()
+	s.do("archive set "+at(second.Location.Endpoint), "at http://localhost.* no longer read")
+	s.do("execution list count", "warning: ")
+}
+
+func TestAnArchiveOfAReleaseGetsItsIdentity_upgrade(t *testing.T) {
+	former := longtest.Former(t)
+	t.Parallel()
+	share := newNetworkShare(t)
+	cluster, s, present := archivingCluster(t, 0)
+	m, other := cluster.Member("m1"), startSession(t)
+	m.Upgrade(former)
+	s.start(m)
+	if s.status("GET", "/v1/archive", "Accept", "application/json", "") == http.StatusNotFound {
+		return // a release before 1.1.0 has no archive
+	}
+	s.apply(countingJob)
+	s.do("archive set " + share.url)
+	s.untilStored(share.dir+"/snapshots/*.snapshot", 1)
+	s.do("job run count --wait")
+	s.untilFlushed()
+	other.pipe("", "archive set "+share.url, exit.Conflict, "another cluster")
+
+	m.Kill()
+	share.show(share.bare)
+	m.Upgrade(present)
+	s.start(m)
+	s.do("job run count --wait")
+	s.pipe("", "archive flush", exit.Unavailable, "mount the share")
+	share.show(share.dir)
+	s.until("archive get -o json", `"id": "\w{8}"`)
+	s.untilFlushed()
+	s.listsRuns(2)
+	share.expectNoStrays()
+
+	other.restore(share.url, "restored 1 jobs") // from the snapshot of the release
+	other.do("archive set "+share.url, "warning: .*still runs")
+	other.listsRuns(2)
+}
+
+func TestFilesThatAReleaseWroteBelowTheMountPointAreCopiedBack_upgrade(t *testing.T) {
+	former := longtest.Former(t)
+	t.Parallel()
+	share := newNetworkShare(t)
+	cluster, s, present := archivingCluster(t, 0)
+	m := cluster.Member("m1")
+	m.Upgrade(former)
+	s.start(m)
+	if s.status("GET", "/v1/archive", "Accept", "application/json", "") == http.StatusNotFound {
+		return // a release before 1.1.0 has no archive
+	}
+	s.apply(countingJob)
+	s.do("archive set " + share.url)
+	s.do("job run count --wait")
+	s.untilFlushed()
+	if strings.Contains(s.do("archive get -o json"), `"id":`) {
+		return // a release that gives its archive an identity writes nothing below the mount point
+	}
+	flushed := time.Now()
+	s.poll(func() error { // files of 1.1.0 are known by the second in their names
+		if time.Now().Unix() == flushed.Unix() {
+			return errors.New("it is still the second of the flush")
+		}
+		return nil
+	})
+	share.show(share.bare)
+	s.do("job run count --wait")
+	s.untilFlushed()
+
+	m.Kill()
+	share.show(share.dir)
+	m.Upgrade(present)
+	s.start(m)
+	const advice = "lacks .*latest file.*below the mount point"
+	s.pipe("", "archive set "+share.url, exit.Conflict, advice, `\d{8}T\d{6}Z-`)
+	s.do("job run count --wait")
+	s.pipe("", "archive flush", exit.Unavailable, advice)
+	if out, err := exec.Command("cp", "-R", share.bare+"/.", share.dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	s.until("archive get -o json", `"id": "\w{8}"`)
+	s.untilFlushed()
+	s.listsRuns(3)
+	s.setsQuietly(share.url)
+}

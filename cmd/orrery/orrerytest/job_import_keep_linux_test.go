@@ -1,0 +1,56 @@
+package orrerytest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+)
+
+func TestAnImportKeepsWhatItsFileCannotSay(t *testing.T) {
+	s := newMemorySession(t)
+	edit := func(job, old, new string) { s.apply(strings.Replace(s.do("job export "+job), old, new, 1), "update") }
+	const added = "notify: {when: [failure]}\ndays: {except: [12-25]}\nowner: ann\nexecutor:"
+
+	const crontab = "job import crontab - --timezone UTC --apply"
+	s.pipe("OLD=1\n0 3 * * * backup", crontab, exit.OK, "create")
+	edit("backup", "executor:", "retries: 2\ndisabled: true\noverlap: queue\nqueue_limit: 3\n"+added)
+	edit("backup", "executor_config:", "executor_config:\n  mem_limit: 1GB")
+	before := s.do("job export backup")
+	s.pipe(
+		"OLD=1\n0 3 * * * backup",
+		crontab,
+		exit.OK,
+		"unchanged: 1 definition",
+		"job backup keeps owner, disabled, retries, executor_config.mem_limit, days, overlap, queue_limit, notify\n",
+	)
+	s.pipe("0 4 * * * backup", crontab, exit.OK, "update +backup +schedule,executor_config ")
+	after := s.do("job export backup")
+	if strings.Contains(after, "OLD") || !strings.Contains(after, "mem_limit") || !strings.Contains(before, "OLD") {
+		t.Errorf("before:\n%s\nafter:\n%s", before, after)
+	}
+	s.pipe("0 4 * * * backup", crontab+" --watch "+s.dir+" --ping "+examplePing, exit.OK,
+		"loses retries: ", "loses overlap: ", "loses executor_config.mem_limit: ",
+		"keeps owner, disabled, days, notify\n")
+	s.pipe("0 4 * * * backup", crontab, exit.OK, "keeps owner, disabled, days, notify\n")
+
+	const checks = "job import healthchecks - --apply"
+	s.pipe(`{"checks": [{"slug": "sync", "tags": "a", "status": "paused", "timeout": 60, "grace": 60, "uuid": "c3a9e0f4-6b2d-4e18-a7c5-90d1f8b24e37"}]}`, checks, exit.OK, "create")
+	edit("sync", "executor:", "notify: {when: [failure]}\nowner: ann\nexecutor:")
+	s.pipe(
+		`{"checks": [{"slug": "sync", "timeout": 60, "grace": 60}]}`,
+		checks,
+		exit.OK,
+		"update +sync +disabled,metadata ",
+		"keeps owner, executor_config.uuid, notify\n",
+	)
+
+	const dkron, job = "job import dkron - --apply", `[{"name": "old", "schedule": "@every 1h", "concurrency": "forbid", "executor": "shell", "executor_config": {"command": "date"}`
+	s.pipe(job+`, "displayname": "Old"}]`, dkron, exit.OK)
+	edit("old", "concurrency: forbid", "overlap: queue\ntimeout: 1h\nnotify: {when: [failure]}")
+	s.pipe(job+"}]", dkron, exit.OK, "keeps overlap, timeout, notify\n")
+	s.do("job export old", "^name: old\nschedule:", "overlap: queue", "failure")
+
+	s.apply("{calendar: closed, description: ours, dates: [01-01]}")
+	s.pipe("2027-05-01,May Day", "calendar import - --name closed --apply", exit.OK, "update +calendar closed +dates ")
+}

@@ -1,0 +1,142 @@
+package orrerytest
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
+)
+
+// waitingReport returns the run and the definition of a report that waits for an import which is only run by hand.
+func (s session) waitingReport() (id, report string) {
+	s.Helper()
+	zone, _ := noonZone()
+	s.apply(`{name: import, schedule: "@manually", timezone: ` + zone + `, command: "test -e DIR/mended"}`)
+	due := time.Now().UTC().Format(time.RFC3339)
+	report = `{name: report, schedule: "@after ` + due + ` <PT1H", timezone: ` +
+		zone + `, wait_for: [{job: import}], command: "echo old >> DIR/report"}`
+	s.apply(report)
+	return s.latest("report", "queued"), report
+}
+
+func TestAWaitingRunIsAdvisedEditedAndReleased_long(t *testing.T) {
+	s := newSession(t)
+	id, report := s.waitingReport()
+	s.do("execution get "+id+" -o json", `"wait": "wait_for"`)
+	s.pipe("", "job run import --wait", exit.Failed)
+	s.do("execution why "+id, `to repeat it: orrery job run import --date 20\d\d-`, "orrery execution release "+id)
+	s.do("job run import --date 2024-01-01", "this run is for 2024-01-01, but execution "+id+" of report waits for")
+
+	s.apply(strings.Replace(report, "echo old", "echo new", 1), "1 waiting run will run the new definition")
+	s.do("execution release " + id + " --wait")
+	s.untilFile("report", "new")
+	s.do("execution why "+id, "A user has released it")
+	s.pipe("", "execution release "+id, exit.Conflict, "only those waits can be released")
+}
+
+func TestAPauseHoldsARunThatWaits_long(t *testing.T) {
+	s := newSession(t)
+	id, _ := s.waitingReport()
+	s.do("pause set work --from 2024-01-01T00:00:00Z --until 2100-01-01T00:00:00Z --jobs report")
+	s.do("pause set work --for 2h --jobs report")
+	s.do("pause list", "active +2024-01-01")
+	s.write("mended", "")
+	s.do("job run import --wait")
+	s.until("execution why "+id, "The pause work holds it until")
+	s.do("job disable report")
+	s.do("resume work")
+	s.until("execution why "+id, "It is held until its job is enabled")
+	s.do("job enable report")
+	s.untilFile("report", "old")
+}
+
+func TestWhatIsShownAsPausedIsPaused_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`
+- {name: first, schedule: "0 0 0 1 1 * 2100", command: "true"}
+- {name: next, needs: [{job: first}], command: "echo ran >> DIR/next"}`)
+	s.do("job disable next --until 1d")
+	s.do("job run first --wait")
+	s.until("execution list next --skipped", "skipped +paused")
+	s.do("job enable next")
+	s.do("pause list", "disable-next +ended")
+	s.do("job run first --wait")
+	s.untilFile("next", "ran")
+	s.apply(
+		`{pause: none, from: "2100-01-01T00:00", for: 1h, jobs: []}`,
+		"jobs: is empty, so the pause covers all jobs",
+	)
+	s.do(`pause set none --for 1h --jobs "" --dry-run`, "--jobs is empty")
+}
+
+func TestAnEditSaysWhatItDoesToBookings(t *testing.T) {
+	s := newMemorySession(t)
+	s.apply(`{name: remind, params: {who: {default: nobody}}, command: "true"}`)
+	s.do("job disable remind")
+	s.do("job run remind -p who=ann --key a")
+	s.do("job run remind -p who=bob --key b")
+	s.do("job run remind -p who=bob --key b --at 2100-01-01T00:00", "due at 2100-01-01")
+	s.apply(
+		`{name: remind, params: {whom: {default: nobody}}, command: "true"}`,
+		"params.who: is removed, so any of 2 bookings",
+	)
+	s.do("execution why "+s.latest("remind", "failed"), "a parameter was missing or wrong")
+	s.pipe(
+		`{name: other, schedule: "@manually", command: "true"}`,
+		"job plan -f - --prune",
+		exit.Failed,
+		"deleting it cancels 1 booking",
+	)
+	s.do("job delete remind --yes", "deleting it cancels 1 booking")
+}
+
+func TestWhatCanNeverWorkIsSaid(t *testing.T) {
+	s := newMemorySession(t)
+	const never = `
+- {resource: db, capacity: 1}
+- {name: all, schedule: "@daily", targets: all, uses: {db: 1}, command: "true"}
+- {name: weekly, schedule: "0 5 * * MON", timezone: America/New_York, command: "true"}
+- {name: child, needs: [{job: weekly}], for_date: previous, finish_by: "07:00", command: "true"}
+- {name: daily, schedule: "0 9 * * *", timezone: America/New_York, wait_for: [{job: child}], command: "true"}
+- {name: west, schedule: "0 22 * * *", timezone: America/Los_Angeles, command: "true"}
+- {name: east, schedule: "0 9 * * *", timezone: Asia/Tokyo, wait_for: [{job: west}], command: "true"}`
+	warnings := []string{
+		"all: uses.db: a run takes it once",
+		"child: for_date: only affects manual runs",
+		`daily: wait_for "child": is not due on 31\d dates`,
+		`child: finish_by: 07:00 is in UTC, 2\d hours after weekly begins the chain; in its zone it would be 2 hours after`,
+		`east: wait_for "west": its run for .* is due .* after this job's, which waits only`,
+	}
+	stdout, stderr, _ := run(t, never, "job", "validate", "-f", "-")
+	for _, warning := range warnings {
+		if !regexp.MustCompile(warning).MatchString(stdout + stderr) {
+			t.Errorf("job validate: no %q in:\n%s%s", warning, stdout, stderr)
+		}
+	}
+	s.apply(never, warnings...)
+
+	const monthly = `{name: monthly, schedule: "0 6 1 * *", command: "true"}`
+	s.apply(monthly)
+	s.apply(
+		`{pause: weekend, schedule: "0 0 * * SAT", for: 48h, jobs: [monthly]}`,
+		"it will hold the run of job monthly of Sat",
+	)
+	s.apply(monthly, "the pause weekend will hold the run of Sat")
+}
+
+func TestRemovingAHolidayWarnsOfASecondRun(t *testing.T) {
+	s := newMemorySession(t)
+	now := time.Now().UTC()
+	day := func(n int) time.Time { return now.AddDate(0, 0, n) }
+	s.apply(fmt.Sprintf(`
+- {calendar: closed, dates: [%s..%s]}
+- {name: invoices, schedule: "0 0 %d * *", days: {except: closed, instead: previous}, command: "true"}`, day(0).Format(time.DateOnly), day(3).Format(time.DateOnly), day(3).Day()))
+	s.apply(
+		`{calendar: closed, dates: [2020-01-01]}`,
+		"job invoices was due on "+day(-1).Format(time.DateOnly)+" in place of "+day(3).Format(time.DateOnly),
+		"orrery job skip invoices",
+	)
+}
