@@ -6,10 +6,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 )
-
-// expiryWarning is how long before its expiry a certificate is reported: enough to order a new one.
-const expiryWarning = 30 * 24 * time.Hour
 
 // certificate is a certificate from a file, which the operator must renew.
 type certificate struct {
@@ -45,7 +43,7 @@ func (m *clusterMember) certificates() (all []certificate) {
 // expiringCertificates returns the certificates that are due for renewal.
 func (m *clusterMember) expiringCertificates() (soon []certificate) {
 	for _, c := range m.certificates() {
-		if time.Until(c.expiry) < expiryWarning {
+		if time.Until(c.expiry) < trust.ExpiryNotice {
 			soon = append(soon, c)
 		}
 	}

@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 )
 
 const (
-	// expiryWarning is how long before its expiry a certificate is reported: enough to order a new one.
-	expiryWarning = 30 * 24 * time.Hour
-
 	// A certificate that lives for at most shortLife is taken to be renewed by a program. Those usually renew when a
 	// third of its life is left, so it is late only when 1/lateShare is.
 	shortLife = 100 * 24 * time.Hour
@@ -33,7 +32,7 @@ func firstExpiry(chains [][]*x509.Certificate, now time.Time) expiry {
 	for i, cert := range slices.SortedStableFunc(slices.Values(best), byEnd) {
 		life, left := cert.NotAfter.Sub(cert.NotBefore), cert.NotAfter.Sub(now)
 		switch {
-		case life <= shortLife && left > life/lateShare, i > 0 && left > expiryWarning:
+		case life <= shortLife && left > life/lateShare, i > 0 && left > trust.ExpiryNotice:
 			continue
 		case cert == best[0]:
 			return expiry{cert.NotAfter, "the certificate"}
@@ -47,7 +46,7 @@ func firstExpiry(chains [][]*x509.Certificate, now time.Time) expiry {
 // warning returns a line about the expiry at a host, or "" while it is far.
 func (e expiry) warning(host string) string {
 	left, verb := time.Until(e.at), "expires"
-	if e.at.IsZero() || left > expiryWarning {
+	if e.at.IsZero() || left > trust.ExpiryNotice {
 		return ""
 	}
 	if left < 0 {

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
@@ -144,7 +145,7 @@ func TestABrokenCAFileKeepsTheLastGoodOne(t *testing.T) {
 }
 
 func TestAnExpiryIsReportedUntilTheRenewal(t *testing.T) {
-	inOffice(t, expiryWarning+5*time.Minute, func(o *office) {
+	inOffice(t, trust.ExpiryNotice+5*time.Minute, func(o *office) {
 		serverKnows := func() bool {
 			o.s2.mu.Lock()
 			defer o.s2.mu.Unlock()

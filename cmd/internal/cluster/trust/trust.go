@@ -60,6 +60,11 @@ func (t *Trust) Member() string {
 	return MemberOf(t.identity().cert.Leaf)
 }
 
+// ExpiryNotice is how long before a certificate expires the members, remote workers and `orrery status` begin to warn.
+// It leaves time to order a new certificate and to install it at many sites. The web interface and the alerting rules
+// cannot import this constant, so a test compares their copies with it.
+const ExpiryNotice = 30 * 24 * time.Hour
+
 // Expiry is when other members stop accepting this one, unless its files are renewed.
 type Expiry struct {
 	At time.Time // zero: never, as certificates are renewed without files

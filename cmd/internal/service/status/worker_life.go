@@ -7,18 +7,14 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
-const (
-	// trustNotice is how long before a certificate expires a status warns: the time to visit fifty sites.
-	trustNotice = 30 * 24 * time.Hour
-
-	// copyLasts is how long a copied key is a problem, unless its worker is removed. It outlasts a holiday.
-	copyLasts = 30 * 24 * time.Hour
-)
+// copyLasts is how long a copied key is a problem, unless its worker is removed. It outlasts a holiday.
+const copyLasts = 30 * 24 * time.Hour
 
 // reportAbsence reports a remote worker that is away, and should not be.
 func reportAbsence(s *api.Status, m api.Member, hasPods bool, now time.Time) {
@@ -67,7 +63,7 @@ func reportCopy(s *api.Status, m api.Member, now time.Time) {
 func warnOfCertificates(s *api.Status, members []api.Member, now time.Time) {
 	ending := slices.DeleteFunc(slices.Clone(members), func(m api.Member) bool {
 		w := m.Remote
-		return w == nil || w.CertificateExpires.IsZero() || w.CertificateExpires.Sub(now) > trustNotice
+		return w == nil || w.CertificateExpires.IsZero() || w.CertificateExpires.Sub(now) > trust.ExpiryNotice
 	})
 	if len(ending) == 0 {
 		return
