@@ -78,10 +78,9 @@ func TestDefinitionsOfVersion6KeepTheirMeaning_upgrade(t *testing.T) {
 	s.until("execution get "+waiting, "succeeded")
 	s.do("logs invoice", "for 42")
 
-	s.apply(
-		strings.Replace(definitions, "name: dispatch,", "name: dispatch, description: edited,", 1),
-		"params.repo: gets the current rules",
-	)
+	s.apply(strings.Replace(definitions, "name: dispatch,", "name: dispatch, description: edited,", 1))
+	s.do("job run dispatch -p repo=acme/shop --wait", "/repos/acme/shop/dispatches")
+	s.apply(strings.Replace(definitions, "name: dispatch,", "name: dispatch, rules: 8,", 1))
 	s.pipe("", "job run dispatch -p repo=acme/shop --wait", exit.Failed, "slash: allow")
 	s.apply(strings.Replace(definitions, "{repo: {}}", "{repo: {slash: allow}}", 1))
 	check(3)
