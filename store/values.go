@@ -30,13 +30,13 @@ func PositionOf(x *orrerypb.ExecutionRecord, slot int, item *orrerypb.Item) (ind
 
 // ShowValues returns values for clients: secret ones have no text.
 func ShowValues(given orrery.Values) (shown []*orrerypb.Value) {
-	return values.Show(given)
+	return values.Redact(given)
 }
 
 // RootValues returns the parameters that an execution of a job hands down its tree: those of its root or, if it is
 // one, its given values and its defaults. It is nil if there are none.
 func RootValues(job *orrery.Job, x *orrerypb.ExecutionRecord) *orrerypb.Values {
-	return values.RootValues(job, x)
+	return values.OfRoot(job, x)
 }
 
 // ResultsOf returns what a closed execution hands to the jobs after it: the results of its last
@@ -48,5 +48,5 @@ func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut 
 
 // KeyOf returns the name of a slot's results: its member, the text of its item, or its index.
 func KeyOf(x *orrerypb.ExecutionRecord, slot *orrerypb.SlotRecord) string {
-	return values.KeyOf(x, slot)
+	return values.ResultKey(x, slot)
 }

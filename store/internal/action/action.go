@@ -9,12 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 )
 
-// This file has the actions of the audit log, and the rows of commands. The log itself is package audit.
-
-// NoteRollback is the action of the audit entry for a state that has fallen behind its archive.
-const NoteRollback = archive.ActionRollback
-
-// The values of AuditRecord.action, besides those of package restore.
+// The actions of commands that change the state, as stored in AuditRecord.action. Package restore declares more.
 const (
 	CreateJob        = "create_job"
 	UpdateJob        = "update_job"
@@ -55,14 +50,17 @@ const (
 	LogIn            = audit.ActionLogIn
 	EndLogin         = audit.ActionEndLogin
 	BookJob          = "book_job"
-	MoveOut          = "move_out" // in the scope that a job, secret or named definition has left
+	MoveOut          = "move_out" // recorded in the scope that a job, secret or named definition has left
 	CancelBooking    = "cancel_booking"
 	ResumePause      = "resume_pause"
 	SetArchive       = archive.ActionSet
 	FlushArchive     = archive.ActionFlush
 	DeleteArchive    = archive.ActionDelete
+)
 
-	// The actions of notes, which are recorded before the action is taken.
+// The actions of notes. A note is an audit row for an operation that is not a command of the store, such as a
+// transfer of leadership. The note is recorded before the operation is carried out.
+const (
 	Leave              = "leave"
 	Join               = "join"
 	DrainMember        = "drain_member"
@@ -74,17 +72,22 @@ const (
 	TakeSnapshot       = "take_snapshot"
 	SaveRecording      = "save_recording"
 	RestoreSnapshot    = "restore_snapshot"
-	CloseLink          = "close_link" // of a remote worker that broke the protocol
+	CloseLink          = "close_link" // a server disconnects a remote worker that broke the protocol
 	TestJob            = audit.ActionTestJob
 )
 
-// OfPause is the action of a pause or its end: of writes, or of the schedule.
+// NoteRollback records that the state was found to be older than the history in its own archive.
+const NoteRollback = archive.ActionRollback
+
+// DismissDropped records that a person has dismissed the warning about dropped writes: confirmed writes of jobs that
+// release 1.0.0 lost when it replayed an older log.
+const DismissDropped = "dismiss_dropped_writes"
+
+// OfPause returns the action of a command that pauses the whole cluster or, if paused is false, resumes the cluster.
+// writes says that the command affects writes of jobs instead of the schedule.
 func OfPause(paused, writes bool) string {
 	if writes {
 		return pick.If(paused, PauseWrites, ResumeWrites)
 	}
 	return pick.If(paused, PauseSchedule, ResumeSchedule)
 }
-
-// DismissDropped is the action of the note that ends the report of dropped writes.
-const DismissDropped = "dismiss_dropped_writes"

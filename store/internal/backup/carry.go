@@ -166,7 +166,7 @@ func (c backupTransaction) carry(run openRun, j *txn.Job, twin *txn.Execution) *
 	}
 	c.Executions[x.Id] = x
 	for i, slot := range run.apart {
-		x.Keep(&txn.StoredSlot{SlotRecord: protobuf.CloneOf(slot), Number: i, Counted: txn.CountOf(slot)})
+		x.Keep(&txn.StoredSlot{SlotRecord: protobuf.CloneOf(slot), Number: i, Counted: txn.SlotCountOf(slot)})
 		c.SaveSlot(x, i)
 	}
 	if run.large != "" {

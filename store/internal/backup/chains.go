@@ -64,7 +64,7 @@ func (c backupTransaction) isUnfinished(ends []*orrerypb.ExecutionRecord) bool {
 		return false // it would have the tree
 	}
 	for _, parent := range ended {
-		for _, uid := range load.DependentIDs(c.KV, parent.Job) {
+		for _, uid := range load.ChildIDs(c.KV, parent.Job) {
 			child := c.Job(uid).Def.Job
 			if _, follows := chains.Joined(child, ended); follows && last[uid] == nil && child.History != orrery.NoHistory {
 				return true

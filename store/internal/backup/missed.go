@@ -273,7 +273,7 @@ func (c backupTransaction) settleOutbox(owed map[string]*orrerypb.OutboxRow) {
 // settleDue skips due times of a job that have passed.
 func (c backupTransaction) settleDue(uid uint64) {
 	j, now := c.Job(uid), c.as.Floor
-	if j == nil || facts.DueOf(j.JobState) == 0 {
+	if j == nil || facts.NextDue(j.JobState) == 0 {
 		return
 	}
 	def := c.State.WithSchedule(c.KV, uid, j.Version)

@@ -27,7 +27,7 @@ func ReopenBackfill(tx *txn.Tx, x *txn.Execution) {
 // failsOnSameDate reports whether the history has another run of an execution's job and backfill that left its date
 // undone.
 func failsOnSameDate(tx *txn.Tx, x *txn.Execution) bool {
-	return slices.ContainsFunc(load.KeptIDs(tx.KV, x.Uid), func(id uint64) bool {
+	return slices.ContainsFunc(load.AllClosedIDs(tx.KV, x.Uid), func(id uint64) bool {
 		if id == x.Id || id < x.Backfill {
 			return false
 		}

@@ -12,67 +12,55 @@ import (
 
 const (
 	minute     = int64(time.Minute)
-	endMinutes = 60 // for which ends are counted
+	endMinutes = 60 // the length of the period that EndCounts covers
 )
 
-// EndCounts counts how executions ended recently, by minute of the leaders' stamps. Histories drop most
-// of what a busy job did in an hour. The counts are derived from the entries applied by this server
-// and are not part of the state: for the time before a snapshot, only the histories are available.
+// EndCounts counts the outcomes of the executions that ended in the last hour, by minute and scope. The histories
+// cannot give these numbers, because a busy job drops most of its executions within an hour.
+//
+// The counts come from the log entries that this server has applied. For the time before a snapshot, only the
+// executions that are still in a history can be counted. All times are timestamps of commands, in Unix nanoseconds.
 type EndCounts struct {
-	Minutes [endMinutes + 4]endCount // ring buffer by minute; the extra ones allow for clock differences
+	Minutes [endMinutes + 4]endCount // a ring buffer; the four extra minutes allow for differences between clocks
 	Cut     int64                    // counts before this time may be incomplete; 0: all are complete
-	Fresh   []end                    // of the entry that is being applied, which may be rolled back
+	Fresh   []end                    // the changes of the log entry being applied, which may still be rolled back
 }
 
-type end struct {
-	at int64
-	EndKind
-	n uint64 // 0: one is taken back
-}
-
+// EndKind is what the ends of executions are grouped by.
 type EndKind struct {
 	Scope   string
 	Outcome orrery.Outcome
 }
 
+// end is one change of the counts.
+type end struct {
+	at int64 // when the execution ended
+	EndKind
+	n uint64 // the number of ends to add; 0 subtracts one end
+}
+
+// endCount has the counts of one minute.
 type endCount struct {
 	start int64 // in minutes since 1970
 	by    map[EndKind]uint64
 }
 
-// Add adds an end, which counts once its entry is applied.
+// Add notes that an execution ended at the given time. The end is not counted until [EndCounts.Settle] is called.
 func (e *EndCounts) Add(at int64, kind EndKind) { e.Fresh = append(e.Fresh, end{at, kind, 1}) }
 
-// TakeBack is the inverse of add.
+// TakeBack cancels an earlier [EndCounts.Add] with the same arguments, for an execution that is reopened.
 func (e *EndCounts) TakeBack(at int64, kind EndKind) { e.Fresh = append(e.Fresh, end{at, kind, 0}) }
 
-// Settle counts the ends of an entry that was applied.
+// Settle commits the pending changes. Call it when a log entry has been applied and can no longer be rolled back.
 func (e *EndCounts) Settle() {
-	for _, one := range e.Fresh {
-		e.count(one)
+	for _, change := range e.Fresh {
+		e.count(change)
 	}
 	e.Fresh = e.Fresh[:0]
 }
 
-func (e *EndCounts) count(one end) {
-	start := one.at / minute
-	if start < 0 || one.Outcome > orrery.OutcomeSkipped {
-		return
-	}
-	c := &e.Minutes[start%int64(len(e.Minutes))]
-	if c.start < start || c.by == nil {
-		*c = endCount{start, map[EndKind]uint64{}}
-	}
-	switch {
-	case c.start != start:
-	case one.n > 0:
-		c.by[one.EndKind] += one.n
-	case c.by[one.EndKind] > 0:
-		c.by[one.EndKind]--
-	}
-}
-
-// Recall adds the ends in the histories of a state that was restored from a snapshot.
+// Recall counts one encoded execution of a snapshot, if the execution ended in the hour before last, the time of the
+// snapshot's last command. A record that stands for several skips counts as that many ends.
 func (e *EndCounts) Recall(execution string, last int64) {
 	outcome := orrery.Outcome(peek.Number(execution, field.ExecutionOutcome))
 	closed := int64(peek.Number(execution, field.ExecutionClosed))
@@ -85,12 +73,33 @@ func (e *EndCounts) Recall(execution string, last int64) {
 	}
 }
 
-// Before counts how the executions of some scopes ended in the last hour, including the current minute.
+// count applies one change to its minute in the ring buffer, and discards an older minute in that position.
+func (e *EndCounts) count(change end) {
+	start := change.at / minute
+	if start < 0 || change.Outcome > orrery.OutcomeSkipped {
+		return
+	}
+	c := &e.Minutes[start%int64(len(e.Minutes))]
+	if c.start < start || c.by == nil {
+		*c = endCount{start, map[EndKind]uint64{}}
+	}
+	switch {
+	case c.start != start: // too old: a later minute has taken the position
+	case change.n > 0:
+		c.by[change.EndKind] += change.n
+	case c.by[change.EndKind] > 0:
+		c.by[change.EndKind]--
+	}
+}
+
+// Before returns how many executions ended in the hour before now, including the current minute, indexed by outcome.
+// includes selects the scopes to count. cut says that the counts may be too low, because part of the hour lies before
+// the snapshot that this server started from.
 func (e *EndCounts) Before(now int64, includes func(scope string) bool) (by []uint64, cut bool) {
 	by = make([]uint64, orrery.OutcomeSkipped+1)
 	for _, c := range e.Minutes {
 		for kind, n := range c.by {
-			if e.counts(now/minute-c.start) && includes(kind.Scope) {
+			if e.inLastHour(now/minute-c.start) && includes(kind.Scope) {
 				by[kind.Outcome] += n
 			}
 		}
@@ -98,13 +107,15 @@ func (e *EndCounts) Before(now int64, includes func(scope string) bool) (by []ui
 	return by, e.Cut > now-endMinutes*minute
 }
 
-// FailuresBefore counts the executions that failed or were lost in each minute of the last hour,
-// the current one first. Stamps that are slightly in the future count for the current minute.
+// FailuresBefore returns how many executions failed or were lost in each minute of the hour before now, the current
+// minute first. includes selects the scopes to count. Ends that lie slightly in the future count for the current
+// minute.
 func (e *EndCounts) FailuresBefore(now int64, includes func(scope string) bool) []uint64 {
 	by := make([]uint64, endMinutes)
 	for _, c := range e.Minutes {
 		for kind, n := range c.by {
-			if age := now/minute - c.start; e.counts(age) && facts.IsFailure(uint32(kind.Outcome)) && includes(kind.Scope) {
+			age := now/minute - c.start
+			if e.inLastHour(age) && facts.IsFailure(uint32(kind.Outcome)) && includes(kind.Scope) {
 				by[max(age, 0)] += n
 			}
 		}
@@ -112,7 +123,8 @@ func (e *EndCounts) FailuresBefore(now int64, includes func(scope string) bool) 
 	return by
 }
 
-// counts reports whether a minute of that age, in minutes, belongs to the last hour.
-func (e *EndCounts) counts(age int64) bool {
+// inLastHour reports whether a minute that lies age minutes in the past is counted. A slightly negative age is
+// accepted, because the leader's clock may be ahead of the reader's.
+func (e *EndCounts) inLastHour(age int64) bool {
 	return age < endMinutes && age > -int64(len(e.Minutes)-endMinutes)
 }

@@ -15,49 +15,43 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// JobIndex indexes jobs by their properties, so that lists examine few of them. It is derived
-// from the records.
+// JobIndex has the uids of the jobs with certain properties, so that a query for, say, failing jobs need not examine
+// every job. Deleted jobs are in none of the sets. The index reflects the written records, so it lags behind a
+// transaction until the transaction is flushed.
 type JobIndex struct {
 	Disabled      btree.Set[uint64]
-	Failing       btree.Set[uint64] // the last run failed or was lost
-	HasFailed     btree.Set[uint64] // any run did
-	Troubled      btree.Set[uint64] // it has had a problem since its last recovery, or has undone work
-	Holding       btree.Set[uint64] // a restore holds some of its bookings
-	MaybeUnplaced btree.Set[uint64] // the latest due time may have found no member
-	Refusing      btree.Set[uint64] // its latest calls were all refused
-	StrayPinged   btree.Set[uint64] // a run elsewhere was reported while members ran the job
-	Early         btree.Set[uint64] // it has early runs, or had them a day ago
-	OnBoot        btree.Set[uint64] // it is enabled, and its schedule contains @reboot
+	Failing       btree.Set[uint64] // the job's last run failed or was lost
+	HasFailed     btree.Set[uint64] // the job has a failed or lost run on record, or undone work
+	Troubled      btree.Set[uint64] // the job has had a problem since its last recovery, or has undone work
+	Holding       btree.Set[uint64] // some of the job's bookings wait for a person's decision after a restore
+	MaybeUnplaced btree.Set[uint64] // the job's latest due time may have found no member to run on
+	Refusing      btree.Set[uint64] // many calls of the job's triggers were refused in a row
+	StrayPinged   btree.Set[uint64] // a ping has reported a run elsewhere, although members run the job
+	Early         btree.Set[uint64] // the job has fired while the cluster's time was ahead; kept for a day
+	OnBoot        btree.Set[uint64] // the job is enabled, and its schedule contains @reboot
 	Streaks       Streaks
 
 	Rows   JobTable
-	scopes btree.Map[string, scopeUse] // those that jobs have
+	scopes btree.Map[string, scopeUse] // the scopes that have at least one job, by name
 }
 
-// scopeUse counts the jobs of a scope. Their rows share its name.
+// onBootText occurs in every schedule that is due when a member boots. A match only makes a job a candidate: the leader
+// parses the schedule.
+const onBootText = "@reboot"
+
+// scopeUse counts the jobs of a scope. The rows of these jobs all point to name, to save memory.
 type scopeUse struct {
 	name *string
 	jobs int
 }
 
-// CopyOnWrite keeps later changes of f from the copies that were made of it by assignment, except for the streaks.
-func (f *JobIndex) CopyOnWrite() {
-	for _, set := range []*btree.Set[uint64]{
-		&f.Disabled, &f.Failing, &f.HasFailed, &f.Troubled, &f.Holding, &f.MaybeUnplaced, &f.StrayPinged,
-		&f.Early, &f.OnBoot, &f.Refusing,
-	} {
-		set.Copy()
-	}
-	f.Rows.copyOnWrite()
-	f.scopes.Copy()
-}
+// ScopeOf returns the scope of a job, or "" if the job has no scope or is deleted.
+func (ix *JobIndex) ScopeOf(uid uint64) string { return ix.Rows.Get(uid).ScopeName() }
 
-// ScopeOf returns the scope of a job; "" if it has none or is deleted.
-func (f *JobIndex) ScopeOf(uid uint64) string { return f.Rows.Get(uid).ScopeName() }
-
-// StateOf returns the record of a job's state, or "". It spares the search for a job that is not deleted.
-func (f *JobIndex) StateOf(t *kv.Tx, uid uint64) string {
-	state := f.Rows.Get(uid).State
+// StateOf returns the encoded JobState of a job, or "" if there is no record. It only searches t for jobs that have no
+// row, such as deleted jobs.
+func (ix *JobIndex) StateOf(t *kv.Tx, uid uint64) string {
+	state := ix.Rows.Get(uid).State
 	if state == "" {
 		state, _ = t.Get(records.Jobs.Key(uid))
 	}
@@ -65,78 +59,95 @@ func (f *JobIndex) StateOf(t *kv.Tx, uid uint64) string {
 }
 
 // InScope returns the number of jobs in a scope.
-func (f *JobIndex) InScope(scope string) int {
-	use, _ := f.scopes.Get(scope)
+func (ix *JobIndex) InScope(scope string) int {
+	use, _ := ix.scopes.Get(scope)
 	return use.jobs
 }
 
-// Update updates the index after the records of a job were written.
-func (f *JobIndex) Update(t *kv.Tx, j *orrerypb.JobState) {
-	SetMembership(&f.Disabled, j.Uid, j.Disabled && !j.Deleted)
-	SetMembership(&f.Failing, j.Uid, facts.IsFailure(j.LastOutcome) && !j.Deleted)
-	SetMembership(&f.HasFailed, j.Uid, (j.LastFailure != 0 || j.Undone > 0) && !j.Deleted)
+// Update brings the index up to date for one job. The job's state and definition must already be written to t.
+func (ix *JobIndex) Update(t *kv.Tx, j *orrerypb.JobState) {
+	SetMembership(&ix.Disabled, j.Uid, j.Disabled && !j.Deleted)
+	SetMembership(&ix.Failing, j.Uid, facts.IsFailure(j.LastOutcome) && !j.Deleted)
+	SetMembership(&ix.HasFailed, j.Uid, (j.LastFailure != 0 || j.Undone > 0) && !j.Deleted)
 	hasUndone := j.Undone+j.UndoneDropped+j.BookingsFailed > 0
-	SetMembership(&f.Troubled, j.Uid, (facts.TroubleOf(j) != 0 || j.PausedAfter || hasUndone) && !j.Deleted)
+	SetMembership(&ix.Troubled, j.Uid, (facts.TroubleOf(j) != 0 || j.PausedAfter || hasUndone) && !j.Deleted)
 	SetMembership(
-		&f.MaybeUnplaced, j.Uid, (j.Open > 0 || j.LastSkipNs > max(j.LastSuccessNs, j.LastErrorNs)) && !j.Deleted,
+		&ix.MaybeUnplaced, j.Uid, (j.Open > 0 || j.LastSkipNs > max(j.LastSuccessNs, j.LastErrorNs)) && !j.Deleted,
 	)
-	SetMembership(&f.Holding, j.Uid, j.BookingsHeld > 0 && !j.Deleted)
-	SetMembership(&f.StrayPinged, j.Uid, j.StrayPingNs != 0 && !j.Deleted)
-	SetMembership(&f.Refusing, j.Uid, j.RefusedCalls.GetCount() >= attention.ManyRefused && !j.Deleted)
-	SetMembership(&f.Early, j.Uid, len(j.Early) > 0 && !j.Deleted)
+	SetMembership(&ix.Holding, j.Uid, j.BookingsHeld > 0 && !j.Deleted)
+	SetMembership(&ix.StrayPinged, j.Uid, j.StrayPingNs != 0 && !j.Deleted)
+	SetMembership(&ix.Refusing, j.Uid, j.RefusedCalls.GetCount() >= attention.ManyRefused && !j.Deleted)
+	SetMembership(&ix.Early, j.Uid, len(j.Early) > 0 && !j.Deleted)
 	if !facts.IsFailure(j.LastOutcome) || j.Deleted {
-		delete(f.Streaks.Of, j.Uid)
+		delete(ix.Streaks.Of, j.Uid)
 	}
-	f.updateRow(t, j)
+	ix.updateRow(t, j)
 }
 
-func (f *JobIndex) updateRow(t *kv.Tx, j *orrerypb.JobState) {
-	former, row := f.Rows.Get(j.Uid), JobRow{}
+// updateRow refreshes a job's row, the count of its scope, and its membership in OnBoot.
+func (ix *JobIndex) updateRow(t *kv.Tx, j *orrerypb.JobState) {
+	former, row := ix.Rows.Get(j.Uid), JobRow{}
 	if !j.Deleted {
 		row = former
 		row.State, _ = t.Get(records.Jobs.Key(j.Uid))
-		if peek.Number(row.Definition, field.RecordVersion) != j.Version { // a version never changes
+		if peek.Number(row.Definition, field.RecordVersion) != j.Version { // otherwise the row has the right definition
 			row.Definition, _ = t.Get(records.Definitions.Key(j.Uid, j.Version))
 		}
 	}
 	if scope := pick.If(j.Deleted, "", j.Scope); scope != former.ScopeName() {
-		f.countInScope(former.ScopeName(), -1)
-		row.Scope = f.countInScope(scope, 1)
+		ix.countInScope(former.ScopeName(), -1)
+		row.Scope = ix.countInScope(scope, 1)
 	}
 	switch {
 	case !facts.IsEnabled(j):
 		row.Timing = 0
-		f.OnBoot.Delete(j.Uid)
+		ix.OnBoot.Delete(j.Uid)
 	case row.Timing == 0, row.Definition != former.Definition, row.Scope != former.Scope:
 		job := peek.Bytes(row.Definition, field.RecordJob)
 		row.Timing = timingOf(job, j.Scope)
-		SetMembership(&f.OnBoot, j.Uid, strings.Contains(peek.Bytes(job, field.JobSchedule), onBootText))
+		SetMembership(&ix.OnBoot, j.Uid, strings.Contains(peek.Bytes(job, field.JobSchedule), onBootText))
 	}
-	f.Rows.Set(j.Uid, row)
+	ix.Rows.Set(j.Uid, row)
 }
 
-// countInScope changes the number of jobs in a scope, and returns its shared name; nil for "".
-func (f *JobIndex) countInScope(scope string, by int) *string {
+// countInScope adds by to the number of jobs in a scope, and returns the copy of the scope's name that rows share. For
+// the scope "", it counts nothing and returns nil.
+func (ix *JobIndex) countInScope(scope string, by int) *string {
 	if scope == "" {
 		return nil
 	}
-	use, known := f.scopes.Get(scope)
+	use, known := ix.scopes.Get(scope)
 	if !known {
 		use.name = new(scope)
 	}
 	use.jobs += by
 	if use.jobs == 0 {
-		f.scopes.Delete(scope)
+		ix.scopes.Delete(scope)
 	} else {
-		f.scopes.Set(scope, use)
+		ix.scopes.Set(scope, use)
 	}
 	return use.name
 }
 
-func SetMembership(to *btree.Set[uint64], uid uint64, member bool) {
+// CopyOnWrite freezes all copies that were made of the index by assignment: later changes of ix do not show in those
+// copies. A long query thus keeps a consistent view while log entries apply. Streaks is not protected.
+func (ix *JobIndex) CopyOnWrite() {
+	for _, set := range []*btree.Set[uint64]{
+		&ix.Disabled, &ix.Failing, &ix.HasFailed, &ix.Troubled, &ix.Holding, &ix.MaybeUnplaced, &ix.StrayPinged,
+		&ix.Early, &ix.OnBoot, &ix.Refusing,
+	} {
+		// Copy is called for its side effect: from now on, the set copies each node before changing it.
+		set.Copy()
+	}
+	ix.Rows.copyOnWrite()
+	ix.scopes.Copy()
+}
+
+// SetMembership inserts an id into a set if member is true, and removes the id otherwise.
+func SetMembership(set *btree.Set[uint64], id uint64, member bool) {
 	if member {
-		to.Insert(uid)
+		set.Insert(id)
 	} else {
-		to.Delete(uid)
+		set.Delete(id)
 	}
 }

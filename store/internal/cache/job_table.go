@@ -14,39 +14,24 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 )
 
-// onBootText occurs in every schedule that is due at boot; the scheduler interprets it.
-const onBootText = "@reboot"
-
-// JobTable has a row for each job that is not deleted, by uid. A query examines a row in a twentieth of the time that
-// it takes to look up the job's two records. The rows share the memory of those records, and add 50 bytes a job.
+// JobTable has a row for each job that is not deleted, by uid. Examining a row takes a twentieth of the time of looking
+// up the job's state and definition. The rows share the memory of those two records, and add 50 bytes for each job.
 type JobTable struct {
 	Blocks     btree.Map[uint64, *jobBlock] // by uid / rowsPerBlock
-	generation uint64                       // blocks of earlier ones may be shared with a copy
+	generation uint64                       // a block of an earlier generation may be shared with a copy of the table
 }
 
-// JobRow is what lists need of a job. The zero value is no job.
-type JobRow struct {
-	State      string  // JobState
-	Definition string  // the current JobRecord
-	Scope      *string // nil: none
-	Timing     uint64  // see timingOf; 0: the job is disabled or over
-}
-
-// rowsPerBlock makes a block a kilobyte, which is also the most that a job can cost if all its neighbors are deleted.
+// rowsPerBlock is chosen so that a block takes a kilobyte. That is also the most memory that a single job can occupy,
+// if all other jobs of its block are deleted.
 const rowsPerBlock = 21
 
+// jobBlock has the rows of consecutive uids. It is the unit of copy-on-write.
 type jobBlock struct {
 	generation uint64
 	rows       [rowsPerBlock]JobRow
 }
 
-func (r JobRow) ScopeName() string {
-	if r.Scope == nil {
-		return ""
-	}
-	return *r.Scope
-}
-
+// Get returns the row of a job, or the zero JobRow if the job is deleted or unknown.
 func (t *JobTable) Get(uid uint64) JobRow {
 	if b, ok := t.Blocks.Get(uid / rowsPerBlock); ok {
 		return b.rows[uid%rowsPerBlock]
@@ -54,6 +39,7 @@ func (t *JobTable) Get(uid uint64) JobRow {
 	return JobRow{}
 }
 
+// Set replaces the row of a job. The zero JobRow removes the job.
 func (t *JobTable) Set(uid uint64, row JobRow) {
 	b, ok := t.Blocks.Get(uid / rowsPerBlock)
 	if !ok || b.generation != t.generation {
@@ -70,7 +56,8 @@ func (t *JobTable) Set(uid uint64, row JobRow) {
 	}
 }
 
-// Each calls fn for the jobs by uid until it returns false. fn must not modify the row.
+// Each calls fn for each job in ascending or descending order of uids, until fn returns false. fn must not modify the
+// row.
 func (t *JobTable) Each(descending bool, fn func(uid uint64, row *JobRow) bool) {
 	scan := pick.If(descending, t.Blocks.Reverse, t.Blocks.Scan)
 	scan(func(n uint64, b *jobBlock) bool {
@@ -86,26 +73,49 @@ func (t *JobTable) Each(descending bool, fn func(uid uint64, row *JobRow) bool) 
 	})
 }
 
-// copyOnWrite keeps later changes of t from the copies that were made of it by assignment.
+// copyOnWrite makes t copy each block before changing it, so that existing copies of the table keep their content.
 func (t *JobTable) copyOnWrite() {
 	t.Blocks.Copy()
 	t.generation++
 }
 
+// JobRow has the encoded records of a job, from which lists read single fields. The zero JobRow stands for no job.
+type JobRow struct {
+	State      string  // the encoded JobState
+	Definition string  // the encoded JobRecord of the current version
+	Scope      *string // nil if the job has no scope
+	Timing     uint64  // a hash of the job's scope and TimingFields; 0 if the job is not enabled
+}
+
+// ScopeName returns the job's scope, or "" if the job has none.
+func (r JobRow) ScopeName() string {
+	if r.Scope == nil {
+		return ""
+	}
+	return *r.Scope
+}
+
 // Job returns the encoded orrerypb.Job of the current definition, or "" for a deleted job.
 func (r JobRow) Job() string { return peek.Bytes(r.Definition, field.RecordJob) }
 
-// TimingFields are the fields of a job that [orrery.Job.ScheduleSpec] reads, except for its name.
+// HasForDate reports whether a job sets for_date, which shifts the date that its executions are for.
+func HasForDate(row JobRow) bool {
+	return peek.Number(peek.Bytes(row.Definition, field.RecordJob), field.JobForDate) != 0
+}
+
+// TimingFields are the fields of a job that determine its due times: all fields that [orrery.Job.ScheduleSpec] reads,
+// except for the job's name.
 var TimingFields = peek.FieldsOf((*orrerypb.Job)(nil), "schedule", "timezone",
 	"gap", "repeat", "starts_at_ns", "expires_at_ns", "compat", "days", "for_date",
 	"rules", "former_rules", "former_until")
 
-// timingOf returns a hash of the scope and the TimingFields of an encoded job. It is never 0.
+// timingOf returns a hash of the scope and the TimingFields of an encoded job, which is never 0. Queries group jobs by
+// this hash, so that they need not parse the same schedule for each job.
 func timingOf(job, scope string) uint64 {
 	return snapshotfile.RecordHash(scope, OnlyFields(job, TimingFields)) | 1
 }
 
-// OnlyFields returns some fields of an encoded record.
+// OnlyFields returns a copy of an encoded record that contains only the wanted fields.
 func OnlyFields(record string, wanted []protowire.Number) string {
 	var kept strings.Builder
 	for record != "" {
@@ -116,8 +126,4 @@ func OnlyFields(record string, wanted []protowire.Number) string {
 		record = rest
 	}
 	return kept.String()
-}
-
-func HasForDate(row JobRow) bool {
-	return peek.Number(peek.Bytes(row.Definition, field.RecordJob), field.JobForDate) != 0
 }

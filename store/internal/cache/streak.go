@@ -10,61 +10,56 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// Streaks tracks since when and how often each failing job has failed in a row. A history may be
-// shorter than that. Like [EndCounts], it is derived from the entries applied by this server and is not
-// part of the state: for the time before a snapshot, only the histories are available.
+// Streaks tracks since when and how often each failing job has failed in a row. A job's history may be too short to
+// tell. The streaks come from the log entries that this server has applied; for the time before a snapshot, only the
+// failures that are still in the history are known.
 type Streaks struct {
-	Of    map[uint64]Streak // by uid, of failing jobs only
-	Fresh []Failure         // of the entry that is being applied, which may be rolled back
+	Of    map[uint64]Streak // the streak of each failing job, by uid
+	Fresh []Failure         // the changes of the log entry being applied, which may still be rolled back
 }
 
+// Streak describes a job's consecutive failed or lost runs, up to its latest run.
 type Streak struct {
-	Since    int64 // when the first failure ended
+	Since    int64 // when the first of the runs ended, in Unix nanoseconds
 	Failures uint64
-	Cut      bool // there may be earlier failures
+	Cut      bool // the streak may have begun earlier than this server knows
 }
 
+// Failure is one change of the streak of the job with the given UID.
 type Failure struct {
 	UID   uint64
-	At    int64
-	First bool // the run before it did not fail
-	Void  bool // it takes the latest one back
+	At    int64 // when the failed run ended, in Unix nanoseconds
+	First bool  // the job's previous run did not fail, so a new streak begins
+	Void  bool  // subtract the latest failure instead, because its execution was reopened
 }
 
-// Add adds a failure, which counts once its entry is applied.
+// Add notes a failure. The failure is not counted until [Streaks.Settle] is called.
 func (s *Streaks) Add(f Failure) { s.Fresh = append(s.Fresh, f) }
 
-// Settle counts the failures of an entry that was applied.
+// Settle commits the pending failures. Call it when a log entry has been applied, and jobs is up to date.
 func (s *Streaks) Settle(jobs *JobIndex) {
 	for _, f := range s.Fresh {
 		if !jobs.Failing.Contains(f.UID) {
-			continue // it succeeded or was deleted later in the entry
+			continue // the job succeeded or was deleted later in the entry
 		}
-		now, known := s.Of[f.UID]
+		streak, known := s.Of[f.UID]
 		if f.Void {
-			if now.Failures > 0 {
-				now.Failures--
-				s.set(f.UID, now)
+			if streak.Failures > 0 {
+				streak.Failures--
+				s.set(f.UID, streak)
 			}
 			continue
 		}
 		if f.First || !known {
-			now = Streak{Since: f.At, Cut: !f.First}
+			streak = Streak{Since: f.At, Cut: !f.First}
 		}
-		now.Failures++
-		s.set(f.UID, now)
+		streak.Failures++
+		s.set(f.UID, streak)
 	}
 	s.Fresh = s.Fresh[:0]
 }
 
-func (s *Streaks) set(uid uint64, to Streak) {
-	if s.Of == nil {
-		s.Of = map[uint64]Streak{}
-	}
-	s.Of[uid] = to
-}
-
-// Recall reads the streak of a failing job from its history, after a snapshot was restored.
+// Recall reconstructs the streak of a failing job from the job's history, after a snapshot was restored.
 func (s *Streaks) Recall(t *kv.Tx, j *orrerypb.JobState) {
 	found := Streak{Since: j.LastErrorNs, Cut: true}
 	t.ScanDown(records.Runs.Of(j.Uid), "", func(key, _ string) bool {
@@ -81,4 +76,11 @@ func (s *Streaks) Recall(t *kv.Tx, j *orrerypb.JobState) {
 	found.Failures = max(found.Failures, 1)
 	found.Cut = found.Cut && found.Failures < j.ErrorCount
 	s.set(j.Uid, found)
+}
+
+func (s *Streaks) set(uid uint64, to Streak) {
+	if s.Of == nil {
+		s.Of = map[uint64]Streak{}
+	}
+	s.Of[uid] = to
 }

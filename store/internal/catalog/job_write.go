@@ -12,7 +12,7 @@ import (
 func SetEdges(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 	setWatches(tx, j, former)
 	if former != nil {
-		for _, edge := range index.EdgesOf(former) {
+		for _, edge := range index.KeysOfDefinition(former) {
 			tx.KV.Del(edge.Key)
 		}
 		for _, secret := range former.Record.Secrets {
@@ -25,7 +25,7 @@ func SetEdges(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 	if j.Deleted {
 		return
 	}
-	for _, edge := range index.EdgesOf(j.Def) {
+	for _, edge := range index.KeysOfDefinition(j.Def) {
 		tx.KV.Put(edge.Key, edge.Value)
 	}
 	for _, secret := range j.Def.Record.Secrets {

@@ -113,7 +113,7 @@ func Revise(tx *txn.Tx, named *orrerypb.Named, versions []defs.NamedVersion) {
 		}
 	}
 	tx.Meta.Revision = NextRevision(tx)
-	tx.State.Catalog = defs.With(tx.State.Catalog, tx.Meta, named.Kind, named.Name, versions)
+	tx.State.Catalog = defs.WithVersions(tx.State.Catalog, tx.Meta, named.Kind, named.Name, versions)
 	if named.Kind == wire.KindScope && defs.LimitsRuns(before, named.Name) != defs.LimitsRuns(tx.State.Catalog, named.Name) {
 		followQuota(tx, named.Name)
 	}

@@ -55,8 +55,8 @@ func beganBefore(x *txn.Execution, fence uint64) bool {
 
 // beginFailurePause pauses a job, unless that pause is in force or the cluster has too many.
 func beginFailurePause(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	usual := facts.FailurePause(&orrerypb.JobState{Uid: j.Uid, Name: j.Name})
-	name := facts.FailurePause(j.JobState)
+	usual := facts.FailurePauseName(&orrerypb.JobState{Uid: j.Uid, Name: j.Name})
+	name := facts.FailurePauseName(j.JobState)
 	if isForeignPause(tx, j, name) {
 		name = orrery.FreePauseName(usual, func(name string) bool {
 			return defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name)) != nil
@@ -91,7 +91,7 @@ func EndFailurePause(tx *txn.Tx, j *txn.Job) {
 	if !j.PausedAfter {
 		return
 	}
-	name := facts.FailurePause(j.JobState)
+	name := facts.FailurePauseName(j.JobState)
 	j.PausedAfter = false
 	j.PausedAfterFence = 0
 	j.FailurePause = ""

@@ -14,7 +14,7 @@ func NamedView(q txn.Query, ref string) *orrerypb.NamedView {
 	view := &orrerypb.NamedView{Record: defs.Current(q.State.Catalog, ref), Uses: load.CountUsers(q.KV, ref)}
 	for _, pause := range defs.PausesNaming(q.State.Catalog, ref) {
 		view.Pauses = append(view.Pauses, pick.If(
-			txn.Shows(q.Rights, defs.Current(q.State.Catalog, defs.RefOf(wire.KindPause, pause)).Named), pause, "of another scope",
+			txn.SeesNamed(q.Rights, defs.Current(q.State.Catalog, defs.RefOf(wire.KindPause, pause)).Named), pause, "of another scope",
 		))
 	}
 	for _, uid := range load.UsersAfter(q.KV, ref, 0, JobsShown) {

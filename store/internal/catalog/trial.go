@@ -9,6 +9,6 @@ import (
 
 // suppose makes a definition current for the rest of a trial.
 func suppose(tx *txn.Tx, record *orrerypb.NamedRecord) *orrerypb.Answer {
-	tx.State.Catalog = defs.With(tx.State.Catalog, tx.Meta, record.Named.Kind, record.Named.Name, []defs.NamedVersion{defs.ParseVersion(record)})
+	tx.State.Catalog = defs.WithVersions(tx.State.Catalog, tx.Meta, record.Named.Kind, record.Named.Name, []defs.NamedVersion{defs.ParseVersion(record)})
 	return apply.Unchanged()
 }

@@ -82,7 +82,7 @@ func addEnd(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, handed Hand
 // again.
 func decideJoins(tx *txn.Tx, tree *orrerypb.TreeRecord, last *txn.Execution) {
 	for _, ended := range tree.Ended {
-		for _, uid := range load.DependentIDs(tx.KV, ended.Job) {
+		for _, uid := range load.ChildIDs(tx.KV, ended.Job) {
 			child := tx.Job(uid)
 			if len(child.Def.Job.Needs) < 2 || slices.Contains(tree.Decided, uid) {
 				continue

@@ -31,7 +31,7 @@ func HandOver(tx *txn.Tx, x *txn.Execution) *orrerypb.HandOver {
 		return nil
 	}
 	var children []*txn.Job
-	for _, uid := range load.DependentIDs(tx.KV, x.JobName) {
+	for _, uid := range load.ChildIDs(tx.KV, x.JobName) {
 		children = append(children, tx.Job(uid))
 	}
 	return handOverTo(tx.State, children, x)
@@ -60,7 +60,7 @@ func ChainNeeds(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord, def *defs.D
 	if !x.Ready || !s.Has(feature.HandOver) || s.KV.Count(records.Edges.Prefix) == 0 {
 		return needs
 	}
-	for _, uid := range load.DependentIDs(t, x.JobName) {
+	for _, uid := range load.ChildIDs(t, x.JobName) {
 		state := load.Job(t, uid)
 		child := &txn.Job{JobState: state, Def: s.Definition(t, uid, state.Version)}
 		t.Spend(workOfDefinition)

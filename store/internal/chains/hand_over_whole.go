@@ -114,7 +114,7 @@ func collectStdout(x *txn.Execution) handedStdout {
 	succeeded := maps.Clone(all)
 	for _, slot := range x.Slots {
 		if text, whole := stdoutOf(x, slot); whole {
-			key := values.KeyOf(x.ExecutionRecord, slot)
+			key := values.ResultKey(x.ExecutionRecord, slot)
 			all[key] = jobs.OutputText(text)
 			if slot.Outcome == uint32(orrery.OutcomeSucceeded) {
 				succeeded[key] = all[key]

@@ -111,7 +111,7 @@ func tableForMember(p *orrerypb.Parent, table *orrerypb.ItemTable, room int) (_ 
 	}
 	for _, row := range table.Rows {
 		if row.ResultsCut {
-			return nil, values.ResultsCut(p).Error()
+			return nil, values.ResultsCutError(p).Error()
 		}
 		if row.Results != nil {
 			row.Results.Sealed = nil

@@ -67,7 +67,7 @@ func PlaceAgain(tx *txn.Tx, x *txn.Execution) {
 
 // reviewHomes updates the executions that wait for the member of a job, after its repair has ended in their tree.
 func reviewHomes(tx *txn.Tx, repair *txn.Execution) {
-	for _, uid := range load.DependentIDs(tx.KV, repair.JobName) {
+	for _, uid := range load.ChildIDs(tx.KV, repair.JobName) {
 		if tx.Job(uid).Def.Job.MemberOf != repair.JobName {
 			continue
 		}

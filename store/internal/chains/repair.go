@@ -99,7 +99,7 @@ func rerunFailed(tx *txn.Tx, x *txn.Execution, old *orrerypb.ExecutionRecord) {
 	x.Rerun = nil
 	again := map[string]bool{}
 	for i, slot := range old.Slots {
-		key := values.KeyOf(old, slot)
+		key := values.ResultKey(old, slot)
 		if slot.Outcome == uint32(orrery.OutcomeSucceeded) || again[key] {
 			continue
 		}

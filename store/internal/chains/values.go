@@ -17,7 +17,7 @@ func rootValues(x *txn.Execution) *orrerypb.Values {
 	if x.Def == nil {
 		return x.Inherited
 	}
-	return values.RootValues(&x.Def.Job, x.ExecutionRecord)
+	return values.OfRoot(&x.Def.Job, x.ExecutionRecord)
 }
 
 // Inherit returns what a job gets of a root's values.

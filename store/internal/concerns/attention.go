@@ -197,7 +197,7 @@ func (in *inspection) waits(uid uint64) {
 
 // unplaced adds that the latest due time of a job found no member, unless that was dismissed, and reports whether it has.
 func (in *inspection) unplaced(j *orrerypb.JobState) bool {
-	last := load.Execution(in.KV, slices.Max(load.PastIDs(in.KV, j.Uid)))
+	last := load.Execution(in.KV, slices.Max(load.RecentClosedIDs(in.KV, j.Uid)))
 	u := load.Undone(in.KV, j.Uid, pick.If(last.Owed, owed.OwedWork(last.Date, last.Subject), owed.SharedMiss))
 	if u == nil && last.Dismissed {
 		return false
@@ -236,7 +236,7 @@ func (in *inspection) failedBefore(
 		}
 		seen[names[0]] = true
 		j := load.Job(in.KV, uid)
-		def, next := in.State.WithSchedule(in.KV, uid, j.Version), wire.Time(facts.DueOf(j))
+		def, next := in.State.WithSchedule(in.KV, uid, j.Version), wire.Time(facts.NextDue(j))
 		if !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) == orrery.Date(waiter.Date) {
 			continue
 		}

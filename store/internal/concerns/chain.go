@@ -144,7 +144,7 @@ func (in *inspection) cutOffBy(name string) (all []*orrerypb.JobState) {
 	isCut := func(n orrery.Need) bool { return cut[n.Job] && n.On == orrery.NeedSuccess }
 	isOpen := func(n orrery.Need) bool { return !isCut(n) }
 	for queue := []string{name}; len(queue) > 0 && len(cut) < txn.MaxLinked; queue = queue[1:] {
-		for _, uid := range load.DependentIDs(in.KV, queue[0]) {
+		for _, uid := range load.ChildIDs(in.KV, queue[0]) {
 			j := load.Job(in.KV, uid)
 			job := &in.State.Definition(in.KV, uid, j.Version).Job
 			hasOtherWay := job.Join == orrery.JoinAny && slices.ContainsFunc(job.Needs, isOpen)

@@ -74,7 +74,7 @@ func (in *inspection) hangs(j *orrerypb.JobState, x *orrerypb.ExecutionRecord) *
 		SlowAfterNs: int64(run.SlowAfter),
 	}
 	run.Ran = in.age(why.SinceNs)
-	if !txn.MayStart(j, def, defs.OverlapOf(def, true), index.LaneCurrent) {
+	if !txn.OverlapAllows(j, def, defs.OverlapOf(def, true), index.LaneCurrent) {
 		why.Skips = in.skipsSince(j, why.SinceNs)
 		run.Skips = why.Skips
 		run.Blocked = in.queuedFor(j)
@@ -103,7 +103,7 @@ func (in *inspection) age(ns int64) time.Duration {
 // runningSince returns when the oldest running attempt of an execution was assigned.
 func (in *inspection) runningSince(id uint64) int64 {
 	since := in.now.UnixNano()
-	for _, slot := range txn.Whole(in.KV, load.Execution(in.KV, id)).Slots {
+	for _, slot := range txn.LoadSlots(in.KV, load.Execution(in.KV, id)).Slots {
 		if last := facts.LastAttempt(slot); last != nil && slot.State == uint32(orrery.StateRunning) {
 			since = min(since, last.AssignedNs)
 		}
@@ -195,7 +195,7 @@ func (in *inspection) outlookOf(name string, date orrery.Date, known map[string]
 	known[name] = mayRun
 	defer func() { known[name] = o }()
 	j := load.Job(in.KV, uid)
-	def, next := in.State.WithSchedule(in.KV, uid, j.Version), wire.Time(facts.DueOf(j))
+	def, next := in.State.WithSchedule(in.KV, uid, j.Version), wire.Time(facts.NextDue(j))
 	switch {
 	case j.Disabled && j.Open == j.Waiting && (j.Open > 0 || facts.EndOn(j.Ends, date) != orrery.OutcomeSucceeded):
 		return keptDisabled

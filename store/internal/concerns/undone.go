@@ -100,7 +100,7 @@ func (in *inspection) needsNobody(
 	}
 	var unplaced *orrerypb.ExecutionRecord // waits reports it
 	if !j.Disabled && lazy.Unplaced() {
-		unplaced = load.Execution(in.KV, slices.Max(load.PastIDs(in.KV, j.Uid)))
+		unplaced = load.Execution(in.KV, slices.Max(load.RecentClosedIDs(in.KV, j.Uid)))
 	}
 	return func(u *orrerypb.Undone) bool {
 		switch {
@@ -167,7 +167,7 @@ func (in *inspection) failedBookings(j *orrerypb.JobState, latest *orrerypb.Undo
 
 // paused turns the latest failure among the concerns of a job into its pause, if pause_after has begun one.
 func (in *inspection) paused(j *orrerypb.JobState, concerns []*orrerypb.Concern) {
-	pause := defs.Current(in.State.Catalog, defs.RefOf(wire.KindPause, facts.FailurePause(j))).GetNamed().GetPause()
+	pause := defs.Current(in.State.Catalog, defs.RefOf(wire.KindPause, facts.FailurePauseName(j))).GetNamed().GetPause()
 	if !j.PausedAfter || pause == nil || pause.ResumedNs != 0 || cmp.Or(pause.Scope, j.Scope) != j.Scope {
 		return
 	}

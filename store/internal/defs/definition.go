@@ -8,32 +8,40 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func AsDkron(d *Definition) bool {
-	return d != nil && cmp.Or(d.Job.Compat, d.Compat) == orrery.CompatDkron
-}
-
-// Definition is one version of a job: its record, its decoded form and its schedule. It is
-// immutable and shared, so it is decoded and parsed only once.
+// Definition is one version of a job: the stored record, the decoded job and the parsed schedule. A Definition is
+// shared, so that decoding and parsing happen only once, and must not be modified.
 type Definition struct {
 	Record *orrerypb.JobRecord
-	Job    orrery.Job // with its defaults; Timezone and Compat are as written: the zero value is the cluster's
 
-	// Schedule uses the cluster's settings. It is nil, with the reason in Unreadable, if this server's
-	// zone data lack a zone that the server that accepted the job knew.
-	Schedule   *orrery.Schedule
+	// Job has its defaults filled in, except for Timezone and Compat, whose zero values stand for the cluster's
+	// settings.
+	Job orrery.Job
+
+	// Schedule is parsed with the cluster's settings. It is nil until it has been parsed, and also if Unreadable is
+	// set.
+	Schedule *orrery.Schedule
+
+	// Unreadable says why this server cannot parse the schedule: its time zone data lack a zone that was known to the
+	// server that accepted the job.
 	Unreadable error
-	Zone       string            // the cluster's zone that Schedule was parsed with; "": not parsed yet
-	Calendars  *orrery.Calendars // likewise, its calendars; nil if the job names none
 
-	Compat orrery.Compat // the cluster's setting that Job's defaults came from
+	Zone      string            // the cluster's time zone that Schedule was parsed with; "" if not parsed yet
+	Calendars *orrery.Calendars // the calendars that Schedule was parsed with; nil if the job names none
 
-	elsewhere bool     // Job.Elsewhere, in a state that knows pings
-	calendars []string // that the job names
-	refs      []string // of those calendars, and of the resources that the job uses
+	Compat orrery.Compat // the cluster's compatibility mode when the defaults of Job were filled in
+
+	elsewhere bool     // the job runs outside the cluster, and the state supports pings
+	calendars []string // the names of the calendars that the job refers to
+	refs      []string // the refs of the job's calendars and resources
 }
 
-// Decode decodes a version. Its schedule is parsed on demand, as applying entries does not need
-// it.
+// Define decodes one version of a job, and parses its schedule with the given settings of the cluster.
+func Define(record *orrerypb.JobRecord, c orrery.ClusterConfig) *Definition {
+	return WithSettings(Decode(record, c.Compat), c)
+}
+
+// Decode decodes one version of a job, with the defaults of the cluster's compatibility mode. It leaves Schedule nil,
+// because applying log entries does not need schedules. [WithSettings] parses the schedule on demand.
 func Decode(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
 	job := wire.ToJob(record.Job)
 	zone := job.Timezone
@@ -55,8 +63,9 @@ func Decode(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
 	return def
 }
 
-// DecodeWithoutPings is like define, for a state that does not know pings yet. There, the executor "elsewhere" names a
-// plugin like any other, and brings no defaults.
+// DecodeWithoutPings is like [Decode], for a state whose version does not support pings yet. In such a state, the
+// executor "elsewhere" is an ordinary plugin, so the job does not get the defaults of jobs that run outside the
+// cluster.
 func DecodeWithoutPings(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
 	def := Decode(record, compat)
 	if def.Job.Elsewhere() {
@@ -69,6 +78,32 @@ func DecodeWithoutPings(record *orrerypb.JobRecord, compat orrery.Compat) *Defin
 	return def
 }
 
+// WithSettings returns a definition whose schedule is parsed with the time zone and calendars of c. The result is d
+// itself if d was already parsed with those settings, and otherwise a copy.
+func WithSettings(d *Definition, c orrery.ClusterConfig) *Definition {
+	c = c.WithDefaults()
+	if len(d.calendars) == 0 {
+		c.Calendars = nil
+	}
+	if d.Zone == c.Zone && d.Calendars == c.Calendars {
+		return d
+	}
+	parsed := *d // d may be shared
+	parsed.Zone = c.Zone
+	parsed.Calendars = c.Calendars
+	parsed.Schedule, parsed.Unreadable = orrery.ParseSchedule(d.Job.ScheduleSpec(c, wire.Time(d.Record.CreatedNs)))
+	return &parsed
+}
+
+// Base returns the uid and version that a write must name if it was computed from d. The store rejects the write if the
+// job has changed since. A nil d gives the base for creating a job.
+func (d *Definition) Base() *orrerypb.JobBase {
+	if d == nil {
+		return &orrerypb.JobBase{}
+	}
+	return &orrerypb.JobBase{Uid: d.Record.Uid, Version: d.Record.Version}
+}
+
 // UsesCalendars reports whether a job's due times depend on a calendar.
 func UsesCalendars(d *Definition) bool { return len(d.calendars) > 0 }
 
@@ -78,36 +113,15 @@ func RefsUsedBy(d *Definition) []string { return d.refs }
 // RunsElsewhere reports whether a job runs outside Orrery, and only reports its executions by pings.
 func RunsElsewhere(d *Definition) bool { return d.elsewhere }
 
-// Define returns the version in a record, with its schedule under the given settings.
-func Define(record *orrerypb.JobRecord, c orrery.ClusterConfig) *Definition {
-	return WithSettings(Decode(record, c.Compat), c)
+// IsDkronCompatible reports whether a job behaves as it would in Dkron, by its own compat setting or else by the
+// cluster's. It is false for a nil d.
+func IsDkronCompatible(d *Definition) bool {
+	return d != nil && cmp.Or(d.Job.Compat, d.Compat) == orrery.CompatDkron
 }
 
-// Base returns the base to name in a write that was computed from this version; d may be nil.
-func (d *Definition) Base() *orrerypb.JobBase {
-	if d == nil {
-		return &orrerypb.JobBase{}
-	}
-	return &orrerypb.JobBase{Uid: d.Record.Uid, Version: d.Record.Version}
-}
-
-// WithSettings returns the version with its schedule under the given settings.
-func WithSettings(d *Definition, c orrery.ClusterConfig) *Definition {
-	c = c.WithDefaults()
-	if len(d.calendars) == 0 {
-		c.Calendars = nil
-	}
-	if d.Zone == c.Zone && d.Calendars == c.Calendars {
-		return d
-	}
-	read := *d // d may be shared
-	read.Zone = c.Zone
-	read.Calendars = c.Calendars
-	read.Schedule, read.Unreadable = orrery.ParseSchedule(d.Job.ScheduleSpec(c, wire.Time(d.Record.CreatedNs)))
-	return &read
-}
-
-// OverlapOf returns the overlap policy of a job, which depends on the state's version.
+// OverlapOf returns the overlap policy that applies to a job. hasJobEnds says whether the state has feature.JobEnds.
+// With that feature, an ephemeral job, which ends with its first success, skips overlapping runs instead of allowing
+// them.
 func OverlapOf(def *Definition, hasJobEnds bool) orrery.Overlap {
 	if hasJobEnds && def.Record.Job.Ephemeral && def.Job.Overlap == orrery.OverlapAllow {
 		return orrery.OverlapSkip

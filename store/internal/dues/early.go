@@ -58,7 +58,7 @@ func MarkEarly(tx *txn.Tx, j *txn.Job) {
 
 // decidedAhead returns the executions of a job whose due times are ahead.
 func decidedAhead(tx *txn.Tx, j *txn.Job) (ahead []*txn.Execution) {
-	for _, id := range append(load.OpenIDs(tx.KV, j.Uid), load.KeptIDs(tx.KV, j.Uid)...) {
+	for _, id := range append(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)...) {
 		if x := tx.Execution(id); txn.HasDueTime(x) && max(x.DueNs, x.SkippedToNs) > tx.At {
 			ahead = append(ahead, x)
 		}

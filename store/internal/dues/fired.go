@@ -110,7 +110,7 @@ func mayUnfireEarly(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if !tx.Has(feature.Steps) || tx.Restoring || !facts.RanEarly(j.JobState, x.DueNs) {
 		return false
 	}
-	return !slices.ContainsFunc(append(load.OpenIDs(tx.KV, j.Uid), load.KeptIDs(tx.KV, j.Uid)...), func(id uint64) bool {
+	return !slices.ContainsFunc(append(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)...), func(id uint64) bool {
 		if id <= x.Id {
 			return false
 		}

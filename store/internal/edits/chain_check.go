@@ -72,7 +72,7 @@ func checkRoots(tx *txn.Tx, names []string, after afterWrite) *orrerypb.Answer {
 			return apply.Refuse(orrery.Invalid, "the needs of %q have no common job from which they all run: %s",
 				tx.ShownName(name), joinShown(tx, parents, ", "))
 		}
-		for _, uid := range load.DependentIDs(tx.KV, name) {
+		for _, uid := range load.ChildIDs(tx.KV, name) {
 			names = append(names, tx.Job(uid).Name)
 		}
 	}

@@ -95,7 +95,7 @@ func dropParent(tx *txn.Tx, j *txn.Job, parent string) {
 				life.Skip(tx, x, orrery.ReasonDisabled, 0)
 			}
 		}
-		if head := wire.Time(facts.DueOf(j.JobState)); !head.IsZero() && wire.Nanos(head) <= tx.At {
+		if head := wire.Time(facts.NextDue(j.JobState)); !head.IsZero() && wire.Nanos(head) <= tx.At {
 			starts.Settle(tx, j, wire.FromDecision(orrery.Decision{
 				Due:     head,
 				Skipped: orrery.Span{From: head, To: head, Reason: orrery.ReasonDisabled},
@@ -112,7 +112,7 @@ func dropParent(tx *txn.Tx, j *txn.Job, parent string) {
 		next.MemberOf = ""
 	}
 	record.Job = next
-	setVersion(tx, j, record, facts.DueOf(j.JobState))
+	setVersion(tx, j, record, facts.NextDue(j.JobState))
 	emitWritten(tx, j, event.JobPut)
 	life.FollowEdit(tx, j)
 	life.ReviewWaitsAfterEdit(tx, j)

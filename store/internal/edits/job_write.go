@@ -215,7 +215,7 @@ func setEnabled(tx *txn.Tx, command *orrerypb.SetEnabled) *orrerypb.Answer {
 
 // emitWritten emits the event for a new version.
 func emitWritten(tx *txn.Tx, j *txn.Job, kind string) {
-	tx.EmitJob(j, &orrerypb.Event{Kind: kind, NextNs: facts.DueOf(j.JobState)})
+	tx.EmitJob(j, &orrerypb.Event{Kind: kind, NextNs: facts.NextDue(j.JobState)})
 	if j.Over {
 		tx.EmitJob(j, &orrerypb.Event{Kind: event.JobOver})
 	}

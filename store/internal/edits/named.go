@@ -124,7 +124,7 @@ func reviseAll(tx *txn.Tx) {
 func checkCalendars(tx *txn.Tx, days *orrerypb.Days, scope string) *orrerypb.Answer {
 	for _, name := range defs.CalendarsOf(days) {
 		switch calendar := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindCalendar, name)).GetNamed(); {
-		case !txn.Shows(tx.Rights, calendar):
+		case !txn.SeesNamed(tx.Rights, calendar):
 			return apply.Refuse(orrery.Invalid,
 				"days: no calendar %q: expected dates, or the name of a calendar that was written before", name)
 		case calendar.Scope != "" && calendar.Scope != scope:
@@ -145,7 +145,7 @@ func checkDues(tx *txn.Tx, j *txn.Job, put *orrerypb.PutJob) *orrerypb.Answer {
 	if refused := checkCalendars(tx, put.Job.GetDays(), facts.ScopeOfJob(put.Job)); refused != nil || j == nil {
 		return refused
 	}
-	if put.KeepsDue && put.NextNs == facts.DueOf(j.JobState) {
+	if put.KeepsDue && put.NextNs == facts.NextDue(j.JobState) {
 		return nil
 	}
 	return starts.CheckSettle(tx, j, put.Settle, put.NextNs, 0)

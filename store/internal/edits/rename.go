@@ -206,7 +206,7 @@ func renameNeed(definition *orrerypb.Job, parsed orrery.Job, from, to string) {
 // renameInRuns puts the new name of a job into its executions, and into the trees and backfills that it is part of.
 // Executions that it has left in another scope keep theirs if they have ended, or the author may not write there.
 func renameInRuns(tx *txn.Tx, j *txn.Job, from string) {
-	for _, id := range slices.Concat(load.OpenIDs(tx.KV, j.Uid), load.KeptIDs(tx.KV, j.Uid)) {
+	for _, id := range slices.Concat(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)) {
 		x := tx.Execution(id)
 		isLeft := tx.Has(feature.LeftNames) && x.Closed() && x.Scope != j.Scope
 		if !isLeft && mayWrite(tx, x.Scope) {

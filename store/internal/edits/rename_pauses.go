@@ -38,7 +38,7 @@ func pausesOf(tx *txn.Tx, j *txn.Job) (all []*orrerypb.NamedRecord) {
 // mayStillDecide reports whether a pause that has ended may have due times of a job that are undecided, as when another
 // pause holds them. Its missed applies to those.
 func mayStillDecide(tx *txn.Tx, named *orrerypb.Named, j *txn.Job) bool {
-	p, due := named.Pause, facts.DueOf(j.JobState)
+	p, due := named.Pause, facts.NextDue(j.JobState)
 	if !tx.Has(feature.Rechecks) {
 		return facts.IsDue(due, tx.At) && j.PausedBy == named.Name
 	}
@@ -58,7 +58,7 @@ func coversName(p *orrerypb.Pause, name, scope string) bool {
 func checkPausesFollow(tx *txn.Tx, j *txn.Job, to string) *orrerypb.Answer {
 	for _, record := range pausesOf(tx, j) {
 		p, shown := record.Named.Pause, "a pause that you may not see"
-		if txn.Shows(tx.Rights, record.Named) {
+		if txn.SeesNamed(tx.Rights, record.Named) {
 			shown = "pause " + record.Named.Name
 		}
 		switch {
@@ -78,7 +78,7 @@ func checkPausesFollow(tx *txn.Tx, j *txn.Job, to string) *orrerypb.Answer {
 
 // renameInPauses changes the pauses that list a job, which still has its former name.
 func renameInPauses(tx *txn.Tx, j *txn.Job, to string) {
-	failurePause := facts.FailurePause(j.JobState)
+	failurePause := facts.FailurePauseName(j.JobState)
 	for _, record := range pausesOf(tx, j) {
 		if p := record.Named.Pause; slices.Contains(p.Jobs, j.Name) && mayWrite(tx, p.Scope) {
 			name := renameInPause(tx, record, j, to)
@@ -89,7 +89,7 @@ func renameInPauses(tx *txn.Tx, j *txn.Job, to string) {
 	}
 	if j.PausedAfter {
 		j.FailurePause = pick.If(
-			failurePause == facts.FailurePause(&orrerypb.JobState{Uid: j.Uid, Name: to}), "", failurePause,
+			failurePause == facts.FailurePauseName(&orrerypb.JobState{Uid: j.Uid, Name: to}), "", failurePause,
 		)
 	}
 }

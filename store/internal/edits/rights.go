@@ -58,7 +58,7 @@ func permitNamed(tx *txn.Tx, command *orrerypb.WriteNamed) (err error) {
 	case named.GetKind() == wire.KindScope:
 		return access.PermitScope(&tx.Context, command, former)
 	case former == nil:
-	case txn.Shows(tx.Rights, former):
+	case txn.SeesNamed(tx.Rights, former):
 		err = tx.CheckRole(orrery.RoleWrite, wire.ScopeOf(former), nil)
 	case writes:
 		return apply.NameTaken(named.Kind, named.Name)

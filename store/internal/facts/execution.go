@@ -10,46 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-const RestoreGap = restore.IDGap
-
-// RestoresBefore returns how many restores have raised the ids up to that of an execution.
-func RestoresBefore(execution uint64) uint64 { return execution / RestoreGap }
-
-// BookingKeyOf returns the key of the booking that an execution or, for a repair, its original was made for, or "".
-func BookingKeyOf(x *orrerypb.ExecutionRecord) string {
-	return cmp.Or(x.GetBooking(), x.GetRepairsBooking())
-}
-
-// StoppedOutcome returns the outcome of a slot without further attempts: failed after a deadline,
-// otherwise cancelled.
-func StoppedOutcome(reason string) orrery.Outcome {
-	switch orrery.Reason(reason) {
-	case orrery.ReasonDeadline, orrery.ReasonStartDeadline:
-		return orrery.OutcomeFailed
-	}
-	return orrery.OutcomeCancelled
-}
-
-// SlotsLeft reports whether some slot of a fan-out has not ended.
-func SlotsLeft(p *orrerypb.Progress) bool { return p.Waiting+p.Due+p.Running+p.Backoff > 0 }
-
-// LastAttempt returns the newest attempt of a slot, or nil if none has started.
-func LastAttempt(slot *orrerypb.SlotRecord) *orrerypb.AttemptRecord {
-	if n := len(slot.Attempts); n > 0 {
-		return slot.Attempts[n-1]
-	}
-	return nil
-}
-
-// KeptForRepair is the value of such a run in the indices of the history.
-const KeptForRepair = "u"
-
-// IsHeld reports whether an execution is open and held.
-func IsHeld(x *orrerypb.ExecutionRecord) bool {
-	return x.Held != "" && x.Outcome == uint32(orrery.OutcomeNone)
-}
-
-// StateOf returns the state of an execution.
+// StateOf computes the state of an execution from its outcome and slots. It ignores the stored field State, which is
+// set from this result.
 func StateOf(x *orrerypb.ExecutionRecord) orrery.State {
 	switch {
 	case x.Outcome != uint32(orrery.OutcomeNone):
@@ -64,8 +26,11 @@ func StateOf(x *orrerypb.ExecutionRecord) orrery.State {
 	return orrery.StateBackoff
 }
 
-// WaitsInLane reports whether an open execution waits in a lane.
-func WaitsInLane(x *orrerypb.ExecutionRecord) bool { return !HasSlots(x) && !x.Ready }
+// HasStarted reports whether an attempt of an execution has been assigned to a member, and so may have started.
+func HasStarted(x *orrerypb.ExecutionRecord) bool {
+	return x.Progress.GetStarted() > 0 ||
+		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
+}
 
 // IsRunning reports whether an open execution has a running attempt.
 func IsRunning(x *orrerypb.ExecutionRecord) bool {
@@ -75,13 +40,48 @@ func IsRunning(x *orrerypb.ExecutionRecord) bool {
 		})
 }
 
-// WaitsAside reports whether an open execution waits for other jobs or an approval, is held, or waits for its turn in a
-// backfill. It then blocks nothing, and its deadline has not begun.
+// WaitsInLane reports whether an open execution still waits in one of its job's queues: the execution has no slots, and
+// is not ready to be placed on members.
+func WaitsInLane(x *orrerypb.ExecutionRecord) bool { return !HasSlots(x) && !x.Ready }
+
+// WaitsAside reports whether an open execution waits for other jobs, for an approval, for the end of a hold, or for its
+// turn in a backfill. Such an execution does not block the job's other executions, and its deadline is not running.
 func WaitsAside(x *orrerypb.ExecutionRecord) bool {
 	return AwaitsJobs(x) || gate.AwaitsApproval(x) || IsHeld(x) || (x.Backfill != 0 && WaitsInLane(x))
 }
 
-// ParentNamed returns the end of a job among some, or nil.
+// AwaitsJobs reports whether an execution is open and waits for jobs that its wait_for names.
+func AwaitsJobs(x *orrerypb.ExecutionRecord) bool {
+	return len(x.WaitsFor) > 0 && x.Outcome == uint32(orrery.OutcomeNone)
+}
+
+// AwaitsPing reports whether an open execution of a job that runs outside the cluster still waits for its first ping.
+func AwaitsPing(x *orrerypb.ExecutionRecord) bool { return x.Elsewhere && len(x.Slots) == 0 }
+
+// IsHeld reports whether an execution is open and cannot start because its job is paused or disabled.
+func IsHeld(x *orrerypb.ExecutionRecord) bool {
+	return x.Held != "" && x.Outcome == uint32(orrery.OutcomeNone)
+}
+
+// IsReopened reports whether an execution was closed once, and was opened again because a member came back with a lost
+// attempt. The result stays true after the execution has closed a second time.
+func IsReopened(x *orrerypb.ExecutionRecord) bool { return x.FormerOutcome != 0 }
+
+// IsWithdrawn reports whether an execution is a repair that was ended because a lost attempt of its original was
+// resumed.
+func IsWithdrawn(x *orrerypb.ExecutionRecord) bool { return x.Reason == string(orrery.ReasonResumed) }
+
+// SameWork reports whether two executions of a job are for the same date and the same subject. The subject is a digest
+// of the booking key or the parameter values with which the execution's chain was started.
+func SameWork(a, b *orrerypb.ExecutionRecord) bool { return a.Date == b.Date && a.Subject == b.Subject }
+
+// BookingKeyOf returns the key of the booking for which an execution was created. A repair has the key of its original.
+// The result is "" if there is no such booking, or x is nil.
+func BookingKeyOf(x *orrerypb.ExecutionRecord) string {
+	return cmp.Or(x.GetBooking(), x.GetRepairsBooking())
+}
+
+// ParentNamed returns the entry of ends that describes the execution of the named job, or nil.
 func ParentNamed(ends []*orrerypb.Parent, name string) *orrerypb.Parent {
 	for _, p := range ends {
 		if p.Job == name {
@@ -91,63 +91,14 @@ func ParentNamed(ends []*orrerypb.Parent, name string) *orrerypb.Parent {
 	return nil
 }
 
-// IsOrphaned reports whether a slot's attempt is open although its machine has lost its name.
-func IsOrphaned(slot *orrerypb.SlotRecord) bool {
-	return slot.GetOrphaned() && slot.State == uint32(orrery.StateRunning)
-}
+// KeptForRepair is the value that marks a run in the history indices as undone work. Trimming spares a marked run, so
+// that a user can still repair it.
+const KeptForRepair = "u"
 
-// HasOrphan reports whether an execution has an orphaned attempt.
-func HasOrphan(x *orrerypb.ExecutionRecord) bool {
-	return x.Progress.GetOrphaned() > 0 || slices.ContainsFunc(x.Slots, IsOrphaned)
-}
+// RestoreGap is the size of a block of execution ids. A restore from a backup continues in a later block, so that it
+// does not reuse the ids of executions that were created after the backup.
+const RestoreGap = restore.IDGap
 
-// SameWork reports whether two executions of a job are for the same date and values.
-func SameWork(a, b *orrerypb.ExecutionRecord) bool { return a.Date == b.Date && a.Subject == b.Subject }
-
-// IsExpected reports whether an open execution waits for a ping.
-func IsExpected(x *orrerypb.ExecutionRecord) bool { return x.Elsewhere && len(x.Slots) == 0 }
-
-// IsUnsuccessful reports whether an outcome is failed, lost or cancelled.
-func IsUnsuccessful(outcome uint32) bool {
-	return IsFailure(outcome) || orrery.Outcome(outcome) == orrery.OutcomeCancelled
-}
-
-// IsFailure reports whether an outcome is failed or lost.
-func IsFailure(outcome uint32) bool {
-	return orrery.Outcome(outcome) == orrery.OutcomeFailed || orrery.Outcome(outcome) == orrery.OutcomeLost
-}
-
-// IsReopened reports whether an execution has ended before. It may have ended again.
-func IsReopened(x *orrerypb.ExecutionRecord) bool { return x.FormerOutcome != 0 }
-
-// IsWithdrawn reports whether an execution is a repair that has given way to its original.
-func IsWithdrawn(x *orrerypb.ExecutionRecord) bool { return x.Reason == string(orrery.ReasonResumed) }
-
-// CountSlots returns how many slots an execution has.
-func CountSlots(x *orrerypb.ExecutionRecord) int {
-	return max(len(x.Slots), int(x.Progress.GetSlots()))
-}
-
-// HasSlots reports whether an execution has got its members.
-func HasSlots(x *orrerypb.ExecutionRecord) bool { return CountSlots(x) > 0 }
-
-// WaitsSince returns when the last back-off of an execution ended.
-func WaitsSince(x *orrerypb.ExecutionRecord) (latest int64) {
-	for _, slot := range x.Slots {
-		if slot.State == uint32(orrery.StateBackoff) {
-			latest = max(latest, AddCapped(slot.BackoffSetNs, slot.BackoffForNs))
-		}
-	}
-	return latest
-}
-
-// AwaitsJobs reports whether an execution is open and waits for other jobs.
-func AwaitsJobs(x *orrerypb.ExecutionRecord) bool {
-	return len(x.WaitsFor) > 0 && x.Outcome == uint32(orrery.OutcomeNone)
-}
-
-// HasStarted reports whether any attempt of an execution may have started.
-func HasStarted(x *orrerypb.ExecutionRecord) bool {
-	return x.Progress.GetStarted() > 0 ||
-		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool { return slot.N > 0 })
-}
+// RestoresBefore returns the number of the block of ids that an execution id lies in; see [RestoreGap]. If the results
+// for two executions differ, a restore happened between their creations.
+func RestoresBefore(execution uint64) uint64 { return execution / RestoreGap }

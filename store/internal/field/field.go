@@ -5,12 +5,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 )
 
-var (
-	BookingExecution = peek.FieldOf((*orrerypb.Booking)(nil), "execution")
-	BookingOutcome   = peek.FieldOf((*orrerypb.Booking)(nil), "outcome")
-)
-
-// The fields that lists filter and sort by, without decoding their records.
+// Fields of JobState, the part of a job that changes as the job runs.
 var (
 	StateName        = peek.FieldOf((*orrerypb.JobState)(nil), "name")
 	StateVersion     = peek.FieldOf((*orrerypb.JobState)(nil), "version")
@@ -27,13 +22,18 @@ var (
 	StateOpen        = peek.FieldOf((*orrerypb.JobState)(nil), "open")
 	StateScope       = peek.FieldOf((*orrerypb.JobState)(nil), "scope")
 	StatePartly      = peek.FieldOf((*orrerypb.JobState)(nil), "partly")
+	StateCut         = peek.FieldOf((*orrerypb.JobState)(nil), "cut")
+)
 
-	TreeOpen   = peek.FieldOf((*orrerypb.TreeRecord)(nil), "open")
-	TreeTables = peek.FieldOf((*orrerypb.TreeRecord)(nil), "tables")
+// Fields of JobRecord, one stored version of a job.
+var (
+	RecordVersion = peek.FieldOf((*orrerypb.JobRecord)(nil), "version")
+	RecordJob     = peek.FieldOf((*orrerypb.JobRecord)(nil), "job")
+	RecordCreated = peek.FieldOf((*orrerypb.JobRecord)(nil), "created_ns")
+)
 
-	RecordVersion  = peek.FieldOf((*orrerypb.JobRecord)(nil), "version")
-	RecordJob      = peek.FieldOf((*orrerypb.JobRecord)(nil), "job")
-	RecordCreated  = peek.FieldOf((*orrerypb.JobRecord)(nil), "created_ns")
+// Fields of Job, the definition that a JobRecord contains.
+var (
 	JobName        = peek.FieldOf((*orrerypb.Job)(nil), "name")
 	JobDisplayName = peek.FieldOf((*orrerypb.Job)(nil), "display_name")
 	JobDescription = peek.FieldOf((*orrerypb.Job)(nil), "description")
@@ -44,47 +44,52 @@ var (
 	JobMetadata    = peek.FieldOf((*orrerypb.Job)(nil), "metadata")
 	JobNeeds       = peek.FieldOf((*orrerypb.Job)(nil), "needs")
 	JobLabels      = peek.FieldOf((*orrerypb.Job)(nil), "labels")
+	JobPriority    = peek.FieldOf((*orrerypb.Job)(nil), "priority")
+	JobForDate     = peek.FieldOf((*orrerypb.Job)(nil), "for_date")
+)
 
-	ExecutionJob     = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "job_name")
-	ExecutionDue     = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "due_ns")
-	ExecutionCreated = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "created_ns")
-	ExecutionState   = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "state")
-	ExecutionVersion = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "job_version")
-	ExecutionOutcome = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "outcome")
-	ExecutionStarted = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "started_ns")
-	ExecutionClosed  = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "closed_ns")
-	ExecutionTook    = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "took_ns")
-	ExecutionSlots   = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "slots")
-	ExecutionCause   = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "cause")
-	ExecutionReason  = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "reason")
-	ExecutionSkips   = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "skips")
-	ExecutionScope   = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "scope")
-	SlotN            = peek.FieldOf((*orrerypb.SlotRecord)(nil), "n")
-	SlotAttempts     = peek.FieldOf((*orrerypb.SlotRecord)(nil), "attempts")
-	AttemptMember    = peek.FieldOf((*orrerypb.AttemptRecord)(nil), "member")
-
-	ExecutionProgress = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "progress")
-	ExecutionRerun    = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "rerun")
-	ExecutionCarried  = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "carried")
-	ExecutionOthers   = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "others")
-	ItemText          = peek.FieldOf((*orrerypb.Item)(nil), "text")
-
+// Fields of ExecutionRecord.
+var (
+	ExecutionJob            = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "job_name")
+	ExecutionDue            = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "due_ns")
+	ExecutionCreated        = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "created_ns")
+	ExecutionState          = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "state")
+	ExecutionVersion        = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "job_version")
+	ExecutionOutcome        = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "outcome")
+	ExecutionStarted        = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "started_ns")
+	ExecutionClosed         = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "closed_ns")
+	ExecutionTook           = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "took_ns")
+	ExecutionSlots          = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "slots")
+	ExecutionCause          = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "cause")
+	ExecutionReason         = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "reason")
+	ExecutionSkips          = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "skips")
+	ExecutionScope          = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "scope")
+	ExecutionProgress       = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "progress")
+	ExecutionRerun          = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "rerun")
+	ExecutionCarried        = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "carried")
+	ExecutionOthers         = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "others")
 	ExecutionDate           = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "date")
 	ExecutionBooking        = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "booking")
 	ExecutionRepairsBooking = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "repairs_booking")
-	AuthorWho               = peek.FieldOf((*orrerypb.Author)(nil), "who")
 	ExecutionAuthor         = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "author")
+	ExecutionUID            = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "uid")
+	ExecutionMissed         = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "missed")
 )
 
-var StateCut = peek.FieldOf((*orrerypb.JobState)(nil), "cut")
-
-var JobPriority = peek.FieldOf((*orrerypb.Job)(nil), "priority")
-
-var JobForDate = peek.FieldsOf((*orrerypb.Job)(nil), "for_date")[0]
-
+// Fields of the messages that are nested in an ExecutionRecord.
 var (
-	ExecutionUID    = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "uid")
-	ExecutionMissed = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "missed")
+	SlotN         = peek.FieldOf((*orrerypb.SlotRecord)(nil), "n")
+	SlotAttempts  = peek.FieldOf((*orrerypb.SlotRecord)(nil), "attempts")
+	AttemptMember = peek.FieldOf((*orrerypb.AttemptRecord)(nil), "member")
+	ItemText      = peek.FieldOf((*orrerypb.Item)(nil), "text")
+	AuthorWho     = peek.FieldOf((*orrerypb.Author)(nil), "who")
 )
 
-var AuditAction = peek.FieldOf((*orrerypb.AuditRecord)(nil), "action")
+// Fields of the records of chains, bookings and the audit log.
+var (
+	TreeOpen         = peek.FieldOf((*orrerypb.TreeRecord)(nil), "open")
+	TreeTables       = peek.FieldOf((*orrerypb.TreeRecord)(nil), "tables")
+	BookingExecution = peek.FieldOf((*orrerypb.Booking)(nil), "execution")
+	BookingOutcome   = peek.FieldOf((*orrerypb.Booking)(nil), "outcome")
+	AuditAction      = peek.FieldOf((*orrerypb.AuditRecord)(nil), "action")
+)

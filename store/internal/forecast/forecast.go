@@ -198,7 +198,7 @@ func lastDue(d *defs.Definition, before time.Time) (due time.Time, date int32) {
 
 // dueOn returns the first undecided due time of a job for a date, or zero.
 func dueOn(d *defs.Definition, j *orrerypb.JobState, date orrery.Date) time.Time {
-	head := wire.Time(facts.DueOf(j))
+	head := wire.Time(facts.NextDue(j))
 	if head.IsZero() || d.Schedule == nil {
 		return time.Time{}
 	}
@@ -328,8 +328,8 @@ func progressOf(q txn.Query, def *defs.Definition, j *orrerypb.JobState, due tim
 				start = max(start, facts.LastAttempt(slot).AssignedNs)
 			}
 		}
-		p.Open, p.Start = true, wire.Time(max(start, facts.WaitsSince(x)))
-		p.Runs = start != 0 && facts.WaitsSince(x) == 0 && !q.State.Knobs["late-though-started"]
+		p.Open, p.Start = true, wire.Time(max(start, facts.BackoffEnd(x)))
+		p.Runs = start != 0 && facts.BackoffEnd(x) == 0 && !q.State.Knobs["late-though-started"]
 	}
 	return p
 }

@@ -63,7 +63,7 @@ func copyToArchive(tx *txn.Tx, id uint64, lacks func(row uint64) bool) {
 func ArchivedOf(x *txn.Execution) *orrerypb.ExecutionRecord {
 	isPlain := x.Given == nil && x.Inherited == nil && len(x.Parents)+len(x.Carried)+len(x.SealedResults) == 0 &&
 		len(x.Outputs) == 0 && !slices.ContainsFunc(x.Slots, func(s *orrerypb.SlotRecord) bool { return s.Handed != nil })
-	values := values.ListedValues(x.Def, x.ExecutionRecord)
+	values := values.ForLists(x.Def, x.ExecutionRecord)
 	if isPlain && len(values) == 0 {
 		return x.ExecutionRecord
 	}

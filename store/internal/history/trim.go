@@ -22,7 +22,7 @@ const (
 
 // RunsKept returns how many of its latest runs a job keeps besides its latest failure: 0 with [orrery.NoHistory].
 func RunsKept(s *txn.State, def *defs.Definition) uint64 {
-	if def.Record.Job.GetHistory() == 0 && !s.Has(feature.KeptByAge) && !defs.AsDkron(def) {
+	if def.Record.Job.GetHistory() == 0 && !s.Has(feature.KeptByAge) && !defs.IsDkronCompatible(def) {
 		return formerHistory
 	}
 	return uint64(max(def.Job.History, 0))

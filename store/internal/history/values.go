@@ -19,10 +19,10 @@ func keepValues(tx *txn.Tx, j *txn.Job, version uint64) {
 	if def == nil || len(def.Job.Params) == 0 {
 		return
 	}
-	for _, id := range load.KeptIDs(tx.KV, j.Uid) {
+	for _, id := range load.AllClosedIDs(tx.KV, j.Uid) {
 		if jobVersionOf(tx, id) == version {
 			x := tx.Execution(id)
-			x.Values = values.ListedValues(def, x.ExecutionRecord)
+			x.Values = values.ForLists(def, x.ExecutionRecord)
 			tx.Save(x)
 		}
 	}

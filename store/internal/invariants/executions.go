@@ -72,7 +72,7 @@ func (a *checker) gather(x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord 
 	if _, hasLarge := a.t.Get(records.LargeFields.Key(x.Id)); hasLarge {
 		a.want[records.LargeFields.Key(x.Id)] = ""
 	}
-	for i, slot := range txn.Whole(a.t, x).Slots {
+	for i, slot := range txn.LoadSlots(a.t, x).Slots {
 		a.want[records.Slots.Key(x.Id, uint64(i))] = ""
 		x.Slots[i] = cmp.Or(slot, &orrerypb.SlotRecord{})
 	}
@@ -83,7 +83,7 @@ func (a *checker) gather(x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord 
 func (a *checker) checkProgress(x *orrerypb.ExecutionRecord, def *defs.Definition) {
 	p, rest := x.Progress, proto.CloneOf(x.Progress)
 	for i, slot := range x.Slots {
-		txn.CountOf(slot).AddTo(rest, -1)
+		txn.SlotCountOf(slot).AddTo(rest, -1)
 		a.must(slot.Item.GetIndex() < x.Total && (i == 0 || slot.Item.GetIndex() > x.Slots[i-1].Item.GetIndex()),
 			"slot %d of execution %d has a wrong index", i, x.Id)
 		a.must(slot.State != uint32(orrery.StateQueued) || (slot.N == 0 && i >= int(p.Next)),
@@ -167,7 +167,7 @@ func (a *checker) checkDecisions() {
 	for _, j := range a.jobs {
 		latest, some := decided[j.Uid]
 		a.must(!some || latest <= j.LastDecidedNs, "job %q: an execution is due after the last decided time", j.Name)
-		a.must(facts.DueOf(j) == 0 || j.NextNs > j.LastDecidedNs, "job %q: its next due time is already decided", j.Name)
+		a.must(facts.NextDue(j) == 0 || j.NextNs > j.LastDecidedNs, "job %q: its next due time is already decided", j.Name)
 	}
 }
 

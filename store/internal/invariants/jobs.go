@@ -79,20 +79,20 @@ func (a *checker) checkJob(j *orrerypb.JobState) {
 		a.want[records.Definitions.Key(j.Uid, version)] = ""
 	}
 	a.want[records.Names.Key(j.Name)] = records.Number(j.Uid)
-	for _, edge := range index.EdgesOf(def) {
+	for _, edge := range index.KeysOfDefinition(def) {
 		a.want[edge.Key] = edge.Value
 	}
 	a.must((j.Finish != nil) == (def.Job.FinishBy != "" && !j.Disabled),
 		"job %q: its check does not match its finish_by", j.Name)
 	if j.Finish != nil {
-		a.want[index.CheckTimer(j).Key] = index.CheckTimer(j).Value
+		a.want[index.FinishCheckTimer(j).Key] = index.FinishCheckTimer(j).Value
 		a.finishChecks++
 	}
 	for _, secret := range def.Record.Secrets {
 		a.want[records.SecretUsers.Key(secret, j.Uid)] = ""
 	}
 	a.checkUses(j, def)
-	if due := facts.WakeOf(j); due != 0 {
+	if due := facts.WakeTime(j); due != 0 {
 		a.want[records.Due.Key(due, j.Uid)] = ""
 	}
 	if expiry := index.ExpiryOf(j, def, a.s.Has(feature.JobEnds)); expiry != 0 {
@@ -150,18 +150,18 @@ func (a *checker) checkOverlap(j *orrerypb.JobState, def *defs.Definition) {
 	ends := a.s.Has(feature.JobEnds)
 	for _, lane := range []string{index.LaneCurrent, index.LaneSerial} {
 		_, waiting := records.FirstID(a.t, records.Queued.Of(j.Uid, lane))
-		a.must(!waiting || !txn.MayStart(j, def, defs.OverlapOf(def, ends), lane), "job %q: an execution waits that may start",
+		a.must(!waiting || !txn.OverlapAllows(j, def, defs.OverlapOf(def, ends), lane), "job %q: an execution waits that may start",
 			j.Name)
 	}
 	if id, waiting := records.FirstID(a.t, records.Queued.Of(j.Uid, index.LaneBackfill)); waiting {
 		full := j.Backfills-j.BackfillsWaiting >= uint64(load.Execution(a.t, id).Parallel)
-		a.must(full || !txn.MayStart(j, def, defs.OverlapOf(def, ends), index.LaneBackfill), "job %q: a backfill waits that may start",
+		a.must(full || !txn.OverlapAllows(j, def, defs.OverlapOf(def, ends), index.LaneBackfill), "job %q: a backfill waits that may start",
 			j.Name)
 	}
 	for _, id := range load.OpenIDs(a.t, j.Uid) {
 		x := load.Execution(a.t, id)
 		if x.JobVersion != j.Version || x.Revision > 0 || x.CarriedOver || facts.IsReopened(x) ||
-			(defs.AsDkron(def) && orrery.CauseKind(x.Cause) == orrery.CauseManual) {
+			(defs.IsDkronCompatible(def) && orrery.CauseKind(x.Cause) == orrery.CauseManual) {
 			return
 		}
 	}
@@ -217,7 +217,7 @@ func (a *checker) checkUses(j *orrerypb.JobState, def *defs.Definition) {
 	}
 	ref := defs.RefOf(wire.KindPause, j.PausedBy)
 	if j.PausedBy != "" || j.PausedUntilNs != 0 {
-		a.must(facts.Holdable(j), "job %q is held without a due time or a booking", j.Name)
+		a.must(facts.HasWorkToHold(j), "job %q is held without a due time or a booking", j.Name)
 		uses(ref, defs.Current(a.s.Catalog, ref) != nil)
 	}
 }
@@ -254,8 +254,8 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 		"job %q has %d waiting bookings from %d on, and %d done; it counts others", j.Name, waiting, first, done)
 	a.must(j.BookingsFailed == failed, "job %q has %d failed bookings, and counts %d", j.Name, failed, j.BookingsFailed)
 	a.must(j.BookingsHeld == held, "job %q has %d held bookings, and counts %d", j.Name, held, j.BookingsHeld)
-	m := txn.StoredMarks(j)
-	a.must(m == txn.MarksOf(a.t, j, a.s.Definition(a.t, j.Uid, j.Version)),
+	m := txn.StoredBookingMarks(j)
+	a.must(m == txn.BookingMarksOf(a.t, j, a.s.Definition(a.t, j.Uid, j.Version)),
 		"job %q has the wrong positions for its bookings: %+v", j.Name, m)
 	for key, at := range map[string]int64{
 		records.BookingWakes.Key(m.Wake, j.Uid): m.Wake,

@@ -16,15 +16,16 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// Job is a stored job that a query examines. It is decoded only as far as needed.
+// Job is a stored job that is read only as far as needed. Set Query and UID, and also the other fields if they are at
+// hand.
 type Job struct {
 	Query        txn.Query
 	UID          uint64
-	cache.JobRow        // empty until it is asked for
-	Named        string // likewise
+	cache.JobRow        // the encoded records; empty until Row has fetched them
+	Named        string // the job's name; "" until Name has read it
 }
 
-// Row returns the job's row, which it reads only once.
+// Row returns the job's encoded records, and fetches them on the first call.
 func (j *Job) Row() *cache.JobRow {
 	if j.State == "" {
 		j.JobRow = j.Query.State.JobRow(j.Query.KV, j.UID)
@@ -32,20 +33,22 @@ func (j *Job) Row() *cache.JobRow {
 	return &j.JobRow
 }
 
+// Stored returns the encoded JobState, or "" if the job has no record.
 func (j *Job) Stored() string { return j.Row().State }
 
-func (j *Job) Number(at protowire.Number) int64 { return peek.Greatest(j.Stored(), at, at) }
-
-func (j *Job) Text(at protowire.Number) string { return peek.Bytes(j.Job(), at) }
-
-func (j *Job) Version() uint64 { return peek.Number(j.Stored(), field.StateVersion) }
-
-// Exists reports whether the job is not deleted.
-func (j *Job) Exists() bool { return j.Row().Definition != "" }
-
-// Job returns the encoded current definition.
+// Job returns the encoded orrerypb.Job of the current version, or "" if the job is deleted.
 func (j *Job) Job() string { return j.Row().Job() }
 
+// Number returns a numeric field of the JobState, such as [field.StateNext], or 0 if the field is unset or negative.
+func (j *Job) Number(at protowire.Number) int64 { return peek.Greatest(j.Stored(), at, at) }
+
+// Text returns a text field of the job's definition, such as [field.JobOwner], or "" if the field is not set.
+func (j *Job) Text(at protowire.Number) string { return peek.Bytes(j.Job(), at) }
+
+// Exists reports whether the uid belongs to a job that is not deleted.
+func (j *Job) Exists() bool { return j.Row().Definition != "" }
+
+// Name returns the job's current name.
 func (j *Job) Name() string {
 	if j.Named == "" {
 		j.Named = peek.Bytes(j.Stored(), field.StateName)
@@ -53,18 +56,37 @@ func (j *Job) Name() string {
 	return j.Named
 }
 
-// LastRun returns when the job last succeeded or failed, or 0.
+// Version returns the number of the job's current version.
+func (j *Job) Version() uint64 { return peek.Number(j.Stored(), field.StateVersion) }
+
+// Brief returns a view that has only the job's decoded JobState, without the definition.
+func (j *Job) Brief() *orrerypb.JobView {
+	v := &orrerypb.JobView{State: new(orrerypb.JobState)}
+	j.Query.KV.Spend(kv.WorkOfLookup + kv.WorkOfDecoding(j.Stored()))
+	records.Decode(j.Stored(), v.State)
+	return v
+}
+
+// LastRun returns when the job last succeeded or failed, in Unix nanoseconds, or 0 if it has done neither.
 func (j *Job) LastRun() int64 {
 	return peek.Greatest(j.Stored(), field.StateLastSuccess, field.StateLastError)
 }
 
-// Unplaced reports whether the job's latest due time passed without a member to run it, and none
-// of its executions is running. With overlap replace, that execution was replaced instead.
+// RunsNow reports whether any open execution of the job has had an attempt, as far as [Execution.Attempts] can tell.
+func (j *Job) RunsNow() bool {
+	return slices.ContainsFunc(load.OpenIDs(j.Query.KV, j.UID), func(id uint64) bool {
+		return (&Execution{Query: j.Query, ID: id}).Attempts() > 0
+	})
+}
+
+// Unplaced reports whether a job seems to find no member to run on: its newest closed execution never got a member, and
+// [Job.RunsNow] is false. Such an execution ends as unplaced, at its start deadline or, with the overlap policy
+// replace, by being replaced before its first attempt.
 func (j *Job) Unplaced() bool {
 	if j.Number(field.StateOpen) == 0 && j.Number(field.StateLastSkip) <= j.LastRun() {
-		return false // nearly all jobs; costs nothing
+		return false // the common case, decided without reading the history
 	}
-	past := load.PastIDs(j.Query.KV, j.UID)
+	past := load.RecentClosedIDs(j.Query.KV, j.UID)
 	if len(past) == 0 {
 		return false
 	}
@@ -81,34 +103,20 @@ func (j *Job) Unplaced() bool {
 	return !j.RunsNow()
 }
 
-// Brief decodes the part of a job that changes while its definition does not.
-func (j *Job) Brief() *orrerypb.JobView {
-	v := &orrerypb.JobView{State: new(orrerypb.JobState)}
-	j.Query.KV.Spend(kv.WorkOfLookup + kv.WorkOfDecoding(j.Stored()))
-	records.Decode(j.Stored(), v.State)
-	return v
-}
-
-// RunsNow reports whether an execution of the job is running.
-func (j *Job) RunsNow() bool {
-	return slices.ContainsFunc(load.OpenIDs(j.Query.KV, j.UID), func(id uint64) bool {
-		return (&Execution{Query: j.Query, ID: id}).Attempts() > 0
-	})
-}
-
-// Streak returns the job's streak; ok is false unless its last run failed or was lost.
+// Streak returns the job's current series of failures. ok is false unless the job's last run failed or was lost.
 func (j *Job) Streak() (s cache.Streak, ok bool) {
 	all := &j.Query.State.JobIndex
 	if !all.Failing.Contains(j.UID) {
 		return s, false
 	}
-	if s, ok = all.Streaks.Of[j.UID]; !ok { // it was imported as failing
+	s, ok = all.Streaks.Of[j.UID]
+	if !ok { // the job was imported as failing, so this server has seen none of its runs
 		s = cache.Streak{Since: j.Number(field.StateLastError), Failures: 1, Cut: true}
 	}
 	return s, true
 }
 
-// StreakRecord returns the job's streak for clients, or nil if it is not failing.
+// StreakRecord returns [Job.Streak] in the form that clients get, or nil if the job is not failing.
 func (j *Job) StreakRecord() *orrerypb.Streak {
 	s, ok := j.Streak()
 	if !ok {

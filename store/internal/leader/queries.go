@@ -69,7 +69,7 @@ func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last 
 		t.Scan(records.Jobs.Prefix, records.Jobs.Key(uint64(after)+1), func(key, value string) bool {
 			j := new(orrerypb.JobState)
 			records.Decode(value, j)
-			if facts.DueOf(j) != 0 || j.PausedBy != "" ||
+			if facts.NextDue(j) != 0 || j.PausedBy != "" ||
 				(facts.IsEnabled(j) && (j.LastDecidedNs > s.Meta.LastAtNs || lacksHead(s, t, j))) {
 				found = append(found, nextDue(s, t, j))
 			}
@@ -159,7 +159,7 @@ func indexed(s *txn.State, space string, after uint64, limit int) (found []JobEx
 				return false
 			}
 			found = append(found,
-				jobExecution(s, t, txn.Whole(t, load.Execution(t, uint64(index.Turn(records.LastNumber(key)).Execution())))))
+				jobExecution(s, t, txn.LoadSlots(t, load.Execution(t, uint64(index.Turn(records.LastNumber(key)).Execution())))))
 			return true
 		})
 	})
@@ -171,7 +171,7 @@ func Executions(s *txn.State, ids []orrery.ExecutionID) (found []JobExecution) {
 	s.KV.View(func(t *kv.Tx) {
 		for _, id := range ids {
 			if x := load.Execution(t, uint64(id)); x != nil {
-				found = append(found, jobExecution(s, t, txn.Whole(t, x)))
+				found = append(found, jobExecution(s, t, txn.LoadSlots(t, x)))
 			}
 		}
 	})

@@ -13,5 +13,5 @@ import (
 // absent.
 func (je JobExecution) StrandedUntil() (until time.Time, recorded bool) {
 	patience := int64(je.Definition.Job.Retry.Patience())
-	return wire.Time(facts.AddCapped(facts.WaitsSince(je.Execution), patience)), je.Execution.Reason == string(orrery.ReasonUnplaced)
+	return wire.Time(facts.AddCapped(facts.BackoffEnd(je.Execution), patience)), je.Execution.Reason == string(orrery.ReasonUnplaced)
 }

@@ -18,7 +18,7 @@ func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (some bool) {
 	for ; limit > 0 && facts.IsEnabled(j.JobState) &&
 		(facts.IsDue(j.BookedNs, tx.At) || (j.BookedNs != 0 && tx.Knob("book-early"))); limit-- {
 		late := j.Def.Job.StartDeadline > 0 && tx.At > facts.AddCapped(j.BookedNs, int64(j.Def.Job.StartDeadline))
-		if !late && !txn.HasRoom(j.JobState, j.Def) && !tx.Knob("book-without-room") {
+		if !late && !txn.HasRoomForBooking(j.JobState, j.Def) && !tx.Knob("book-without-room") {
 			break
 		}
 		_, key := load.FirstBooking(tx.KV, records.WaitingBookings, j.Uid)

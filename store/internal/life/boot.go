@@ -68,7 +68,7 @@ func bootedSince(tx *txn.Tx, x *txn.Execution) bool {
 	if !tx.Has(feature.Stranding) || orrery.CauseKind(x.Cause) != orrery.CauseBoot {
 		return false
 	}
-	for _, id := range append(load.OpenIDs(tx.KV, x.Uid), load.PastIDs(tx.KV, x.Uid)...) {
+	for _, id := range append(load.OpenIDs(tx.KV, x.Uid), load.RecentClosedIDs(tx.KV, x.Uid)...) {
 		if id > x.Id && isForBoot(tx.Execution(id), x.Slots[0].Member) {
 			return true
 		}

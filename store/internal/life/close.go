@@ -23,7 +23,7 @@ import (
 func CloseIfDone(tx *txn.Tx, x *txn.Execution) {
 	attempts.AdvanceSlots(tx, x)
 	if x.Progress != nil {
-		if facts.SlotsLeft(x.Progress) {
+		if facts.HasOpenSlots(x.Progress) {
 			tx.Save(x)
 			return
 		}

@@ -8,5 +8,5 @@ import (
 
 // bypassesOverlap reports whether a manual run bypasses the overlap policy, as in Dkron.
 func bypassesOverlap(j *txn.Job, x *txn.Execution) bool {
-	return defs.AsDkron(j.Def) && orrery.CauseKind(x.Cause) == orrery.CauseManual
+	return defs.IsDkronCompatible(j.Def) && orrery.CauseKind(x.Cause) == orrery.CauseManual
 }

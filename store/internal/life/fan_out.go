@@ -43,9 +43,9 @@ func plantSlotBugs(tx *txn.Tx, x *txn.Execution, i int) {
 		attempts.BackOff(tx, x, i)
 	case tx.Knob("close-before-items") && x.Progress.Running == 0:
 		attempts.CloseWaiting(tx, x, orrery.OutcomeSkipped)
-	case tx.Knob("chain-per-item") && facts.SlotsLeft(x.Progress) && x.Root == x.Id:
+	case tx.Knob("chain-per-item") && facts.HasOpenSlots(x.Progress) && x.Root == x.Id:
 		early := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: slot.Outcome}
-		for _, uid := range load.DependentIDs(tx.KV, x.JobName) {
+		for _, uid := range load.ChildIDs(tx.KV, x.JobName) {
 			child := tx.NewExecution(tx.Job(uid), orrery.CauseChain)
 			child.Parents = []*orrerypb.Parent{early}
 			child.Parent = x.Id

@@ -92,7 +92,7 @@ func onlyBackfillsAhead(j *txn.Job) bool { return j.Open == BeforeOverlap(j)+j.B
 
 // mayStartAnother reports whether another execution in a lane may start now.
 func mayStartAnother(tx *txn.Tx, j *txn.Job, lane string) bool {
-	return txn.MayStart(j.JobState, j.Def, defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)), lane) || tx.Knob("no-overlap-check")
+	return txn.OverlapAllows(j.JobState, j.Def, defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)), lane) || tx.Knob("no-overlap-check")
 }
 
 // start lets an execution run on the chosen members, or once some are found.

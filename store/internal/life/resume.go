@@ -41,6 +41,6 @@ func exceedsOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if lane == index.LaneSerial {
 		others.Serial--
 	}
-	return !txn.MayStart(others, j.Def, defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)), lane) ||
+	return !txn.OverlapAllows(others, j.Def, defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)), lane) ||
 		(lane == index.LaneBackfill && j.Backfills-j.BackfillsWaiting > uint64(x.Parallel))
 }

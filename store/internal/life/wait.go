@@ -159,7 +159,7 @@ func isDateOpen(tx *txn.Tx, awaited *txn.Job, waiter *txn.Execution) bool {
 	chained := func(root uint64) bool { return root < waiter.Id || waiter.Backfill != 0 } // a backfill's ids are by job
 	for chain, seen := []*txn.Job{awaited}, []*txn.Job{}; len(chain) > 0; chain = chain[1:] {
 		j := chain[0]
-		if waiter.Backfill == 0 && (j.Admitting > 0 || facts.IsDue(facts.DueOf(j.JobState), due)) {
+		if waiter.Backfill == 0 && (j.Admitting > 0 || facts.IsDue(facts.NextDue(j.JobState), due)) {
 			j.ReviewAfter = j.Admitting > 0
 			return true
 		}
@@ -170,7 +170,7 @@ func isDateOpen(tx *txn.Tx, awaited *txn.Job, waiter *txn.Execution) bool {
 			}
 		}
 		if j.Outbox > 0 &&
-			slices.ContainsFunc(load.OutboxOf(tx.KV, j.Uid), func(row *orrerypb.OutboxRow) bool {
+			slices.ContainsFunc(load.ChainOutboxOf(tx.KV, j.Uid), func(row *orrerypb.OutboxRow) bool {
 				return counts(row.Date, row.Backfill) && chained(row.Root)
 			}) {
 			return true

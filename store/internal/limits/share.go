@@ -101,7 +101,7 @@ func PrepareUsages(s *txn.State, limit int) {
 	}
 	config, bookings := s.Config(), int64(s.KV.Count(records.Bookings.Prefix))
 	prepare(RoutineTable, s.Meta.HistoryBytes, config.HistoryMaxBytes)
-	prepare(txn.WaitingTable, bookings, pick.If(s.Teams().Exist(), 0, int64(s.MaxBookings)/2)) // quotas and status ask early
+	prepare(txn.WaitingBookingsTable, bookings, pick.If(s.Teams().Exist(), 0, int64(s.MaxBookings)/2)) // quotas and status ask early
 	prepare(archive.Table, s.Meta.Archive.GetBytes(), s.ArchiveLimits.OutboxBytes())
 	prepare(archive.GapTable, s.Meta.Archive.GetBytes(), 2*archive.FileBytes) // any run may ask for it
 	if s.Teams().Exist() {

@@ -26,7 +26,7 @@ func StrandedBy(q txn.Query, name string, broken *orrerypb.ExecutionRecord) (all
 	}
 	joins := map[string]bool{name: false}
 	for queue := []string{name}; len(queue) > 0 && len(joins) < txn.MaxLinked; queue = queue[1:] {
-		for _, uid := range load.DependentIDs(q.KV, queue[0]) {
+		for _, uid := range load.ChildIDs(q.KV, queue[0]) {
 			j := load.Job(q.KV, uid)
 			_, known := joins[j.Name]
 			if known || !facts.IsEnabled(j) || slices.Contains(tree.Decided, uid) || hasMadeUp(q, j, broken) {

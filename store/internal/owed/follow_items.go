@@ -27,7 +27,7 @@ func FollowsItemsOf(tx *txn.Tx, j, parent *txn.Job, name string) bool {
 
 // FollowersOf returns the jobs that ask for the items of a job.
 func FollowersOf(tx *txn.Tx, j *txn.Job) []uint64 {
-	return slices.DeleteFunc(load.DependentIDs(tx.KV, j.Name), func(uid uint64) bool {
+	return slices.DeleteFunc(load.ChildIDs(tx.KV, j.Name), func(uid uint64) bool {
 		return jobs.Followed(&tx.Job(uid).Def.Job) != j.Name
 	})
 }

@@ -28,11 +28,11 @@ func skipped(x *lazy.Execution) bool {
 }
 
 func getExecution(q txn.Query, id uint64, r *orrerypb.Response) error {
-	x := txn.Whole(q.KV, load.Execution(q.KV, id))
+	x := txn.LoadSlots(q.KV, load.Execution(q.KV, id))
 	if x == nil || !lazy.SeesExecution(q, x) {
 		return answers.NoExecution(id)
 	}
-	r.Executions, r.Values = []*orrerypb.ExecutionRecord{x}, values.ShownValues(q.State.Definition(q.KV, x.Uid, x.JobVersion), x)
+	r.Executions, r.Values = []*orrerypb.ExecutionRecord{x}, values.ForClients(q.State.Definition(q.KV, x.Uid, x.JobVersion), x)
 	return nil
 }
 
@@ -115,7 +115,7 @@ func idsOf(q txn.Query, req *orrerypb.ListExecutionsRequest) (ids []uint64, err 
 		}
 		ids = load.OpenIDs(q.KV, uid)
 		if !req.Open {
-			ids = append(ids, load.KeptIDs(q.KV, uid)...)
+			ids = append(ids, load.AllClosedIDs(q.KV, uid)...)
 		}
 	}
 	load.SortInSteps(q.KV, ids)
@@ -233,7 +233,7 @@ func recent(q txn.Query, req *orrerypb.ListExecutionsRequest, r *orrerypb.Respon
 		if !slices.ContainsFunc(keep, func(matches func(*lazy.Execution) bool) bool { return !matches(x) }) {
 			record := x.Decoded()
 			if req.Values {
-				record.Values = values.ListedValues(q.State.Definition(q.KV, record.Uid, record.JobVersion), record)
+				record.Values = values.ForLists(q.State.Definition(q.KV, record.Uid, record.JobVersion), record)
 			}
 			r.Executions = append(r.Executions, record)
 		}

@@ -55,7 +55,7 @@ func viewOf(j *lazy.Job) *orrerypb.JobView {
 	if j.Query.State.KV.Count(records.Edges.Prefix) == 0 {
 		return v
 	}
-	for _, uid := range load.DependentIDs(j.Query.KV, v.State.Name) {
+	for _, uid := range load.ChildIDs(j.Query.KV, v.State.Name) {
 		v.Dependents = append(v.Dependents, shownName((&lazy.Job{Query: j.Query, UID: uid})))
 	}
 	load.SortInSteps(j.Query.KV, v.Dependents)

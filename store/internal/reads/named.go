@@ -22,7 +22,7 @@ const (
 // listNamed lists named definitions by kind and name.
 func listNamed(q txn.Query, req *orrerypb.ListNamedRequest, r *orrerypb.Response) error {
 	named := q.State.Catalog
-	hides := func(ref string) bool { return !txn.Shows(q.Rights, defs.Current(named, ref).GetNamed()) }
+	hides := func(ref string) bool { return !txn.SeesNamed(q.Rights, defs.Current(named, ref).GetNamed()) }
 	refs := slices.DeleteFunc(defs.Refs(named, req.Kind), hides)
 	switch _, known := limits.NamedKept[req.Kind]; {
 	case !known && (req.Kind != "" || req.Name != ""):
@@ -41,7 +41,7 @@ func listNamed(q txn.Query, req *orrerypb.ListNamedRequest, r *orrerypb.Response
 		}
 		view, versions := catalog.NamedView(q, ref), defs.VersionsOf(named, ref)
 		for i := len(versions) - 2; req.Former && i >= 0; i-- {
-			if txn.Shows(q.Rights, versions[i].Named) {
+			if txn.SeesNamed(q.Rights, versions[i].Named) {
 				view.Former = append(view.Former, versions[i].NamedRecord)
 			}
 		}

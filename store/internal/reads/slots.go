@@ -23,7 +23,7 @@ func slotUse(q txn.Query, members []string) *orrerypb.ResourceUse {
 	var holders []*orrerypb.ResourceUser
 	var total int64
 	q.KV.Scan(records.Assigned.Prefix, "", func(key, _ string) bool {
-		x := txn.Whole(q.KV, load.Execution(q.KV, records.LastNumber(key)))
+		x := txn.LoadSlots(q.KV, load.Execution(q.KV, records.LastNumber(key)))
 		cost := heldCost(q, x, asked)
 		if cost == 0 {
 			return true

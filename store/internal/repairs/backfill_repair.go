@@ -85,7 +85,7 @@ func recallEnds(tx *txn.Tx, b *orrerypb.BackfillRecord, dates map[int32]bool) {
 		if len(load.LinkedIDs(tx.KV, part.Name, load.EdgeWaits)) == 0 {
 			continue
 		}
-		for _, id := range slices.Sorted(slices.Values(load.KeptIDs(tx.KV, part.Uid))) {
+		for _, id := range slices.Sorted(slices.Values(load.AllClosedIDs(tx.KV, part.Uid))) {
 			x := tx.Execution(id)
 			if dates[x.Date] && x.RepairedBy == 0 && life.EndsItsDate(x) {
 				part.Ends = txn.WithEnd(part.Ends, x)

@@ -37,7 +37,7 @@ func clearHistory(tx *txn.Tx, command *orrerypb.ClearHistory) *orrerypb.Answer {
 	if j == nil {
 		return apply.Refuse(orrery.NotFound, "no job %q", command.Job)
 	}
-	past := slices.DeleteFunc(load.KeptIDs(tx.KV, j.Uid), func(id uint64) bool {
+	past := slices.DeleteFunc(load.AllClosedIDs(tx.KV, j.Uid), func(id uint64) bool {
 		return tx.Has(feature.Reach) && !tx.Rights.May(orrery.RoleWrite, catalog.OwningScope(tx, tx.Execution(id))) &&
 			!tx.Knob("clear-reaches-all")
 	})

@@ -112,7 +112,7 @@ func expire(tx *txn.Tx, expired *orrerypb.ExpiredJob) bool {
 
 // mayExpire reports whether a job is past its expiry and nothing depends on it any more.
 func mayExpire(t *kv.Tx, j *orrerypb.JobState, expiry, now int64) bool {
-	due := facts.DueOf(j)
+	due := facts.NextDue(j)
 	if expiry == 0 || expiry > now || j.Open > 0 || (due != 0 && due <= now) {
 		return false
 	}

@@ -85,7 +85,7 @@ func leaveOutOfRepair(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, r
 	if row != nil {
 		row.State = string(items.Succeeded)
 	}
-	carry(repair, values.KeyOf(x.ExecutionRecord, slot), result)
+	carry(repair, values.ResultKey(x.ExecutionRecord, slot), result)
 	plan := chains.PlanRows(repair, repair.Others)
 	if len(plan.Items) > 0 {
 		tx.Save(repair)

@@ -23,7 +23,7 @@ func strand(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment, paus
 	}
 	j := tx.Job(x.Uid)
 	if j.Waiting > life.BeforeOverlap(j) ||
-		(!paused && tx.At >= facts.AddCapped(facts.WaitsSince(x.ExecutionRecord), int64(x.Def.Job.Retry.Patience()))) {
+		(!paused && tx.At >= facts.AddCapped(facts.BackoffEnd(x.ExecutionRecord), int64(x.Def.Job.Retry.Patience()))) {
 		life.GiveUp(tx, x)
 		return true
 	}

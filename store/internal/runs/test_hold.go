@@ -103,7 +103,7 @@ func emitTestHold(tx *txn.Tx, kind string, h *orrerypb.TestHold) {
 
 // InUse returns how much of a resource executions and test runs hold.
 func InUse(t *kv.Tx, meta *orrerypb.StateMeta, name string) int64 {
-	n := index.Held(t, name)
+	n := index.HeldAmount(t, name)
 	for _, h := range meta.TestHolds {
 		n += h.Uses[name]
 	}

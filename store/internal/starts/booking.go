@@ -84,7 +84,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	}
 	mayStart := !b.Held && !command.Paused && !tx.Revised && !tx.Meta.Paused && !life.IsPaused(tx, j)
 	startsNow := mayStart && facts.IsEnabled(j.JobState) &&
-		txn.HasRoom(j.JobState, j.Def) && b.AtNs <= tx.At && !facts.IsDue(j.BookedNs, tx.At)
+		txn.HasRoomForBooking(j.JobState, j.Def) && b.AtNs <= tx.At && !facts.IsDue(j.BookedNs, tx.At)
 	var noRoom *orrerypb.Answer
 	if former == nil && !startsNow {
 		noRoom = limits.CheckRoomToWait(tx, j.Scope)

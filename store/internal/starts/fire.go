@@ -68,7 +68,7 @@ func isCurrent(tx *txn.Tx, j *txn.Job, item *orrerypb.FireItem) bool {
 // CheckSettle rejects a write of a job that would lose due times. The write must decide all that have passed by its
 // stamp, and its next due time must be later than those, unless they are ahead.
 func CheckSettle(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision, next, notBefore int64) *orrerypb.Answer {
-	head, decided := facts.DueOf(j.JobState), max(j.LastDecidedNs, notBefore)
+	head, decided := facts.NextDue(j.JobState), max(j.LastDecidedNs, notBefore)
 	if tx.Revised && (defs.UsesCalendars(j.Def) || Decides(settle)) {
 		return answers.OutdatedByRevision()
 	}
@@ -175,7 +175,7 @@ func Decide(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orrerypb.Pl
 // checkDecision validates a decision for the job: it must start at the head, and its due times
 // must be in order, after all decided ones and before the next head.
 func checkDecision(j *txn.Job, d *orrerypb.Decision) *orrerypb.Answer {
-	if !Decides(d) || d.DueNs != facts.DueOf(j.JobState) {
+	if !Decides(d) || d.DueNs != facts.NextDue(j.JobState) {
 		return apply.Outdated("job %q: its next due time is not the one that was decided", j.Name)
 	}
 	last := j.LastDecidedNs

@@ -72,7 +72,7 @@ func mayMove(tx *txn.Tx, j *txn.Job, moved *orrerypb.MovedDue) bool {
 	switch next := moved.NextNs; {
 	case next == j.NextNs:
 		otherHold := j.PausedBy != moved.PausedBy || j.PausedUntilNs != moved.PausedUntilNs
-		return (otherHold && facts.Holdable(j.JobState)) || (defs.UsesCalendars(j.Def) && j.Revision != tx.Meta.Revision)
+		return (otherHold && facts.HasWorkToHold(j.JobState)) || (defs.UsesCalendars(j.Def) && j.Revision != tx.Meta.Revision)
 	case next != 0 && next <= j.LastDecidedNs:
 		return dues.Undecide(tx, j, next)
 	case j.NextNs == 0 && !defs.UsesCalendars(j.Def):

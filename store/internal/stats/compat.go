@@ -25,7 +25,7 @@ func SpoilsSuccess(tx *txn.Tx, x *txn.Execution, need orrery.Need) bool {
 func counterIncrements(tx *txn.Tx, x *txn.Execution) (successes, errors uint64) {
 	switch outcome := orrery.Outcome(x.Outcome); {
 	case outcome == orrery.OutcomeSkipped, outcome == orrery.OutcomeCancelled:
-	case defs.AsDkron(x.Def):
+	case defs.IsDkronCompatible(x.Def):
 		for _, slot := range x.Slots {
 			errors += uint64(slot.N)
 			if slot.Outcome == uint32(orrery.OutcomeSucceeded) {

@@ -1,24 +1,23 @@
 package txn
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
-	"github.com/orrery-scheduler/orrery/store/internal/audit"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 )
 
-func (tx *Tx) AuditLog() audit.Log {
-	return audit.Log{Outbox: tx.ArchiveOutbox()}
-}
-
-// Audits reports whether the changes of the current command get audit rows.
+// Audits reports whether the current command is recorded in the audit log. The cluster's own commands, which have no
+// author, are not.
 func (tx *Tx) Audits() bool { return tx.Author != nil && tx.Has(feature.Audit) }
 
-// Audit writes the row of a change, and rows for the other scopes that it concerns.
+// Audit adds the row of a change to the audit log, unless [Tx.Audits] is false. A team only sees the rows of its own
+// scope, so Audit adds further rows: one for each other scope that the command has affected, and one for the scope out
+// of which the command has moved a job, secret or named definition.
 func (tx *Tx) Audit(row *orrerypb.AuditRecord) {
 	moved := tx.Moved
 	tx.Moved = apply.Move{}
@@ -37,4 +36,46 @@ func (tx *Tx) Audit(row *orrerypb.AuditRecord) {
 		Version: row.Version,
 		About:   strings.TrimSpace(moved.Kind + " " + row.About + " " + to),
 	})
+}
+
+// NoteAffected records that the current command has created or changed an execution, so that [Tx.Audit] also writes a
+// row in the execution's scope.
+func (tx *Tx) NoteAffected(x *Execution) {
+	same := func(other *Execution) bool { return other.Scope == x.Scope && other.Uid == x.Uid }
+	if tx.Has(feature.Reach) && tx.State.Catalog.Scoped() && !slices.ContainsFunc(tx.Touched, same) {
+		tx.Touched = append(tx.Touched, x)
+	}
+}
+
+// auditEachScope writes the row of a command, and a similar row for each other scope in tx.Touched. Each row names only
+// the jobs of its own scope.
+func (tx *Tx) auditEachScope(row *orrerypb.AuditRecord) {
+	jobs, scopes := map[string][]string{}, []string{}
+	for _, x := range tx.Touched {
+		if jobs[x.Scope] == nil {
+			scopes = append(scopes, x.Scope)
+		}
+		jobs[x.Scope] = append(jobs[x.Scope], x.JobName)
+	}
+	// The text of a backfill is "job, job, dates". Keep the dates, and replace the list of jobs.
+	about := func(scope string) string {
+		dates := strings.LastIndex(row.About, ", ")
+		if row.Action == action.BackfillJob && dates >= 0 && jobs[scope] != nil {
+			return strings.Join(jobs[scope], ", ") + row.About[dates:]
+		}
+		return row.About
+	}
+	row.About = about(row.Scope)
+	tx.AuditLog().Add(row)
+	for _, scope := range scopes {
+		if scope != row.Scope {
+			tx.AuditLog().Add(&orrerypb.AuditRecord{
+				Action:    row.Action,
+				Scope:     scope,
+				Job:       jobs[scope][0],
+				Execution: row.Execution,
+				About:     about(scope),
+			})
+		}
+	}
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// UpdateBackfill changes the record of a backfill, unless id is 0. change must not close executions.
+// UpdateBackfill loads the record of a backfill, calls change, and writes the record. It does nothing if id is 0 or
+// unknown. change must not close executions: closing updates the same record, and that update would be overwritten.
 func (tx *Tx) UpdateBackfill(id uint64, change func(*orrerypb.BackfillRecord)) {
 	if b := load.Backfill(tx.KV, id); b != nil {
 		change(b)
@@ -15,7 +16,8 @@ func (tx *Tx) UpdateBackfill(id uint64, change func(*orrerypb.BackfillRecord)) {
 	}
 }
 
-// CancellationOf returns the cancellation of an execution's backfill, or nil if there is none that reaches it.
+// CancellationOf returns the command that cancelled an execution's backfill. It returns nil if the execution belongs to
+// no cancelled backfill, or if the execution's scope is outside the [Reach] of the cancellation.
 func (tx *Tx) CancellationOf(x *Execution) *orrerypb.CancelBackfill {
 	if cancelled := load.Backfill(tx.KV, x.Backfill).GetCancelled(); Reach(cancelled.GetReach()).Has(x.Scope) {
 		return cancelled
@@ -23,7 +25,8 @@ func (tx *Tx) CancellationOf(x *Execution) *orrerypb.CancelBackfill {
 	return nil
 }
 
-// CancelledWithBackfill reports whether the cancellation of its backfill ended an execution.
+// CancelledWithBackfill reports whether an execution has the outcome cancelled, and the cancellation of its backfill
+// applies to it.
 func (tx *Tx) CancelledWithBackfill(x *Execution) bool {
 	return x.Outcome == uint32(orrery.OutcomeCancelled) && tx.CancellationOf(x) != nil
 }

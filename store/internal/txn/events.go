@@ -5,9 +5,10 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// EmitJob adds an event about a job.
+// EmitJob fills in a job's name, uid, current version and scope, and emits the event.
 func (tx *Tx) EmitJob(j *Job, e *orrerypb.Event) {
 	e.Job = j.Name
 	e.Uid = j.Uid
@@ -16,8 +17,8 @@ func (tx *Tx) EmitJob(j *Job, e *orrerypb.Event) {
 	tx.Emit(e)
 }
 
-// EmitExecution adds an event about an execution, with its cause, under the version it fired
-// under.
+// EmitExecution fills in an execution's id, cause, backfill, scope and job, and emits the event. The version in the
+// event is the execution's, which may be older than the job's current version.
 func (tx *Tx) EmitExecution(x *Execution, e *orrerypb.Event) {
 	e.Job = x.JobName
 	e.Uid = x.Uid
@@ -29,6 +30,18 @@ func (tx *Tx) EmitExecution(x *Execution, e *orrerypb.Event) {
 	tx.Emit(e)
 }
 
+// EmitAttempt is like [Tx.EmitExecution], and also fills in the id, member, outcome and reason of an attempt. The
+// attempt need not be the slot's latest.
+func (tx *Tx) EmitAttempt(x *Execution, slot int, a *orrerypb.AttemptRecord, e *orrerypb.Event) {
+	e.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(slot), N: a.N, Fence: a.Fence}
+	e.Member = a.Member
+	e.Admission = a.Admission
+	e.Outcome = a.Outcome
+	e.Reason = a.Reason
+	tx.EmitExecution(x, e)
+}
+
+// EmitCreated emits [event.ExecutionCreated] for a new execution.
 func (tx *Tx) EmitCreated(x *Execution) {
 	tx.EmitExecution(x, &orrerypb.Event{
 		Kind:    event.ExecutionCreated,
@@ -41,7 +54,8 @@ func (tx *Tx) EmitCreated(x *Execution) {
 	})
 }
 
-// EmitReady begins the wait of a saved execution for members.
+// EmitReady emits [event.ExecutionReady], which asks the leader to find members for an execution. It also records in
+// x.ReadyNs when that wait began, so the execution must have been saved since the last flush.
 func (tx *Tx) EmitReady(x *Execution) {
 	if tx.Has(feature.ReadyStamp) {
 		x.ReadyNs = tx.At
@@ -54,16 +68,16 @@ func (tx *Tx) EmitReady(x *Execution) {
 	})
 }
 
-// EmitAttempt adds an event about the current or an earlier attempt of a slot.
-func (tx *Tx) EmitAttempt(x *Execution, slot int, a *orrerypb.AttemptRecord, e *orrerypb.Event) {
-	e.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(slot), N: a.N, Fence: a.Fence}
-	e.Member = a.Member
-	e.Admission = a.Admission
-	e.Outcome = a.Outcome
-	e.Reason = a.Reason
-	tx.EmitExecution(x, e)
+// LeaveLine emits [event.LeftLine] if an execution is ready and waits for resources, so that the leader takes the
+// execution out of the queue for those resources. Call LeaveLine before changing x.Ready or x.Def.
+func (tx *Tx) LeaveLine(x *Execution) {
+	if x.Ready && x.UsesResources() {
+		tx.EmitExecution(x, &orrerypb.Event{Kind: event.LeftLine})
+	}
 }
 
+// EmitClosed emits the end of an execution: [event.Skipped] for a skip, and [event.ExecutionClosed] for any other
+// outcome.
 func (tx *Tx) EmitClosed(x *Execution) {
 	e := &orrerypb.Event{
 		Kind:    event.ExecutionClosed,
@@ -81,4 +95,12 @@ func (tx *Tx) EmitClosed(x *Execution) {
 		e.Lined = x.UsesResources()
 	}
 	tx.EmitExecution(x, e)
+}
+
+// RenewWatches makes the leader send the triggers on files and brokers to the members again, for example because a
+// secret that they may use has changed. It does nothing if no job has such a trigger.
+func (tx *Tx) RenewWatches() {
+	if tx.KV.Count(records.Watches.Prefix) > 0 {
+		tx.Emit(&orrerypb.Event{Kind: event.WatchesChanged})
+	}
 }

@@ -7,11 +7,15 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 )
 
-// SetCheck replaces the check of a job; nil removes it.
+// A job with finish_by promises to have finished by a certain time. Its check, JobState.Finish, says when the leader
+// must next forecast whether the job can keep that promise.
+
+// SetCheck replaces a job's finish_by check and the check's timer, and saves the job. A nil check only removes the old
+// check.
 func (tx *Tx) SetCheck(j *Job, check *orrerypb.FinishCheck) {
 	if j.Finish != nil {
 		tx.Meta.FinishChecks--
-		tx.KV.Del(index.CheckTimer(j.JobState).Key)
+		tx.KV.Del(index.FinishCheckTimer(j.JobState).Key)
 	}
 	j.Finish = check
 	tx.SaveJob(j)
@@ -19,24 +23,14 @@ func (tx *Tx) SetCheck(j *Job, check *orrerypb.FinishCheck) {
 		return
 	}
 	tx.Meta.FinishChecks++
+	// The new number invalidates any verdict that the leader has computed for a check of an earlier entry.
 	check.N = tx.Index
-	timer := index.CheckTimer(j.JobState)
+	timer := index.FinishCheckTimer(j.JobState)
 	tx.KV.Put(timer.Key, timer.Value)
 	tx.EmitJob(j, &orrerypb.Event{Kind: event.FinishWatched, NextNs: check.AtNs, Date: check.Date})
 }
 
-// CheckSoon has the leader check the promises that depend on a job: those for a date, or all if date is 0.
-func (tx *Tx) CheckSoon(j *Job, date int32) {
-	if tx.Meta.FinishChecks == 0 || j.Deleted {
-		return
-	}
-	for _, uid := range tx.Descendants(j, load.EdgeAny) {
-		if last := tx.Job(uid); last.Finish != nil && (date == 0 || date == last.Finish.Date) {
-			tx.CheckAt(last, tx.At)
-		}
-	}
-}
-
+// CheckAt reschedules a job's finish_by check for the instant at. The job must have a check.
 func (tx *Tx) CheckAt(j *Job, at int64) {
 	was := j.Finish
 	tx.SetCheck(j, &orrerypb.FinishCheck{
@@ -46,4 +40,17 @@ func (tx *Tx) CheckAt(j *Job, at int64) {
 		Date:    was.Date,
 		SetNs:   was.SetNs,
 	})
+}
+
+// CheckSoon makes the finish_by checks of j, and of all jobs that depend on j, due now. Call it when something has
+// happened to j that may delay those jobs. If date is not 0, only the checks for that date are affected.
+func (tx *Tx) CheckSoon(j *Job, date int32) {
+	if tx.Meta.FinishChecks == 0 || j.Deleted {
+		return
+	}
+	for _, uid := range tx.Descendants(j, load.EdgeAny) {
+		if dependent := tx.Job(uid); dependent.Finish != nil && (date == 0 || date == dependent.Finish.Date) {
+			tx.CheckAt(dependent, tx.At)
+		}
+	}
 }

@@ -15,10 +15,37 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// MaxInspected is how many of a job's open executions, skips and past runs are examined.
+// Query reads the state for one request. The reader is the user or token that sent the request. A Query hides nothing
+// by itself: code that builds an answer must ask [Query.Sees] and its relatives.
+type Query struct {
+	State  *State
+	KV     *kv.Tx
+	Rights orrery.Rights    // the reader's roles, by scope
+	Former formerscope.List // deleted scopes, whose records are hidden from a new team with the same scope name
+}
+
+// MaxInspected limits how many of a job's open executions, skips or past runs a query examines to diagnose the job.
 const MaxInspected = 20
 
-// Latest gives visit the latest executions in an index, newest first, until it returns false.
+// MaxLinked bounds the number of jobs in one answer about a chain.
+const MaxLinked = 1000
+
+// Lookup returns the uid of the named job. ok is false if there is no such job, or if the reader may not see the job.
+func (q Query) Lookup(name string) (uid uint64, ok bool) {
+	uid, ok = load.UID(q.KV, name)
+	return uid, ok && !q.HidesJob(uid)
+}
+
+// JobNamed returns the current version of a job, with its schedule parsed, and the job's state. The job must exist. The
+// reader's rights are not checked.
+func (q Query) JobNamed(name string) (*defs.Definition, *orrerypb.JobState) {
+	uid, _ := load.UID(q.KV, name)
+	j := load.Job(q.KV, uid)
+	return q.State.WithSchedule(q.KV, uid, j.Version), j
+}
+
+// Latest calls visit for the last executions under a prefix of an index, in descending key order. It stops when visit
+// returns false, or after [MaxInspected] executions. The reader's rights are not checked.
 func (q Query) Latest(prefix string, visit func(*orrerypb.ExecutionRecord) bool) {
 	left := MaxInspected
 	q.KV.ScanDown(prefix, "", func(key, _ string) bool {
@@ -27,38 +54,16 @@ func (q Query) Latest(prefix string, visit func(*orrerypb.ExecutionRecord) bool)
 	})
 }
 
-// Query reads the state for one request.
-type Query struct {
-	State  *State
-	KV     *kv.Tx
-	Rights orrery.Rights    // of the reader
-	Former formerscope.List // that limit those
-}
-
-// MaxLinked bounds the number of jobs in one answer about a chain.
-const MaxLinked = 1000
-
-// JobNamed returns a job that exists, and its state.
-func (q Query) JobNamed(name string) (*defs.Definition, *orrerypb.JobState) {
-	uid, _ := load.UID(q.KV, name)
-	j := load.Job(q.KV, uid)
-	return q.State.WithSchedule(q.KV, uid, j.Version), j
-}
-
+// Sees reports whether the reader has the role read in a scope.
 func (q Query) Sees(scope string) bool { return q.Rights.May(orrery.RoleRead, scope) }
 
+// SeesAll reports whether the reader has the role read in the whole cluster.
 func (q Query) SeesAll() bool { return q.Sees(orrery.AllScopes) }
 
-// HidesJob reports whether the reader may not see a job. A deleted job has no scope.
+// HidesJob reports whether the reader may not see a job. A deleted job is treated as a job without a scope.
 func (q Query) HidesJob(uid uint64) bool {
 	q.KV.Spend(kv.WorkOfVisit)
 	return !q.SeesAll() && !q.Sees(q.State.JobIndex.ScopeOf(uid))
-}
-
-// Lookup is load.UID for the reader.
-func (q Query) Lookup(name string) (uid uint64, ok bool) {
-	uid, ok = load.UID(q.KV, name)
-	return uid, ok && !q.HidesJob(uid)
 }
 
 // ShownName returns the name of a job, or only its scope if the reader may not see the job.
@@ -69,9 +74,9 @@ func (q Query) ShownName(row cache.JobRow) string {
 	return peek.Bytes(row.State, field.StateName)
 }
 
-// Shows reports whether a reader may see a named definition; never if it is nil. Without a scope, calendars
-// and resources are for everyone, and so are pauses unless they name jobs.
-func Shows(rights orrery.Rights, named *orrerypb.Named) bool {
+// SeesNamed reports whether a reader with the given rights may see a calendar, pause, resource or scope. A definition
+// without a scope is visible to everyone, except for a pause that names jobs. The result is false if named is nil.
+func SeesNamed(rights orrery.Rights, named *orrerypb.Named) bool {
 	scope := wire.ScopeOf(named)
 	return named != nil && (rights.May(orrery.RoleRead, scope) || (scope == "" && len(named.Pause.GetJobs()) == 0))
 }

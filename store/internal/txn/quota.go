@@ -10,45 +10,46 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
 
-// A quota refuses what would add to a scope beyond it. It removes nothing: a scope that has more, because the quota was
-// lowered or a backup restored, keeps that and can still edit it.
+// CheckQuota returns a refusal with the code Conflict if the named scope would exceed its quota q with added more jobs,
+// bookings or tokens. Otherwise it returns nil. It may flush the transaction.
 //
-// The quota of runs refuses nothing. It is a resource of which each of the scope's executions uses
-// one; see resource.go.
-
-// quotaError returns the error, with code Conflict, for adding to a scope that has some of something, or nil if the
-// scope's quota allows that. The scope may be nil.
-func quotaError(scope *orrery.Scope, q orrery.Quota, has, added int64) error {
-	limit, ok := scope.Quota(q)
-	if !ok || added <= 0 || has+added <= limit {
-		return nil
-	}
-	cure := map[orrery.Quota]string{
-		orrery.QuotaJobs:     "delete",
-		orrery.QuotaBookings: "cancel",
-		orrery.QuotaTokens:   "revoke",
-	}[q]
-	return orrery.Errorf(orrery.Conflict, "quota of %s: scope %s would have %d, and may have %d; %s some, or ask an admin of the cluster to raise the quota",
-		q, scope.Name, has+added, limit, cure)
-}
-
-// CheckQuota is quotaError for the current state.
+// A quota only refuses growth. A scope can be above its quota, because the quota was lowered or a backup was restored.
+// The scope then keeps all that it has, and edits that add nothing still succeed.
 func (tx *Tx) CheckQuota(name string, q orrery.Quota, added int64) *orrerypb.Answer {
 	scope := tx.State.Catalog.Scope(name)
 	if _, ok := scope.Quota(q); !ok || added <= 0 {
 		return nil
 	}
-	tx.Flush() // updates the index
+	tx.Flush() // the JobIndex must include the earlier changes of this entry
 	return apply.Refusal(quotaError(scope, q, tx.State.UsedOf(tx.KV, name, q, tx.At), added))
 }
 
-// UsedOf returns how much of a quota a scope uses at a time. The index of jobs must be current.
+// quotaError returns a Conflict error if added is positive and used + added exceeds the scope's quota q. A nil scope
+// has no quotas.
+func quotaError(scope *orrery.Scope, q orrery.Quota, used, added int64) error {
+	limit, ok := scope.Quota(q)
+	if !ok || added <= 0 || used+added <= limit {
+		return nil
+	}
+	remedy := map[orrery.Quota]string{
+		orrery.QuotaJobs:     "delete",
+		orrery.QuotaBookings: "cancel",
+		orrery.QuotaTokens:   "revoke",
+	}[q]
+	return orrery.Errorf(orrery.Conflict,
+		"quota of %s: scope %s would have %d, and may have %d; "+
+			"%s some, or ask an admin of the cluster to raise the quota",
+		q, scope.Name, used+added, limit, remedy)
+}
+
+// UsedOf returns how much of the quota q a scope uses. The instant at decides which tokens have expired. Within a
+// transaction, call [Tx.Flush] first, because the result depends on the JobIndex.
 func (s *State) UsedOf(t *kv.Tx, scope string, q orrery.Quota, at int64) int64 {
 	switch q {
 	case orrery.QuotaJobs:
 		return int64(s.JobIndex.InScope(scope))
 	case orrery.QuotaRuns:
-		return index.Held(t, orrery.RunsResource(scope))
+		return index.HeldAmount(t, orrery.RunsResource(scope))
 	case orrery.QuotaBookings:
 		rows, _ := s.WaitingFill(t, scope)
 		return rows.Own
@@ -56,7 +57,9 @@ func (s *State) UsedOf(t *kv.Tx, scope string, q orrery.Quota, at int64) int64 {
 	return access.CountValid(t, scope, at)
 }
 
-// IsUnderQuota reports whether an execution counts for a quota of runs. Those elsewhere take nothing of the cluster.
+// IsUnderQuota reports whether an execution counts toward its scope's quota of concurrent runs. That quota refuses
+// nothing: it acts as a resource, of which each execution waits for one unit. Executions that run outside the cluster
+// do not count.
 func (tx *Tx) IsUnderQuota(x *Execution) bool {
 	return !x.Elsewhere && defs.LimitsRuns(tx.State.Catalog, x.Scope)
 }

@@ -15,30 +15,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 )
 
-type Command = apply.Row[*Tx]
-
-// CheckJobVersion rejects a write if the job is not as expected. It compares the job first with want, the
-// version that the client asked for (0: any), and then with base, the version that the leader
-// computed the write from.
-func (tx *Tx) CheckJobVersion(name string, j *Job, want uint64, base *orrerypb.JobBase) *orrerypb.Answer {
-	var uid, version uint64
-	if j != nil {
-		uid, version = j.Uid, j.Version
-	}
-	switch {
-	case want != 0 && j == nil:
-		return apply.Refuse(orrery.Conflict, "job %q is gone; the write asked for its version %d", name, want)
-	case want != 0 && want != version:
-		return apply.Refuse(orrery.Conflict, "job %q is at version %d; the write asked for version %d",
-			name, version, want)
-	case base.GetUid() != uid || base.GetVersion() != version:
-		return apply.Outdated("job %q changed while it was being written: it is at version %d now", name, version)
-	}
-	return nil
-}
-
-// Authorize refuses a command unless its author has the roles that it needs as of this entry, whatever the member or
-// leader that accepted it believed.
+// Authorize sets tx.Rights to the rights of the current command's author. It returns a refusal if the author may not
+// send the command, and otherwise nil. The state as of this entry decides: a token that was revoked after a member
+// accepted the request is refused. The cluster's own commands, which have no author, have all rights, as do all
+// commands in a state from before scopes.
 func (tx *Tx) Authorize(row *Command, body proto.Message) *orrerypb.Answer {
 	tx.Rights = access.AllRights
 	tx.Scope = ""
@@ -54,16 +34,9 @@ func (tx *Tx) Authorize(row *Command, body proto.Message) *orrerypb.Answer {
 	return apply.Refusal(row.Permit(tx, body))
 }
 
-// CheckRoleOnJob checks a role in the scope of a job. If there is no such job, it returns nil: the command itself
-// reports that.
-func (tx *Tx) CheckRoleOnJob(role orrery.Role, name string) error {
-	if j := tx.JobNamed(name); j != nil {
-		return tx.CheckRole(role, j.Scope, answers.NoJob(name))
-	}
-	return nil
-}
-
-// permitWorker lets a remote worker book a file that matches a trigger of a job that is meant for it, and nothing else.
+// permitWorker returns an error for every command of a remote worker but one: the worker may book a job for a file, if
+// the file matches one of the job's triggers and the job may run on that worker. The error is NotFound, so that it does
+// not reveal which jobs exist.
 func (tx *Tx) permitWorker(body proto.Message) error {
 	book, _ := body.(*orrerypb.Book)
 	w, request := access.LoadWorker(tx.KV, tx.Author.Who), book.GetRequest()
@@ -75,4 +48,52 @@ func (tx *Tx) permitWorker(body proto.Message) error {
 		return nil
 	}
 	return orrery.Errorf(orrery.NotFound, "no job %q watches this file on worker %s", request.GetName(), w.Name)
+}
+
+// CheckRoleOnJob returns an error unless the author has a role in the scope of the named job. If the author may not
+// even see the job, the error says that the job does not exist. If the job really does not exist, the result is nil,
+// and the command itself must report the missing job.
+func (tx *Tx) CheckRoleOnJob(role orrery.Role, name string) error {
+	if j := tx.JobNamed(name); j != nil {
+		return tx.CheckRole(role, j.Scope, answers.NoJob(name))
+	}
+	return nil
+}
+
+// Reach is the sorted set of scopes in which a command may act. An empty Reach stands for all scopes.
+//
+// A command is authorized for the job or execution that it names. But chains and backfills can span scopes, and a job
+// that has moved has executions in several scopes. Such a command only affects the scopes in which its author has the
+// required role.
+type Reach []string
+
+// Has reports whether the command may act in a scope.
+func (r Reach) Has(scope string) bool { return len(r) == 0 || slices.Contains(r, scope) }
+
+// WritableScopes returns the scopes in which the author has the role run. The caller must have checked that there is at
+// least one, because an empty result stands for all scopes.
+func (tx *Tx) WritableScopes() Reach {
+	if !tx.Has(feature.Reach) || tx.Rights.May(orrery.RoleRun, orrery.AllScopes) {
+		return nil
+	}
+	return tx.Rights.Where(orrery.RoleRun)
+}
+
+// ShownName returns a job's name for use in an answer. If the author may not see the job, it returns a phrase that
+// names only the job's scope. A name that no job has is returned unchanged.
+func (tx *Tx) ShownName(name string) string {
+	if j := tx.JobNamed(name); j != nil && !tx.Rights.May(orrery.RoleRead, j.Scope) {
+		return answers.ForeignJob(j.Scope)
+	}
+	return name
+}
+
+// ShownNames returns [Tx.ShownName] for each of the jobs, sorted. The jobs must exist.
+func (tx *Tx) ShownNames(uids []uint64) []string {
+	var names []string
+	for _, uid := range uids {
+		names = append(names, tx.ShownName(tx.Job(uid).Name))
+	}
+	slices.Sort(names)
+	return names
 }

@@ -14,16 +14,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
 
-// A definition keeps the meaning that it had when it was written. From version 8 on, its record has the number of those
-// rules. Calendars and pauses get theirs when the state is raised. Jobs are too many, so the rules of older ones are
-// inferred:
+// A definition keeps the meaning that it had when it was written, even if a later release reads the same text
+// differently. Each such set of meanings has a number, the rules. From version 8 of the state on, every new record
+// stores its rules. Existing calendars and pauses get the number when the state is raised to version 8. Jobs are too
+// many to rewrite, so the rules of an older job are inferred:
 //
-//   - In a state that never had version 7, they are those of release 1.0.0.
-//   - Otherwise a record says whether it was written under version 7: see legacy.go.
-//   - Release 1.1.0 counted W by its own rules in all jobs. Their dates must not move a second time, so
-//     they keep these.
+//   - If the state never had version 7, the job has Rules6, the rules of release 1.0.0.
+//   - Otherwise, a record with LegacyKnown was written under version 7, and has Rules7, the rules of release 1.1.0.
+//   - Release 1.1.0 applied its way of counting working days (W) to older jobs too. The dates of such a job must not
+//     move a second time, so the job also has Rules7. All other older jobs have Rules6.
 
-// RulesOf returns the rules of a version of a job. Apply stores the result.
+// RulesOf returns the stored or inferred rules of a version of a job. Commands store the result, so the inference must
+// never change.
 func (s *State) RulesOf(record *orrerypb.JobRecord) orrery.Rules {
 	switch known := cmp.Or(record.Job.GetRules(), record.Rules); {
 	case known != 0:
@@ -34,19 +36,9 @@ func (s *State) RulesOf(record *orrerypb.JobRecord) orrery.Rules {
 	return schedule.Rules6
 }
 
-func (s *State) hadVersion7() bool { return s.Has(feature.Legacy) && !s.Meta.SkippedSeven }
-
-// hasMovedDates reports whether release 1.1.0 has changed how W counts in a job that 1.0.0 wrote.
-func (s *State) hasMovedDates(record *orrerypb.JobRecord) bool {
-	if !s.hadVersion7() || record.LegacyKnown || record.Rules != 0 ||
-		record.Job.GetRules() != 0 || record.Job.GetForDate() == 0 {
-		return false
-	}
-	return jobs.CountsWorkingDates(wire.ToJob(record.Job))
-}
-
-// WithInferredRules returns a record as readers get it: its job has the rules that it keeps, where those make a difference. It does
-// not modify its argument.
+// WithInferredRules returns a job's record in the form in which the job is shown and run: Job.Legacy and Job.Rules are
+// set if the job has older rules and those rules change its meaning. If a field must be set, the result is a copy.
+// record may be nil.
 func (s *State) WithInferredRules(t *kv.Tx, record *orrerypb.JobRecord) *orrerypb.JobRecord {
 	record = s.withLegacy(t, record)
 	if record == nil || record.Job.GetRules() != 0 || !mayDependOnRules(record.Job) {
@@ -63,7 +55,22 @@ func (s *State) WithInferredRules(t *kv.Tx, record *orrerypb.JobRecord) *orreryp
 	return record
 }
 
-// mayDependOnRules spares most jobs of a list their conversion.
+// hadVersion7 reports whether the state is or has been at version 7, as opposed to being older or having skipped that
+// version.
+func (s *State) hadVersion7() bool { return s.Has(feature.Legacy) && !s.Meta.SkippedSeven }
+
+// hasMovedDates reports whether release 1.0.0 wrote a job, and release 1.1.0 then changed how the job counts working
+// days (W).
+func (s *State) hasMovedDates(record *orrerypb.JobRecord) bool {
+	if !s.hadVersion7() || record.LegacyKnown || record.Rules != 0 ||
+		record.Job.GetRules() != 0 || record.Job.GetForDate() == 0 {
+		return false
+	}
+	return jobs.CountsWorkingDates(wire.ToJob(record.Job))
+}
+
+// mayDependOnRules reports whether a job uses any key whose meaning differs between rules. This cheap test saves
+// converting most jobs of a long list.
 func mayDependOnRules(w *orrerypb.Job) bool {
 	return w.GetForDate() != 0 || len(w.GetUses()) > 0 || len(w.GetParams()) > 0 || w.GetEach() != nil ||
 		w.GetExecutor() == orrery.ExecutorKubernetes || w.GetMaxParallel() != 0 || w.GetParallel() != 0

@@ -19,67 +19,55 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/teams"
 )
 
-// JobCount returns the number of jobs, at no cost.
-func (s *State) JobCount() int { return s.KV.Count(records.Names.Prefix) }
+// State is the data of one server's replicated state: the records, and the caches that are derived from them. Commands
+// change it through a [Tx], and queries read it through a [Query]. It is not safe for concurrent use.
+type State struct {
+	KV              *kv.Map // all records and indices
+	Offers          uint32  // the newest version of Apply that this server supports
+	NoHistory       bool    // executions are dropped as soon as they close; see store.OpenBare
+	Index           uint64  // the raft index of the last applied entry
+	Term            uint64  // the raft term of the last applied entry
+	DeclaredVersion uint32  // the version that the last entry needs, according to its proposer
+	BackupOf        string  // the id of the cluster, if the state was read from a backup that names it
 
-// HoldCache is the decoded record of the pauses in force.
+	Meta      *orrerypb.StateMeta // the decoded settings and counters of the whole state
+	Versions  cache.VersionCache  // decoded versions of jobs; see State.Definition
+	Scratch   Scratch             // memory that one entry after another uses
+	Catalog   *defs.Catalog       // the parsed calendars, pauses, resources and scopes; may be nil
+	HoldCache HoldCache
+
+	MaxBookings   int                   // the cluster's limit of bookings; only tests change it
+	MaxJobs       int64                 // the cluster's limit of jobs; only tests change it
+	ArchiveLimits archive.Limits        // see store.State.LimitArchive
+	Knobs         map[string]bool       // the rules that are broken on purpose, by name
+	Applied       uint64                // the number of commands since Open; only for the knob "diverge"
+	Bug           func(*orrerypb.Event) // called with each event, so that a test or knob can plant a panic
+	Faults        []string              // descriptions of commands that panicked, for the check of invariants
+
+	// IsTwin marks a second copy of the state, which replays an old log the way release 1.0.0 did. If the log
+	// turns out to have been continued by that release, the twin replaces the first state.
+	IsTwin bool
+
+	// Dropped lists the confirmed writes of jobs that the replay of an old log has lost.
+	Dropped []*orrerypb.DroppedWrite
+
+	// Unsuccessful has the ids of the executions that failed, were lost or were cancelled. Such executions are rare but
+	// often searched for. The set is derived from the records.
+	Unsuccessful btree.Set[uint64]
+
+	JobIndex  cache.JobIndex  // finds jobs by their properties; Tx.Flush updates it
+	EndCounts cache.EndCounts // the outcomes of the last hour
+}
+
+// HoldCache avoids decoding the list of pauses in force for every execution. The cache is valid as long as Record
+// equals the value in [records.InForce].
 type HoldCache struct {
 	Record string
 	Holds  []*orrerypb.Hold
 }
 
-// JobRow returns the encoded records of a job. A deleted job has no definition, and no state either once its record is
-// gone.
-func (s *State) JobRow(t *kv.Tx, uid uint64) cache.JobRow {
-	row := s.JobIndex.Rows.Get(uid)
-	t.Spend(kv.WorkOfVisit + WorkOfExamining(&row))
-	if row.State == "" {
-		row.State, _ = t.Get(records.Jobs.Key(uid))
-	}
-	return row
-}
-
-// WorkOfExamining returns what it takes to search a job, which is more than to compare it.
-func WorkOfExamining(row *cache.JobRow) int { return 1 + len(row.Definition)/128 }
-
-func (s *State) Teams() teams.Teams { return teams.New(s.Meta.Version, s.Catalog) }
-
-// State is the data of one server's replicated state: the records, and the caches that are derived from them. Commands
-// change it through a [Tx], and queries read it through a [Query]. It is not safe for concurrent use.
-type State struct {
-	KV              *kv.Map
-	Offers          uint32 // newest version of Apply that it can be raised to
-	NoHistory       bool   // keeps no history, see OpenBare
-	Index           uint64 // of the last applied entry
-	Term            uint64
-	DeclaredVersion uint32 // the version that the last entry needs, according to its proposer
-	BackupOf        string // the id of the cluster, if the state was read from a backup that names it
-	Meta            *orrerypb.StateMeta
-	Versions        cache.VersionCache
-	Scratch         Scratch
-	Catalog         *defs.Catalog
-	HoldCache       HoldCache
-	MaxBookings     int                   // MaxBookings, except in tests
-	MaxJobs         int64                 // MaxJobs, likewise
-	ArchiveLimits   archive.Limits        // see store.State.LimitArchive
-	Knobs           map[string]bool       // rules that are broken on purpose
-	Applied         uint64                // commands since Open; only for the knob "diverge"
-	Bug             func(*orrerypb.Event) // sees each event, and may panic; for tests and a knob
-	Faults          []string              // panics of commands; only for invariants.Check
-
-	IsTwin  bool                     // the state replays an old log by the rules of release 1.0.0; see store/twin.go
-	Dropped []*orrerypb.DroppedWrite // confirmed writes that such a replay has lost
-
-	// Unsuccessful contains the closed executions that neither succeeded nor were skipped. It
-	// is an index, as these are rare but often searched for. It is derived from the records.
-	Unsuccessful btree.Set[uint64]
-
-	// JobIndex caches properties of jobs, and cache.EndCounts counts recent outcomes. Both are derived too.
-	JobIndex  cache.JobIndex
-	EndCounts cache.EndCounts
-}
-
-// Reset replaces the records by those as of the given entry, and derives all caches from them again.
+// Reset replaces all records by content, the state as of the log entry with the given index and term, and rebuilds the
+// caches. It scans every job and execution.
 func (s *State) Reset(content *kv.Map, index, term uint64) {
 	s.KV = content
 	s.Index = index
@@ -111,6 +99,11 @@ func (s *State) Reset(content *kv.Map, index, term uint64) {
 	})
 }
 
+// Has reports whether the state's version includes a feature. A twin has feature.Ungated at every version.
+func (s *State) Has(f feature.Feature) bool {
+	return feature.Has(s.Meta.Version, f) || (s.IsTwin && f == feature.Ungated)
+}
+
 // Config returns the cluster's settings, with defaults and calendars.
 func (s *State) Config() orrery.ClusterConfig {
 	config := wire.ToConfig(s.Meta.Config).WithDefaults()
@@ -118,7 +111,23 @@ func (s *State) Config() orrery.ClusterConfig {
 	return config
 }
 
-// Has reports whether the state has a feature.
-func (s *State) Has(f feature.Feature) bool {
-	return feature.Has(s.Meta.Version, f) || (s.IsTwin && f == feature.Ungated)
+// Teams returns the rules by which scopes share the capacity of the state's tables.
+func (s *State) Teams() teams.Teams { return teams.New(s.Meta.Version, s.Catalog) }
+
+// JobCount returns the number of jobs that are not deleted, without scanning them.
+func (s *State) JobCount() int { return s.KV.Count(records.Names.Prefix) }
+
+// JobRow returns the encoded records of a job, and counts the work of examining them. The row of a deleted job has only
+// State, and is empty once the job's record is gone too.
+func (s *State) JobRow(t *kv.Tx, uid uint64) cache.JobRow {
+	row := s.JobIndex.Rows.Get(uid)
+	t.Spend(kv.WorkOfVisit + WorkOfExamining(&row))
+	if row.State == "" {
+		row.State, _ = t.Get(records.Jobs.Key(uid))
+	}
+	return row
 }
+
+// WorkOfExamining returns the cost of searching a job's definition, in the units of [kv.Tx.Spend]. The cost grows with
+// the size of the definition.
+func WorkOfExamining(row *cache.JobRow) int { return 1 + len(row.Definition)/128 }

@@ -1,10 +1,11 @@
 package txn
 
 import (
-	"slices"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -12,64 +13,49 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
-	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// Tx applies one entry. It decodes each record once, however many commands use it. Each
-// save updates the indices and counters; the records are written at the end of the entry.
+// Tx applies the commands of one log entry. It decodes each job and execution once, so all commands of the entry share
+// the same [Job] and [Execution] values, and see each other's changes. These values must not be used after the entry,
+// because their memory is reused.
 type Tx struct {
 	apply.Context
 	State   *State
-	Scratch *Scratch // the state's while it applies an entry, and otherwise its own
+	Scratch *Scratch // the State's memory while an entry is applied, and otherwise memory of this Tx alone
 
-	Touched []*Execution // of the current command: one for each job and scope; see [Tx.NoteAffected]
-	Revised bool         // named definitions have changed since the current command was computed
-	Trial   bool         // it only checks, and cannot write; see trial.go
+	// Touched has one execution for each job and scope that the current command has affected; see [Tx.NoteAffected].
+	Touched []*Execution
 
-	Jobs            map[uint64]*Job
-	Executions      map[uint64]*Execution
-	dirtyJobs       []*Job // records to write, in the order of their first save
-	dirtyExecutions []*Execution
-	Day             *orrerypb.DayCount // the day being counted; nil once written
+	// Revised says that a calendar, pause, resource or scope has changed since the leader computed the current command.
+	Revised bool
 
-	Restoring bool   // it settles the work of a backup
-	Stopping  uint64 // the backfill whose executions are being ended; 0: none
+	// Trial marks a dry run within a query. The transaction only checks whether commands would be accepted, and must
+	// not write to KV.
+	Trial bool
 
-	DeferDeletes bool          // a list is being written, so life.DeleteUnneeded is deferred
-	Deferred     []orrery.Need // the arguments of the deferred calls
+	Jobs            map[uint64]*Job       // the jobs loaded or created so far, by uid
+	Executions      map[uint64]*Execution // the executions loaded or created so far, by id
+	dirtyJobs       []*Job                // the jobs that Flush must write, in the order of their first save
+	dirtyExecutions []*Execution          // the executions that Flush must write, in the order of their first save
+	Day             *orrerypb.DayCount    // the daily count of outcomes that FlushDay must write, or nil
+
+	Restoring bool   // the transaction prepares a backup for a restore, instead of applying an entry
+	Stopping  uint64 // the id of the backfill whose executions are being ended, or 0
+
+	// DeferDeletes is set while a command writes a list of jobs. A finished ephemeral job is normally deleted as soon
+	// as no job needs it, but a later job of the list may need it again.
+	DeferDeletes bool
+
+	// Deferred collects the jobs to consider for deletion once DeferDeletes is cleared.
+	Deferred []orrery.Need
 }
 
-// Job is a job within a transaction.
-type Job struct {
-	*orrerypb.JobState
-	Def         *defs.Definition // current version; nil once deleted and no longer kept
-	due, Expiry int64            // its positions in these indices; 0: none
-	marks       BookingMarks     // likewise
-	dirty, gone bool
-	Blocked     bool // no waiting execution may start
-	Admitting   int  // see life.Admitting, as for the following
-	JustPaused  bool // this command has begun its pause of pause_after, which the holds do not have yet
-	ReviewAfter bool
-	NoMember    bool // its catch-ups find no member
-}
-
-// Execution is an execution within a transaction.
-type Execution struct {
-	*orrerypb.ExecutionRecord
-	Def         *defs.Definition // version that it fired under; nil: closed, and no longer kept
-	IndexKeys   []index.Key
-	Counts      index.Counts // its contribution to the job's counters
-	Counted     int64        // its bytes in the history
-	dirty, Gone bool
-
-	Stored     map[int]*StoredSlot // its slots with records of their own, as far as they were read
-	dirtySlots []*StoredSlot
-}
-
+// New returns a transaction that changes s through t. The transaction has all rights until [Tx.Authorize] restricts
+// them to those of an author.
 func New(s *State, t *kv.Tx) *Tx {
 	bugs := apply.Bugs{Knobs: s.Knobs, OnEvent: s.Bug}
 	if s.Knobs["apply-new-early"] {
@@ -84,166 +70,9 @@ func New(s *State, t *kv.Tx) *Tx {
 	}
 }
 
-// Job returns a job by uid, or nil if it has no record.
-func (tx *Tx) Job(uid uint64) *Job {
-	if j, ok := tx.Jobs[uid]; ok {
-		if j.gone {
-			return nil
-		}
-		return j
-	}
-	value := tx.State.JobIndex.StateOf(tx.KV, uid)
-	if value == "" {
-		return nil
-	}
-	tx.KV.Spend(kv.WorkOfLookup + kv.WorkOfDecoding(value)) // in a trial
-	state := tx.Scratch.jobs.take()
-	records.Decode(value, state)
-	j := &Job{JobState: state, Def: tx.State.Definition(tx.KV, uid, state.Version), marks: StoredMarks(state)}
-	j.due, j.Expiry = facts.WakeOf(state), index.ExpiryOf(state, j.Def, tx.KeepsExpired())
-	tx.Jobs[uid] = j
-	if tx.Knob("old-record-drops-field") && tx.Has(feature.SkipsApart) && !j.SkipsApart {
-		j.NextNs = 0
-		tx.SaveJob(j)
-	}
-	return j
-}
-
-// JobNamed returns the job that currently has the name, or nil.
-func (tx *Tx) JobNamed(name string) *Job {
-	uid, ok := load.UID(tx.KV, name)
-	if !ok {
-		return nil
-	}
-	return tx.Job(uid)
-}
-
-// Execution returns an execution by id, or nil.
-func (tx *Tx) Execution(id uint64) *Execution {
-	if x, ok := tx.Executions[id]; ok {
-		if x.Gone {
-			return nil
-		}
-		return x
-	}
-	value, ok := tx.KV.Get(records.Executions.Key(id))
-	if !ok {
-		return nil
-	}
-	x := &Execution{ExecutionRecord: tx.Scratch.executions.take()}
-	records.Decode(value, x.ExecutionRecord)
-	x.Def = tx.State.Definition(tx.KV, x.Uid, x.JobVersion)
-	x.IndexKeys, x.Counts = index.KeysOf(x.ExecutionRecord, x.Def), index.CountsOf(x.ExecutionRecord)
-	if x.Closed() {
-		x.Counted = int64(len(value))
-	}
-	tx.Executions[id] = x
-	return x
-}
-
-// SaveJob updates the indices of a job and schedules its record for writing.
-func (tx *Tx) SaveJob(j *Job) {
-	if j.PausedBy != "" && !facts.Holdable(j.JobState) {
-		tx.HoldDueTime(j, "", 0)
-	}
-	if due := facts.WakeOf(j.JobState); due != j.due {
-		tx.moveInIndex(records.Due, j.Uid, j.due, due)
-		j.due = due
-	}
-	if expiry := index.ExpiryOf(j.JobState, j.Def, tx.KeepsExpired()); expiry != j.Expiry {
-		tx.moveInIndex(records.Expiries, j.Uid, j.Expiry, expiry)
-		j.Expiry = expiry
-	}
-	if !j.dirty {
-		j.dirty = true
-		tx.dirtyJobs = append(tx.dirtyJobs, j)
-	}
-}
-
-// moveInIndex changes the position of a number in an index ordered by time. 0 means none.
-func (tx *Tx) moveInIndex(index records.ByTime, id uint64, from, to int64) {
-	if from != 0 {
-		tx.KV.Del(index.Key(from, id))
-	}
-	if to != 0 {
-		tx.KV.Put(index.Key(to, id), "")
-	}
-}
-
-// Save updates the indices of an execution and the counters of its job, and schedules its
-// record for writing.
-func (tx *Tx) Save(x *Execution) {
-	x.State = uint32(facts.StateOf(x.ExecutionRecord))
-	tx.Reindex(x, index.KeysOf(x.ExecutionRecord, x.Def))
-	tx.SetCounts(x, index.CountsOf(x.ExecutionRecord))
-	if !x.dirty {
-		x.dirty = true
-		tx.dirtyExecutions = append(tx.dirtyExecutions, x)
-	}
-}
-
-// Reindex replaces the index keys of an execution.
-func (tx *Tx) Reindex(x *Execution, indexKeys []index.Key) {
-	for _, p := range x.IndexKeys {
-		if !slices.Contains(indexKeys, p) {
-			tx.KV.Del(p.Key)
-		}
-	}
-	for _, p := range indexKeys {
-		if !slices.Contains(x.IndexKeys, p) {
-			tx.KV.Put(p.Key, p.Value)
-		}
-	}
-	x.IndexKeys = indexKeys
-}
-
-// SetCounts replaces an execution's contribution to the counters of its job.
-func (tx *Tx) SetCounts(x *Execution, to index.Counts) {
-	if x.Counts == to {
-		return
-	}
-	j := tx.Job(x.Uid)
-	if x.Counts == (index.Counts{}) && to.Open > 0 {
-		j.LastSkip = 0 // later skips start a new record
-	}
-	to.Apply(j.JobState, x.Counts)
-	tx.Meta.BackfillsWaiting += to.BackfillsWaiting - x.Counts.BackfillsWaiting
-	tx.Meta.Unapproved += to.Unapproved - x.Counts.Unapproved
-	tx.Meta.Held += to.Held - x.Counts.Held
-	if by := to.Awaiting - x.Counts.Awaiting; by != 0 {
-		tx.Meta.Awaiting += by
-		tx.UpdateBackfill(x.Backfill, func(b *orrerypb.BackfillRecord) { b.Awaiting += by })
-	}
-	x.Counts = to
-	tx.SaveJob(j)
-}
-
-// RollBackCaches resets the derived data to match the records after a rollback. Its cost is proportional
-// to the transaction.
-func (tx *Tx) RollBackCaches() {
-	s := tx.State
-	s.Versions.Clear()
-	s.EndCounts.Fresh, s.JobIndex.Streaks.Fresh = s.EndCounts.Fresh[:0], s.JobIndex.Streaks.Fresh[:0]
-	s.KV.View(func(t *kv.Tx) {
-		s.Meta = load.Meta(t)
-		if s.Catalog.Revision() != s.Meta.Revision {
-			s.Catalog = defs.LoadCatalog(t, s.Meta)
-		}
-		for id := range tx.Executions {
-			value, _ := t.Get(records.Executions.Key(id))
-			cache.SetMembership(&s.Unsuccessful, id, facts.IsUnsuccessful(uint32(peek.Number(value, field.ExecutionOutcome))))
-		}
-		for uid := range tx.Jobs {
-			j := load.Job(t, uid)
-			if j == nil {
-				j = &orrerypb.JobState{Uid: uid, Deleted: true}
-			}
-			s.JobIndex.Update(t, j)
-		}
-	})
-}
-
-// Flush writes the saved records.
+// Flush writes the saved executions and jobs, the daily count and StateMeta, and updates the caches of the State. It
+// runs at the end of each entry. A command may call Flush earlier, if it needs current records or a current JobIndex.
+// In a dry run, Flush does nothing.
 func (tx *Tx) Flush() {
 	if tx.Trial {
 		return
@@ -266,6 +95,8 @@ func (tx *Tx) Flush() {
 	}
 	for _, j := range tx.dirtyJobs {
 		j.dirty = false
+		// MarkBookings sets fields of the job, so it precedes the write. The JobIndex reads the written record, so its
+		// update follows the write.
 		if j.Bookings+j.BookingsDone > 0 || j.marks != (BookingMarks{}) {
 			tx.MarkBookings(j)
 		}
@@ -280,10 +111,71 @@ func (tx *Tx) Flush() {
 	tx.KV.Put(records.Meta.Key(), records.Encode(tx.Meta))
 }
 
-// DropJobIfUnused removes the record of a deleted job once nothing refers to it.
-func (tx *Tx) DropJobIfUnused(j *Job) {
-	if j.Deleted && j.Open == 0 && j.Kept == 0 && j.Outbox == 0 && j.Bookings+j.BookingsDone == 0 {
-		tx.KV.Del(records.Jobs.Key(j.Uid))
-		j.gone = true
+// FlushDay writes and clears the daily count in tx.Day, if there is one. It drops the oldest day once there are more
+// than [DaysKept].
+func (tx *Tx) FlushDay() {
+	if tx.Day == nil {
+		return
 	}
+	key := records.Days.Key(tx.Day.DayNs)
+	if tx.Day.Succeeded+tx.Day.Failed > 0 {
+		tx.KV.Put(key, records.Encode(tx.Day))
+	} else {
+		tx.KV.Del(key) // the day's only ended execution was reopened
+	}
+	tx.Day = nil
+	if tx.KV.Count(records.Days.Prefix) > DaysKept {
+		tx.KV.Del(records.FirstKey(tx.KV, records.Days.Prefix))
+	}
+}
+
+// DaysKept is the number of days for which the state keeps a count of outcomes. A day on which nothing ended has no
+// record, so the oldest count may be more than a year old.
+const DaysKept = 365
+
+// RollBackCaches makes the State's caches match the records again, after the writes of tx have been rolled back. It
+// only revisits the jobs and executions that tx has loaded or created.
+func (tx *Tx) RollBackCaches() {
+	s := tx.State
+	s.Versions.Clear()
+	s.EndCounts.Fresh = s.EndCounts.Fresh[:0]
+	s.JobIndex.Streaks.Fresh = s.JobIndex.Streaks.Fresh[:0]
+	s.KV.View(func(t *kv.Tx) {
+		s.Meta = load.Meta(t)
+		if s.Catalog.Revision() != s.Meta.Revision {
+			s.Catalog = defs.LoadCatalog(t, s.Meta)
+		}
+		for id := range tx.Executions {
+			value, _ := t.Get(records.Executions.Key(id))
+			outcome := uint32(peek.Number(value, field.ExecutionOutcome))
+			cache.SetMembership(&s.Unsuccessful, id, facts.IsUnsuccessful(outcome))
+		}
+		for uid := range tx.Jobs {
+			j := load.Job(t, uid)
+			if j == nil {
+				j = &orrerypb.JobState{Uid: uid, Deleted: true}
+			}
+			s.JobIndex.Update(t, j)
+		}
+	})
+}
+
+// Date returns the date of the current command's timestamp, in UTC.
+func (tx *Tx) Date() orrery.Date { return orrery.DateOf(wire.Time(tx.At), time.UTC) }
+
+// DateToStore returns date, or 0 if the state's version does not store the dates of executions yet.
+func (tx *Tx) DateToStore(date int32) int32 {
+	if !tx.Has(feature.Dates) {
+		return 0
+	}
+	return date
+}
+
+// DateAt returns [Tx.DateToStore] of dates[i], or 0 if the list is too short. The commands of older leaders have no
+// dates.
+func (tx *Tx) DateAt(dates []int32, i int) int32 {
+	if i >= len(dates) {
+		return 0
+	}
+	return tx.DateToStore(dates[i])
 }
