@@ -367,7 +367,7 @@ func TestHeldBookingsAreSettledInBatchesAndLeaveWithTheirJob(t *testing.T) {
 	s.do(t, "delete a")
 	s.within(func(tx *txn.Tx) {
 		for tx.Job(1) != nil {
-			bookings.Drop(tx, tx.Job(1))
+			bookings.DropOldest(tx, tx.Job(1))
 		}
 	})
 }

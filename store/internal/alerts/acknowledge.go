@@ -14,11 +14,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// An acknowledgement changes what summaries and alerts show, never what runs. It loses each kind once that is cured,
-// so that the next problem of that kind is seen. A lasting one keeps them until its time has passed.
+// By an acknowledgement, a user says that certain kinds of a job's problems are known. That changes what summaries and
+// alerts show, never what runs. When a problem is resolved, its kind leaves the acknowledgement, so that the next
+// problem of that kind is noticed. A lasting acknowledgement survives successes until it expires.
 
 var acknowledgeCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Acknowledge]{
 	Since: feature.Acknowledge,
@@ -31,11 +33,13 @@ var acknowledgeCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Acknowle
 			return &orrerypb.AuditRecord{Action: action.Unacknowledge, Job: command.Job, Version: answer.Version}
 		}
 		about := strings.TrimSuffix(strings.Join(command.Kinds, ", ")+": "+command.Note, ": ")
-		return &orrerypb.AuditRecord{Action: action.Acknowledge, Job: command.Job, Version: answer.Version, About: about}
+		return &orrerypb.AuditRecord{
+			Action: action.Acknowledge, Job: command.Job, Version: answer.Version, About: about,
+		}
 	},
 })
 
-// acknowledge replaces or withdraws the acknowledgement of a job.
+// acknowledge replaces the acknowledgement of a job, or withdraws it if the command names no kind of problem.
 func acknowledge(tx *txn.Tx, command *orrerypb.Acknowledge) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	switch invalid := attention.CheckAcknowledgement(command.Note, time.Duration(command.ForNs)); {
@@ -66,7 +70,8 @@ func acknowledge(tx *txn.Tx, command *orrerypb.Acknowledge) *orrerypb.Answer {
 	return &orrerypb.Answer{Uid: j.Uid, Version: j.Version, Changed: true}
 }
 
-// Unacknowledge removes the kinds from a job's acknowledgement for which cured is true. The caller saves the job.
+// Unacknowledge removes from a job's acknowledgement each kind of problem for which cured returns true. An
+// acknowledgement without kinds is deleted. The caller saves the job.
 func Unacknowledge(j *txn.Job, cured func(attention.Kind) bool) {
 	a := j.Acknowledgement
 	if a == nil {
@@ -78,7 +83,8 @@ func Unacknowledge(j *txn.Job, cured func(attention.Kind) bool) {
 	}
 }
 
-// unacknowledgeCured removes the kinds from a job's acknowledgement that a success has ended. The caller saves the job.
+// unacknowledgeCured runs after a success, and removes the kinds of problems that are now resolved from the job's
+// acknowledgement. A lasting acknowledgement is left alone until it expires. The caller saves the job.
 func unacknowledgeCured(tx *txn.Tx, j *txn.Job) {
 	if a := j.Acknowledgement; a == nil || (a.Lasting && tx.At < a.UntilNs) {
 		return
@@ -87,10 +93,12 @@ func unacknowledgeCured(tx *txn.Tx, j *txn.Job) {
 		switch kind {
 		case attention.Trigger, attention.Notification, attention.Held:
 			return false
-		case attention.Disabled, attention.Secret: // an earlier release ends the kinds that it does not know
+		case attention.Disabled, attention.Secret:
+			// A success resolves neither. But earlier releases remove every kind that they do not know, and all
+			// servers must reach the same state.
 			return !tx.Has(feature.Owed)
 		case attention.Stuck:
-			return !tx.Has(feature.Stuck) || !hasOpenFrom(tx, j, j.Acknowledgement.AtNs)
+			return !tx.Has(feature.Stuck) || !hasOpenCreatedBy(tx, j, j.Acknowledgement.AtNs)
 		case attention.Approval:
 			return j.Unapproved == 0
 		case attention.Late:
@@ -99,9 +107,18 @@ func unacknowledgeCured(tx *txn.Tx, j *txn.Job) {
 			return j.BookingsFailed+j.Undone+j.UndoneDropped == 0
 		case attention.Missed:
 			return j.Undone == 0
-		case attention.Stranded: // only the job that has failed knows whether this run was for the same work
+		case attention.Stranded:
+			// Only the failed job earlier in the chain knows whether this success was for the stranded work.
 			return !tx.Has(feature.Owed)
 		}
 		return true
+	})
+}
+
+// hasOpenCreatedBy reports whether the job still has an open execution that was created at or before the given time.
+func hasOpenCreatedBy(tx *txn.Tx, j *txn.Job, at int64) bool {
+	return slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), func(id uint64) bool {
+		x := tx.Execution(id)
+		return !x.Closed() && x.CreatedNs <= at
 	})
 }

@@ -7,8 +7,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// RenewCheck updates a job's check after a change of its definition or due times.
-func RenewCheck(tx *txn.Tx, j *txn.Job) {
+// RenewFinishCheck updates the timer with which the leader checks a job's finish_by deadline. Call it after the job's
+// definition or due times have changed. Only an enabled job with finish_by has such a timer. The deadlines of the jobs
+// that depend on this job are checked again too.
+func RenewFinishCheck(tx *txn.Tx, j *txn.Job) {
 	switch wanted := !j.Deleted && !j.Disabled && j.Def.Job.FinishBy != ""; {
 	case wanted && j.Finish == nil:
 		tx.SetCheck(j, &orrerypb.FinishCheck{AfterNs: tx.At})
@@ -18,12 +20,14 @@ func RenewCheck(tx *txn.Tx, j *txn.Job) {
 	tx.CheckSoon(j, 0)
 }
 
-// CheckAll has the leader check all promises at a time.
-func CheckAll(tx *txn.Tx, at int64) {
+// ScheduleFinishChecks asks the leader to check the finish_by deadlines of all jobs at the given time, in Unix
+// nanoseconds.
+func ScheduleFinishChecks(tx *txn.Tx, at int64) {
+	// Collect the jobs first, because rescheduling writes to the index that is being scanned.
 	var uids []uint64
 	tx.KV.Scan(records.Timers.Prefix, "", func(key, value string) bool {
 		if timer := index.ParseTimer(key, value); timer.Kind == index.TimerFinishBy {
-			uids = append(uids, uint64(timer.Execution))
+			uids = append(uids, uint64(timer.Execution)) // in a job's timer, this field holds the job's uid
 		}
 		return uint64(len(uids)) < tx.Meta.FinishChecks
 	})

@@ -19,10 +19,12 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The leader's status finds problems that are in no job's attention, such as a member that does not answer. The state
-// knows them only by their ids, and keeps their acknowledgements. The member that sends one has looked up its scope.
+// The leader also finds problems that belong to no job, such as a member that does not answer. The state does not
+// store these problems, only their acknowledgements, by the problem's id. So it cannot look up a problem's scope, and
+// relies on the member that sends the command to name the scope.
 
-// maxKnownProblems is the most acknowledgements of one scope, or of the cluster: one for each of many remote workers.
+// maxKnownProblems is how many problems can be acknowledged in each scope, and for the cluster itself. It leaves room
+// to acknowledge the absence of each of many remote workers.
 const maxKnownProblems = 1000
 
 var acknowledgeProblemCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.AcknowledgeProblem]{
@@ -47,7 +49,9 @@ var acknowledgeProblemCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.A
 	},
 })
 
-// acknowledgeProblem replaces or withdraws the acknowledgement of a problem.
+// acknowledgeProblem stores or withdraws the acknowledgement of a problem. With a duration, the acknowledgement also
+// covers recurrences of the problem. Without one, it covers only the current occurrence, for at most the default time.
+// A withdrawal with IfAtNs applies only to the acknowledgement that was made at that time.
 func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrerypb.Answer {
 	key, former := records.KnownProblems.Key(command.Id), loadKnownProblem(tx.KV, command.Id).GetAcknowledgement()
 	if command.Withdraw {
@@ -65,7 +69,8 @@ func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrer
 		return p.Id == command.Id || p.Acknowledgement.Scope != command.Scope
 	})
 	if len(others) >= maxKnownProblems {
-		return apply.Refuse(orrery.Conflict, "%d problems are acknowledged, the maximum: withdraw one first", len(others))
+		return apply.Refuse(orrery.Conflict,
+			"%d problems are acknowledged, the maximum: withdraw one first", len(others))
 	}
 	lasting := command.ForNs != 0
 	tx.KV.Put(key, records.Encode(&orrerypb.KnownProblem{
@@ -83,15 +88,17 @@ func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrer
 	return apply.Changed()
 }
 
-func loadKnownProblem(t *kv.Tx, id string) *orrerypb.KnownProblem {
-	return records.Load[orrerypb.KnownProblem](t, records.KnownProblems.Key(id))
-}
-
-// KnownProblems returns all acknowledged problems, by id. The leader withdraws those that have expired.
+// KnownProblems returns all acknowledged problems, ordered by id. Expired acknowledgements are included until the
+// leader withdraws them.
 func KnownProblems(t *kv.Tx) (all []*orrerypb.KnownProblem) {
 	t.Scan(records.KnownProblems.Prefix, "", func(key, _ string) bool {
 		all = append(all, records.Load[orrerypb.KnownProblem](t, key))
 		return true
 	})
 	return all
+}
+
+// loadKnownProblem returns the record of an acknowledged problem, or nil if the problem is not acknowledged.
+func loadKnownProblem(t *kv.Tx, id string) *orrerypb.KnownProblem {
+	return records.Load[orrerypb.KnownProblem](t, records.KnownProblems.Key(id))
 }

@@ -1,18 +1,11 @@
 package alerts
 
 import (
-	"cmp"
-	"fmt"
-	"slices"
-
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	"github.com/orrery-scheduler/orrery/internal/gate"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/notices"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -20,53 +13,38 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The kinds of notifications.
+// The values of Notification.Kind.
 const (
 	NotificationBefore = "before" // an execution starts: its first attempt is assigned
 	NotificationAfter  = "after"  // an execution that was not skipped has closed
-	NotificationClosed = "closed" // likewise, in version 1: whether or not it is wanted
+	NotificationClosed = "closed" // version 1's form of "after", queued even if no receiver wants it
 	NotificationMissed = "missed" // an execution did not start in time
 	NotificationSlow   = "slow"   // an execution takes too long
-	NotificationLate   = "late"   // a job's finish_by cannot hold; it is about no execution
+	NotificationLate   = "late"   // a job will miss its finish_by; the notification names no execution
 )
 
-func Outbox(tx *txn.Tx) notices.Outbox {
-	return notices.Outbox{Context: &tx.Context, Teams: tx.State.Teams()}
-}
-
-// Notifies returns what the members send about the jobs of a scope.
-func Notifies(tx *txn.Tx, scope string) orrery.ClusterNotify {
-	return stateNotifies(tx.State, tx.KV, tx.Meta, scope)
-}
-
-func stateNotifies(s *txn.State, t *kv.Tx, meta *orrerypb.StateMeta, scope string) orrery.ClusterNotify {
-	var cluster orrery.Scope // stored receivers ask for the same as those of a scope
-	if feature.Has(meta.Version, feature.Receivers) && t.Count(records.Secrets.Prefix) > 0 {
-		cluster.Notify = secrets.ReceiverServices(t)
-	}
-	return s.Catalog.Scope(scope).Notifies(cluster.Notifies(wire.ToConfig(meta.Config).Notify))
-}
-
-// NotifyStart adds a row to the outbox for each receiver of the start of an execution.
+// NotifyStart queues a notification that an execution has started: one for the job's own webhook and one for the
+// shared receivers, each only if it is wanted.
 func NotifyStart(tx *txn.Tx, x *txn.Execution) {
 	if !tx.Has(feature.StartNotices) {
 		return
 	}
 	notify := x.Def.Job.Notify
-	own, members := notify.NotifiesStart(Notifies(tx, x.Scope))
+	own, members := notify.NotifiesStart(Subscriptions(tx, x.Scope))
 	if own {
-		QueueNotice(tx, x, &orrerypb.Notification{Kind: NotificationBefore, Webhook: x.Def.Record.Job.Notify.Before})
+		Enqueue(tx, x, &orrerypb.Notification{Kind: NotificationBefore, Webhook: x.Def.Record.Job.Notify.Before})
 	}
 	if members {
 		n := &orrerypb.Notification{Kind: NotificationBefore}
 		if tx.Has(feature.Alerts) {
 			n.Audience = uint32(notify.StartAudience())
 		}
-		QueueNotice(tx, x, n)
+		Enqueue(tx, x, n)
 	}
 }
 
-// NotifyEnd is like NotifyStart, for the end of an execution that was not skipped.
+// NotifyEnd queues the wanted notifications that an execution has ended. The execution must not be a skip. end is the
+// result of [RecordEnd].
 func NotifyEnd(tx *txn.Tx, x *txn.Execution, end orrery.Occasion) {
 	switch {
 	case !tx.Has(feature.StartNotices):
@@ -81,23 +59,51 @@ func NotifyEnd(tx *txn.Tx, x *txn.Execution, end orrery.Occasion) {
 		notifyOccasion(tx, x, NotificationAfter, orrery.Reason(x.Reason), end)
 		return
 	}
+	// Versions 2 to 4 choose the receivers by the outcome alone.
 	notify := x.Def.Job.Notify
-	own, members := notify.NotifiesEnd(Notifies(tx, x.Scope), orrery.Outcome(x.Outcome))
+	own, members := notify.NotifiesEnd(Subscriptions(tx, x.Scope), orrery.Outcome(x.Outcome))
 	if own {
-		QueueNotice(tx, x, &orrerypb.Notification{
+		Enqueue(tx, x, &orrerypb.Notification{
 			Kind:    NotificationAfter,
 			Reason:  x.Reason,
 			Webhook: x.Def.Record.Job.Notify.After,
 		})
 	}
 	if members {
-		QueueNotice(tx, x, &orrerypb.Notification{Kind: NotificationAfter, Reason: x.Reason})
+		Enqueue(tx, x, &orrerypb.Notification{Kind: NotificationAfter, Reason: x.Reason})
 	}
 }
 
-// QueueNotice adds a row with everything needed to send it. Its webhook is that of the version
-// that the execution fired under, or nil for the members' own.
-func QueueNotice(tx *txn.Tx, x *txn.Execution, n *orrerypb.Notification) {
+// notifyOccasion queues a notification about an execution for the job's own webhook and for the shared receivers, each
+// only if it wants to hear of the occasion. It reports whether anything was queued.
+func notifyOccasion(tx *txn.Tx, x *txn.Execution, kind string, reason orrery.Reason, o orrery.Occasion) bool {
+	own, members := x.Def.Job.Notify.Receivers(Subscriptions(tx, x.Scope), o)
+	if tx.Has(feature.MissedAlerts) {
+		own, members = x.Def.Job.Receivers(Subscriptions(tx, x.Scope), o)
+	}
+	if own {
+		Enqueue(tx, x, &orrerypb.Notification{
+			Kind:     kind,
+			Reason:   string(reason),
+			Webhook:  x.Def.Record.Job.Notify.After,
+			Recovers: uint32(o.Recovers &^ jobs.NewsStuck),
+		})
+	}
+	if members != orrery.AudienceNone {
+		Enqueue(tx, x, &orrerypb.Notification{
+			Kind:     kind,
+			Reason:   string(reason),
+			Audience: uint32(members),
+			Recovers: uint32(o.Recovers),
+		})
+	}
+	return own || members != orrery.AudienceNone
+}
+
+// Enqueue completes n with the identity and a summary of the execution, and adds n to the outbox. The notification can
+// thus be sent even after the execution has left the history. The caller sets n.Webhook from the job version that the
+// execution runs under, or leaves it nil to address the shared receivers.
+func Enqueue(tx *txn.Tx, x *txn.Execution, n *orrerypb.Notification) {
 	n.Job = x.JobName
 	n.Uid = x.Uid
 	n.Execution = x.Id
@@ -110,118 +116,24 @@ func QueueNotice(tx *txn.Tx, x *txn.Execution, n *orrerypb.Notification) {
 	Outbox(tx).Add(n)
 }
 
-// maxNoticeSlots is the maximum number of slots in a notification.
-const maxNoticeSlots = 100
-
-// summaryOf returns the part of an execution that notifications report: the outcome of each slot, and
-// the output of the first slot with the execution's outcome. It is never larger than the record.
-// Before version 6 it has only that slot.
-func summaryOf(tx *txn.Tx, x *txn.Execution) *orrerypb.ExecutionRecord {
-	summary := &orrerypb.ExecutionRecord{
-		Id:          x.Id,
-		JobName:     x.JobName,
-		Cause:       x.Cause,
-		DueNs:       x.DueNs,
-		Date:        x.Date,
-		StartedNs:   x.StartedNs,
-		Outcome:     x.Outcome,
-		Reason:      x.Reason,
-		SkippedToNs: x.SkippedToNs,
-		Watch:       x.Watch,
-		WaitsFor:    x.WaitsFor,
-		Pause:       x.Pause,
-		Scope:       x.Scope,
-		Elsewhere:   x.Elsewhere,
-		Progress:    proto.CloneOf(x.Progress),
-		Problem:     x.Problem,
-	}
-	summary.FormerOutcome = x.FormerOutcome
-	SummarizeAbsent(summary, x)
-	if gate.AwaitsApproval(x.ExecutionRecord) {
-		summary.Approval = &orrerypb.Approval{Digest: x.Approval.Digest} // a question is only sent while it is open
-	}
-	if tx.Has(feature.Holds) {
-		summary.Backfill = x.Backfill
-		summary.Held = x.Held
-		summary.HeldBy = x.HeldBy
-	}
-	if tx.Has(feature.NoticeOrigin) {
-		addOrigin(tx, summary, x)
-	}
-	if len(x.Slots) == 0 {
-		return summary
-	}
-	decisive := max(0, slices.IndexFunc(x.Slots, func(s *orrerypb.SlotRecord) bool { return s.Outcome == x.Outcome }))
-	for i, slot := range x.Slots {
-		if i != decisive && (!tx.Has(feature.NoticeSlots) || len(summary.Slots) >= maxNoticeSlots) {
-			continue
-		}
-		if i != decisive && x.Progress != nil && !facts.IsFailure(slot.Outcome) { // the counts stand for the others
-			continue
-		}
-		copied := &orrerypb.SlotRecord{N: slot.N, Member: slot.Member, Outcome: slot.Outcome}
-		if slot.Item != nil {
-			copied.Item = &orrerypb.Item{
-				Index: slot.Item.Index,
-				Text:  fmt.Sprintf("%.*s", MaxNoticeItem, slot.Item.Text),
-			}
-		}
-		if last := facts.LastAttempt(slot); last != nil {
-			copied.Attempts = []*orrerypb.AttemptRecord{last}
-			if i != decisive {
-				copied.Attempts[0] = withoutOutput(last)
-			}
-		}
-		summary.Slots = append(summary.Slots, copied)
-	}
-	return summary
+// Outbox returns the queue of notifications that wait to be sent, for changes within tx.
+func Outbox(tx *txn.Tx) notices.Outbox {
+	return notices.Outbox{Context: &tx.Context, Teams: tx.State.Teams()}
 }
 
-// addOrigin adds an execution's given values, of secret ones only the names, and the booking that
-// started it. That of a repair or a dependent is its root's.
-func addOrigin(tx *txn.Tx, summary *orrerypb.ExecutionRecord, x *txn.Execution) {
-	first := x
-	if facts.BookingKeyOf(x.ExecutionRecord) == "" && x.Root != 0 && x.Root != x.Id {
-		first = cmp.Or(tx.Execution(x.Root), x)
-	}
-	summary.Booking = facts.BookingKeyOf(first.ExecutionRecord)
-	summary.Source = first.Source
-	summary.Given = WithoutSecrets(x.Given)
+// Subscriptions returns which notifications the shared receivers want about the jobs of a scope. It combines the
+// cluster's settings, the receivers that are stored as secrets, and the scope's own receivers.
+func Subscriptions(tx *txn.Tx, scope string) orrery.ClusterNotify {
+	return subscriptionsIn(tx.State, tx.KV, tx.Meta, scope)
 }
 
-// WithoutSecrets returns values with only the names of the sealed ones; nil for nil.
-func WithoutSecrets(values *orrerypb.Values) *orrerypb.Values {
-	if values == nil {
-		return nil
+// subscriptionsIn is [Subscriptions] without a transaction, so that queries can use it.
+func subscriptionsIn(s *txn.State, t *kv.Tx, meta *orrerypb.StateMeta, scope string) orrery.ClusterNotify {
+	// Receivers that are stored as secrets want the same notifications as a scope's receivers, so treat them as a
+	// scope.
+	var cluster orrery.Scope
+	if feature.Has(meta.Version, feature.Receivers) && t.Count(records.Secrets.Prefix) > 0 {
+		cluster.Notify = secrets.ReceiverServices(t)
 	}
-	shown := &orrerypb.Values{Plain: values.Plain, Sealed: map[string][]byte{}}
-	for name := range values.Sealed {
-		shown.Sealed[name] = nil
-	}
-	return shown
+	return s.Catalog.Scope(scope).Notifies(cluster.Notifies(wire.ToConfig(meta.Config).Notify))
 }
-
-// withoutOutput copies the end of an attempt.
-func withoutOutput(a *orrerypb.AttemptRecord) *orrerypb.AttemptRecord {
-	end := &orrerypb.AttemptRecord{
-		N:          a.N,
-		Member:     a.Member,
-		AssignedNs: a.AssignedNs,
-		EndedNs:    a.EndedNs,
-		Outcome:    a.Outcome,
-		Reason:     a.Reason,
-	}
-	if r := a.Result; r != nil {
-		end.Result = &orrerypb.Result{
-			Succeeded:  r.Succeeded,
-			ExitCode:   r.ExitCode,
-			Reason:     r.Reason,
-			StartedNs:  r.StartedNs,
-			FinishedNs: r.FinishedNs,
-		}
-	}
-	return end
-}
-
-// MaxNoticeItem is how many characters of an item a notification keeps: enough to recognize it.
-const MaxNoticeItem = 128

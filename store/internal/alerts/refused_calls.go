@@ -10,8 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// Any member may get the calls of a trigger, so only the state can tell that all of them are refused.
-
 var countCallsCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.CountCalls]{
 	Since:     feature.Problems,
 	AdminOnly: true,
@@ -19,7 +17,11 @@ var countCallsCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.CountCall
 	NoAudit:   apply.Internal,
 })
 
-// countCalls ends or extends a job's series of refused calls.
+// countCalls applies a member's report of calls to a job's trigger that were refused for a wrong key or signature. The
+// job counts consecutive refusals. An accepted call resets the count, and so does a long time without refusals.
+//
+// The count is in the replicated state because any member may receive the calls, so no single member can tell that all
+// calls are being refused.
 func countCalls(tx *txn.Tx, command *orrerypb.CountCalls) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil || (j.RefusedCalls == nil && command.Refused == 0) {

@@ -17,8 +17,46 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// stuckRun returns the open execution of a job that was notified as stuck and has not moved on since, or else 0. A
-// waiter for the same date stands for the one that it has replaced.
+// An execution is stuck if it is not expected to end by itself: it hangs, or it waits for a job that will not run. The
+// leader detects that. The state remembers one stuck execution for each job, to avoid repeating the notification.
+
+var stuckCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Stuck]{
+	Since:     feature.Stuck,
+	AdminOnly: true,
+	Apply:     reportStuck,
+	NoAudit:   apply.Internal,
+})
+
+// reportStuck applies the leader's report that an execution is stuck: it stores the report in the job, and queues a
+// notification. The report is ignored if the execution has since closed, or has begun or ceased to wait for other
+// jobs.
+func reportStuck(tx *txn.Tx, command *orrerypb.Stuck) *orrerypb.Answer {
+	x := tx.Execution(command.Execution)
+	if x == nil || x.Closed() || facts.AwaitsJobs(x.ExecutionRecord) != (command.Awaited != "") {
+		return apply.Unchanged()
+	}
+	j := tx.Job(x.Uid)
+	if j.Deleted || !ShouldReportStuck(tx.State, tx.KV, j.JobState, x.ExecutionRecord) {
+		return apply.Unchanged()
+	}
+	j.Stuck = command
+	AddTrouble(tx, j, jobs.NewsStuck)
+	tx.EmitExecution(x, &orrerypb.Event{Kind: attention.EventStuck})
+	Enqueue(tx, x, &orrerypb.Notification{Kind: attention.EventStuck, Stuck: command})
+	return apply.Changed()
+}
+
+// ShouldReportStuck reports whether a notification should be sent if x is stuck: the shared receivers want such
+// alerts, and no execution of the job that was reported earlier is still stuck.
+func ShouldReportStuck(s *txn.State, t *kv.Tx, j *orrerypb.JobState, x *orrerypb.ExecutionRecord) bool {
+	cluster := subscriptionsIn(s, t, s.Meta, x.Scope)
+	_, members := s.Definition(t, x.Uid, x.JobVersion).Job.Receivers(cluster, orrery.Occasion{News: jobs.NewsStuck})
+	return members == orrery.AudienceAll && stuckRun(t, j) == 0
+}
+
+// stuckRun returns the id of the job's execution that was reported as stuck and still is, or 0. If the report was
+// about waiting for another job, any execution that waits for the same date counts, because a newer execution may have
+// replaced the reported one.
 func stuckRun(t *kv.Tx, j *orrerypb.JobState) (id uint64) {
 	switch {
 	case j.Stuck == nil:
@@ -30,50 +68,11 @@ func stuckRun(t *kv.Tx, j *orrerypb.JobState) (id uint64) {
 	return id
 }
 
-// WantsStuck reports whether a receiver is to be notified that an execution is stuck: about one of a job at a time.
-func WantsStuck(s *txn.State, t *kv.Tx, j *orrerypb.JobState, x *orrerypb.ExecutionRecord) bool {
-	cluster := stateNotifies(s, t, s.Meta, x.Scope)
-	_, members := s.Definition(t, x.Uid, x.JobVersion).Job.Receivers(cluster, orrery.Occasion{News: jobs.NewsStuck})
-	return members == orrery.AudienceAll && stuckRun(t, j) == 0
-}
-
-// otherIsStuck reports whether another open execution of the job was notified as stuck.
+// otherIsStuck reports whether an open execution of the job, other than x, was reported as stuck.
 func otherIsStuck(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if orrery.News(j.Trouble)&jobs.NewsStuck == 0 {
 		return false
 	}
 	id := stuckRun(tx.KV, j.JobState)
 	return id != 0 && id != x.Id
-}
-
-// hasOpenFrom reports whether an execution of the job that existed at a time has not ended.
-func hasOpenFrom(tx *txn.Tx, j *txn.Job, at int64) bool {
-	return slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), func(id uint64) bool {
-		x := tx.Execution(id)
-		return !x.Closed() && x.CreatedNs <= at
-	})
-}
-
-var stuckCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Stuck]{
-	Since:     feature.Stuck,
-	AdminOnly: true,
-	Apply:     reportStuck,
-	NoAudit:   apply.Internal,
-})
-
-// reportStuck handles the leader's report that an execution is stuck.
-func reportStuck(tx *txn.Tx, command *orrerypb.Stuck) *orrerypb.Answer {
-	x := tx.Execution(command.Execution)
-	if x == nil || x.Closed() || facts.AwaitsJobs(x.ExecutionRecord) != (command.Awaited != "") {
-		return apply.Unchanged()
-	}
-	j := tx.Job(x.Uid)
-	if j.Deleted || !WantsStuck(tx.State, tx.KV, j.JobState, x.ExecutionRecord) {
-		return apply.Unchanged()
-	}
-	j.Stuck = command
-	AddTrouble(tx, j, jobs.NewsStuck)
-	tx.EmitExecution(x, &orrerypb.Event{Kind: attention.EventStuck})
-	QueueNotice(tx, x, &orrerypb.Notification{Kind: attention.EventStuck, Stuck: command})
-	return apply.Changed()
 }

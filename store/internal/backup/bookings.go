@@ -108,7 +108,7 @@ func (c backupTransaction) settleBookings() {
 // waitAgain takes a booking back to before its run x. Items that have succeeded there will not run again.
 func (c backupTransaction) waitAgain(j *txn.Job, key string, b *orrerypb.Booking, x *orrerypb.ExecutionRecord) {
 	bookings.Set(c.Tx, j, key, &orrerypb.Booking{
-		AtNs: cmp.Or(x.DueNs, c.At), Values: x.Given, Continues: pick.If(bookings.RunOf(c.Tx, j, key, b) != nil, x.Id, 0),
+		AtNs: cmp.Or(x.DueNs, c.At), Values: x.Given, Continues: pick.If(bookings.LatestRun(c.Tx, j, key, b) != nil, x.Id, 0),
 		Dated: b.Dated, Date: b.Date, Source: b.Source, Member: b.Member,
 		SeenBy: b.SeenBy, Author: b.Author, Body: b.Body,
 	})
@@ -256,13 +256,13 @@ func (c backupTransaction) learnFromRetries() {
 		if x == nil || x.Id != row.Execution || !facts.IsFailure(x.Outcome) || x.RepairedBy != 0 || c.Job(x.Uid).Deleted {
 			continue
 		}
-		switch key, b := bookings.BookingOf(c.Tx, x); {
+		switch key, b := bookings.OfRun(c.Tx, x); {
 		case key == "":
 			c.nameExecution(restore.Drop, x.ExecutionRecord, restore.Retried)
 			life.Close(c.Tx, chains.NewRepair(c.Tx, x), orrery.OutcomeLost, orrery.ReasonRestored)
 		case b != nil:
 			repair := chains.NewRepair(c.Tx, x)
-			_, b = bookings.BookingOf(c.Tx, repair)
+			_, b = bookings.OfRun(c.Tx, repair)
 			life.StopAttempts(c.Tx, repair, orrery.ReasonRestored)
 			c.waitAgain(c.Job(x.Uid), key, b, repair.ExecutionRecord)
 			c.bookings[bookingID{x.Uid, key}] = retried

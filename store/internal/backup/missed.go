@@ -66,7 +66,7 @@ func (c backupTransaction) lastRun(j *txn.Job) int64 {
 // settleWork drops the work that is known to have run, or with SkipMissed all that may have. It carries over what runs
 // now.
 func (r *restorer) settleWork() {
-	r.step(func(c backupTransaction) { catalog.ReleaseAll(c.Tx) }) // the replaced state may have run the due times that pauses hold
+	r.step(func(c backupTransaction) { catalog.ReleasePausedJobs(c.Tx) }) // the replaced state may have run the due times that pauses hold
 	r.step(backupTransaction.keepMonths)
 	overdue := overdue(r.state, r.as.Floor)
 	notified := r.state.Meta.LastNotification
@@ -82,7 +82,7 @@ func (r *restorer) settleWork() {
 		c.settleTriggers()
 		c.keepPauses()
 		c.followSkips()
-		dues.KeepEarly(c.Tx, r.as.Work.early)
+		dues.InheritEarlyRuns(c.Tx, r.as.Work.early)
 	})
 	for uids := range slices.Chunk(overdue, SettleBatch) {
 		r.step(func(c backupTransaction) {
@@ -212,7 +212,7 @@ func (c backupTransaction) settleOpen(runs []carriedRun) {
 // waits again, until a witness says how it has ended.
 func (c backupTransaction) interrupt(x *txn.Execution) {
 	c.nameExecution(restore.Stop, x.ExecutionRecord, restore.WasOpen)
-	key, b := bookings.BookingOf(c.Tx, x)
+	key, b := bookings.OfRun(c.Tx, x)
 	life.StopAttempts(c.Tx, x, orrery.ReasonRestored)
 	for i, slot := range c.Slots(x) {
 		if slot.State == uint32(orrery.StateRunning) {

@@ -78,7 +78,7 @@ func (c backupTransaction) replayEnd(seen *orrerypb.ExecutionRecord) {
 	}
 	reason := pick.If(facts.HasSlots(seen) || seen.Marked || seen.Progress.GetSettled() > 0, restore.HasRun, restore.Cancelled)
 	c.nameExecution(restore.Skip, seen, reason)
-	if key, b := bookings.BookingOf(c.Tx, x); b != nil {
+	if key, b := bookings.OfRun(c.Tx, x); b != nil {
 		c.noteEnded(x.Uid, key, reason)
 	}
 	c.endAs(x, seen)

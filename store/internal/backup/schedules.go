@@ -71,7 +71,7 @@ func (c backupTransaction) keepMonth(j *txn.Job) {
 		return
 	}
 	decided := max(j.LastDecidedNs, c.lastRun(j), record.UpdatedNs)
-	catalog.SetHead(c.Tx, j, wire.Nanos(j.Def.Schedule.Next(wire.Time(decided))))
+	catalog.SetNextDue(c.Tx, j, wire.Nanos(j.Def.Schedule.Next(wire.Time(decided))))
 	c.SaveJob(j)
 }
 

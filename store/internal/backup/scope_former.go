@@ -17,7 +17,7 @@ func (c backupTransaction) keepFormerScopes() {
 	var deletions []*orrerypb.FormerScope
 	deleted, reused := map[string]bool{}, map[string]bool{}
 	for _, entry := range restore.AuditIn(c.evidence) {
-		if former := catalog.FormerScopeOf(entry); former != nil {
+		if former := catalog.FormerScopeFromAudit(entry); former != nil {
 			deletions = append(deletions, former)
 			deleted[former.Name] = true
 		} else if entry.Action == action.PutScope && deleted[entry.About] {

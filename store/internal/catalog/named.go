@@ -18,16 +18,21 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// PutNamed adds a version of a definition, and drops old versions by the same limits as for jobs.
-// The new version is dated by the latest stamp, so that no due time after it is decided yet.
+// PutNamed stores a new version of a calendar, pause, resource or scope, and returns an answer with the version's
+// number. former is the current record, or nil for a new definition. The caller has validated the definition and
+// checked the author's rights.
 func PutNamed(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord) *orrerypb.Answer {
 	if named.Kind == wire.KindScope && former == nil && !tx.Trial {
-		openScope(tx, named.Name)
+		inheritDroppedDeletion(tx, named.Name)
 	}
 	return PutVersion(tx, named, former, access.Addresses(&tx.Context, named, former), rulesOfNamed(tx, named, former))
 }
 
-// PutVersion is PutNamed with given NamedRecord.addresses and NamedRecord.rules.
+// PutVersion is [PutNamed] for callers that supply the record's Addresses and Rules themselves, usually to preserve
+// those of an existing record. It drops the oldest versions beyond [VersionsKept] and [VersionBytesKept].
+//
+// The new version is dated by the latest timestamp that the state has seen, so it applies only to due times that are
+// not yet decided.
 func PutVersion(
 	tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string, rules uint32,
 ) *orrerypb.Answer {
@@ -42,7 +47,7 @@ func PutVersion(
 		ReservesUsers: named.Kind == wire.KindScope && tx.Has(feature.ReservedUsers) && !tx.Meta.SharesUsers,
 	}
 	if tx.Trial {
-		return suppose(tx, record)
+		return putInTrial(tx, record)
 	}
 	versions := append(slices.Clone(defs.VersionsOf(tx.State.Catalog, defs.RefOf(named.Kind, named.Name))),
 		defs.ParseVersion(record))
@@ -54,9 +59,9 @@ func PutVersion(
 		bytes -= proto.Size(versions[0].NamedRecord)
 		versions = slices.Delete(versions, 0, 1)
 	}
-	Revise(tx, named, versions)
+	ReplaceVersions(tx, named, versions)
 	if named.Kind == wire.KindScope {
-		tx.RenewWatches() // their members and secrets may have changed
+		tx.RenewWatches() // the members and secrets that the scope's triggers may use can have changed
 	}
 	tx.Emit(&orrerypb.Event{
 		Kind:    named.Kind + "_put",
@@ -67,11 +72,21 @@ func PutVersion(
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
-// DeleteNamed deletes a definition with all its versions, unless jobs or pauses name it.
+// putInTrial makes a definition current in the in-memory catalog, without storing it. A trial is a dry run of a list
+// of writes, whose later checks must see the earlier definitions.
+func putInTrial(tx *txn.Tx, record *orrerypb.NamedRecord) *orrerypb.Answer {
+	versions := []defs.NamedVersion{defs.ParseVersion(record)}
+	tx.State.Catalog = defs.WithVersions(tx.State.Catalog, tx.Meta, record.Named.Kind, record.Named.Name, versions)
+	return apply.Unchanged()
+}
+
+// DeleteNamed deletes a named definition with all its versions, and emits an event with the reason. It refuses with
+// Conflict if a scope is not empty, or if jobs or pauses still use a calendar or resource. A pause can always be
+// deleted.
 func DeleteNamed(tx *txn.Tx, record *orrerypb.NamedRecord, reason orrery.Reason) *orrerypb.Answer {
 	named := record.Named
 	if named.Kind == wire.KindScope {
-		if refused := checkEmpty(tx, named.Name); refused != nil {
+		if refused := checkScopeEmpty(tx, named.Name); refused != nil {
 			return refused
 		}
 	} else if named.Kind != wire.KindPause {
@@ -85,9 +100,9 @@ func DeleteNamed(tx *txn.Tx, record *orrerypb.NamedRecord, reason orrery.Reason)
 				pick.If(named.Kind == wire.KindCalendar, "days", "uses"))
 		}
 	}
-	Revise(tx, named, nil)
+	ReplaceVersions(tx, named, nil)
 	if named.Kind == wire.KindScope {
-		closeScope(tx, named.Name)
+		recordScopeDeletion(tx, named.Name)
 	}
 	tx.Emit(&orrerypb.Event{
 		Kind:    named.Kind + "_deleted",
@@ -99,8 +114,10 @@ func DeleteNamed(tx *txn.Tx, record *orrerypb.NamedRecord, reason orrery.Reason)
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
-// Revise replaces the versions of a definition, and begins the walks that this requires.
-func Revise(tx *txn.Tx, named *orrerypb.Named, versions []defs.NamedVersion) {
+// ReplaceVersions replaces all stored versions of a named definition by versions, oldest first. An empty list deletes
+// the definition. It raises the catalog's revision, and asks the leader to recompute the due times of the affected
+// jobs. The caller emits the event about the definition.
+func ReplaceVersions(tx *txn.Tx, named *orrerypb.Named, versions []defs.NamedVersion) {
 	ref, before := defs.RefOf(named.Kind, named.Name), defs.OrEmpty(tx.State.Catalog)
 	for _, v := range defs.VersionsOf(before, ref) {
 		if !slices.Contains(versions, v) {
@@ -114,15 +131,18 @@ func Revise(tx *txn.Tx, named *orrerypb.Named, versions []defs.NamedVersion) {
 	}
 	tx.Meta.Revision = NextRevision(tx)
 	tx.State.Catalog = defs.WithVersions(tx.State.Catalog, tx.Meta, named.Kind, named.Name, versions)
-	if named.Kind == wire.KindScope && defs.LimitsRuns(before, named.Name) != defs.LimitsRuns(tx.State.Catalog, named.Name) {
-		followQuota(tx, named.Name)
+	if named.Kind == wire.KindScope &&
+		defs.LimitsRuns(before, named.Name) != defs.LimitsRuns(tx.State.Catalog, named.Name) {
+		applyRunQuota(tx, named.Name)
 	}
 	for _, affected := range defs.AffectedBy(before, ref) {
+		// Begin the walk, or restart it from the first job. Resources have no effect on due times.
 		if load.CountUsers(tx.KV, affected) > 0 &&
 			named.Kind != wire.KindResource &&
 			!(named.Kind == wire.KindPause && tx.Knob("hold-after-pause")) {
 			tx.KV.Put(records.Walks.Key(affected), records.Number(0))
 		}
+		// Scopes, and pauses of members, change where attempts may be placed.
 		if named.Kind == wire.KindScope ||
 			len(named.Pause.GetMembers()) > 0 ||
 			len(defs.Current(before, affected).GetNamed().GetPause().GetMembers()) > 0 {
@@ -131,5 +151,24 @@ func Revise(tx *txn.Tx, named *orrerypb.Named, versions []defs.NamedVersion) {
 	}
 }
 
-// NextRevision is at least the index of the entry, so that no revision is used again after a backup is restored.
+// NextRevision returns the revision that the next change of the catalog gets. It is at least the index of the current
+// log entry, so that no revision is used a second time after a backup is restored.
 func NextRevision(tx *txn.Tx) uint64 { return max(tx.Meta.Revision+1, tx.Index) }
+
+// JobsShown is the most jobs or executions that an answer lists for one named definition. The limit lets an answer
+// about all definitions fit into one message.
+const JobsShown = 100
+
+// NamedView returns the current version of a named definition, with the pauses and the first [JobsShown] jobs that use
+// it. Names that the reader may not see are masked. The definition must exist.
+func NamedView(q txn.Query, ref string) *orrerypb.NamedView {
+	view := &orrerypb.NamedView{Record: defs.Current(q.State.Catalog, ref), Uses: load.CountUsers(q.KV, ref)}
+	for _, pause := range defs.PausesNaming(q.State.Catalog, ref) {
+		visible := txn.SeesNamed(q.Rights, defs.Current(q.State.Catalog, defs.RefOf(wire.KindPause, pause)).Named)
+		view.Pauses = append(view.Pauses, pick.If(visible, pause, "of another scope"))
+	}
+	for _, uid := range load.UsersAfter(q.KV, ref, 0, JobsShown) {
+		view.Jobs = append(view.Jobs, q.ShownName(q.State.JobRow(q.KV, uid)))
+	}
+	return view
+}

@@ -16,14 +16,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// CountFailures pauses a job that has failed pause_after times in a row. Manual runs do not count, so
-// trying a fix never pauses a job. The pause ends with the success of any run that has begun during it, or of the
-// lost run that has caused it. If a newer run has failed since, that one only lets the next success end the pause. An
-// execution that is reopened has been counted.
-func CountFailures(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+// ApplyPauseAfter counts a job's consecutive failures when an execution closes, and pauses the job when they reach
+// pause_after. Failures of manual runs, repairs and backfills do not count, so trying a fix never pauses a job. Nor
+// does the second end of a reopened execution, whose loss was already counted.
+//
+// The pause ends when a run that began during the pause succeeds, or when the lost run that caused the pause is
+// resumed and succeeds. The caller saves the job and the execution.
+func ApplyPauseAfter(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	switch {
 	case j.Deleted:
 	case x.Outcome == uint32(orrery.OutcomeSucceeded) && stats.IsOutdated(tx, j, x):
+		// A newer run has failed, so the pause stays. But if the loss of x caused the pause, the next success may end
+		// it, even that of a run that began before the pause.
 		if x.Pause != "" {
 			x.Pause = ""
 			j.PausedAfterFence = 0
@@ -37,8 +41,8 @@ func CountFailures(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 			EndFailurePause(tx, j)
 		}
 	case !facts.IsFailure(x.Outcome) || j.Def.Job.PauseAfter == 0 || tx.Knob("never-pause-after"):
-	case x.Reason == string(orrery.ReasonIncomplete): // nothing has failed in it
-	case !byHand(x) && x.Backfill == 0 && !facts.IsReopened(x.ExecutionRecord):
+	case x.Reason == string(orrery.ReasonIncomplete): // none of the execution's own attempts has failed
+	case !isManualOrRepair(x) && x.Backfill == 0 && !facts.IsReopened(x.ExecutionRecord):
 		j.Failures++
 		if j.Failures >= uint64(j.Def.Job.PauseAfter) {
 			beginFailurePause(tx, j, x)
@@ -46,14 +50,22 @@ func CountFailures(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	}
 }
 
-// beganBefore reports whether an execution has an attempt whose fence is at most the given one.
+// isManualOrRepair reports whether an execution is a manual run or a repair.
+func isManualOrRepair(x *txn.Execution) bool {
+	return orrery.CauseKind(x.Cause) == orrery.CauseManual || orrery.CauseKind(x.Cause) == orrery.CauseRepair
+}
+
+// beganBefore reports whether an execution had begun by the time that the given fence was issued. Fences grow with
+// every attempt, so they order events without a clock.
 func beganBefore(x *txn.Execution, fence uint64) bool {
 	return slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
 		return len(slot.Attempts) > 0 && slot.Attempts[0].Fence <= fence
 	})
 }
 
-// beginFailurePause pauses a job, unless that pause is in force or the cluster has too many.
+// beginFailurePause creates the pause of a job that has reached pause_after, and records the pause's name in x, the
+// failure that caused it. It does nothing if that pause is already in force, or if there is no room for another pause.
+// If another scope has a pause with the usual name, a free name is chosen.
 func beginFailurePause(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	usual := facts.FailurePauseName(&orrerypb.JobState{Uid: j.Uid, Name: j.Name})
 	name := facts.FailurePauseName(j.JobState)
@@ -63,7 +75,8 @@ func beginFailurePause(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		})
 	}
 	former := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name))
-	if (former != nil && former.Named.Pause.GetResumedNs() == 0) || (former == nil && !limits.HasRoomForPause(tx, j.Scope)) {
+	if (former != nil && former.Named.Pause.GetResumedNs() == 0) ||
+		(former == nil && !limits.HasRoomForPause(tx, j.Scope)) {
 		return
 	}
 	author := tx.Author
@@ -86,7 +99,7 @@ func beginFailurePause(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	}
 }
 
-// EndFailurePause deletes the pause that pause_after began, if there is one.
+// EndFailurePause deletes the pause that pause_after has created for a job, if there is one. The caller saves the job.
 func EndFailurePause(tx *txn.Tx, j *txn.Job) {
 	if !j.PausedAfter {
 		return
@@ -95,13 +108,16 @@ func EndFailurePause(tx *txn.Tx, j *txn.Job) {
 	j.PausedAfter = false
 	j.PausedAfterFence = 0
 	j.FailurePause = ""
-	if record := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name)); record != nil && !isForeignPause(tx, j, name) {
+	record := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name))
+	if record != nil && !isForeignPause(tx, j, name) {
 		DeleteNamed(tx, record, orrery.ReasonOver)
 	}
 }
 
-// isForeignPause reports whether a pause exists and belongs to another scope than a job.
+// isForeignPause reports whether a pause with the given name exists in a scope other than the job's. pause_after must
+// neither overwrite nor delete such a pause.
 func isForeignPause(tx *txn.Tx, j *txn.Job, name string) bool {
 	record := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, name))
-	return record != nil && record.Named.Pause.GetScope() != j.Scope && tx.Has(feature.Reach) && tx.State.Catalog.Scoped()
+	return record != nil && record.Named.Pause.GetScope() != j.Scope &&
+		tx.Has(feature.Reach) && tx.State.Catalog.Scoped()
 }

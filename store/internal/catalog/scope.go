@@ -17,9 +17,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// JobsIn returns the jobs of a scope.
+// JobsIn returns the uids of the jobs in a scope. It flushes the transaction, and may scan all jobs.
 func JobsIn(tx *txn.Tx, scope string) []uint64 {
-	tx.Flush() // updates the index
+	tx.Flush() // brings the job index up to date
 	var uids []uint64
 	wanted := tx.State.JobIndex.InScope(scope)
 	tx.State.JobIndex.Rows.Each(false, func(uid uint64, row *cache.JobRow) bool {
@@ -32,8 +32,9 @@ func JobsIn(tx *txn.Tx, scope string) []uint64 {
 	return uids
 }
 
-// checkEmpty rejects the deletion of a scope while anything belongs to it: its jobs would run unconfined.
-func checkEmpty(tx *txn.Tx, scope string) *orrerypb.Answer {
+// checkScopeEmpty returns a refusal if anything still belongs to a scope that is to be deleted, and otherwise nil.
+// Without the scope's definition, its jobs would run free of the scope's restrictions.
+func checkScopeEmpty(tx *txn.Tx, scope string) *orrerypb.Answer {
 	var left []string
 	for _, name := range tx.ShownNames(JobsIn(tx, scope)) {
 		left = append(left, "job "+name)
@@ -48,7 +49,8 @@ func checkEmpty(tx *txn.Tx, scope string) *orrerypb.Answer {
 		}
 	}
 	for _, ref := range defs.Refs(tx.State.Catalog, "") {
-		if named := defs.Current(tx.State.Catalog, ref).Named; named.Kind != wire.KindScope && wire.ScopeOf(named) == scope {
+		named := defs.Current(tx.State.Catalog, ref).Named
+		if named.Kind != wire.KindScope && wire.ScopeOf(named) == scope {
 			left = append(left, named.Kind+" "+named.Name)
 		}
 	}
@@ -59,4 +61,26 @@ func checkEmpty(tx *txn.Tx, scope string) *orrerypb.Answer {
 			scope, apply.JoinNames(left))
 	}
 	return nil
+}
+
+// applyRunQuota updates the open executions of a scope whose quota of concurrent runs was added or removed. The quota
+// works like a resource. So an execution that waits for a member, and uses no other resource, moves into or out of the
+// line for resources.
+func applyRunQuota(tx *txn.Tx, scope string) {
+	tx.Flush() // the loop reads the stored records
+	for _, id := range records.AllIDs(tx.KV, records.Open.Prefix) {
+		if stored, _ := tx.KV.Get(records.Executions.Key(id)); peek.Bytes(stored, field.ExecutionScope) != scope {
+			continue
+		}
+		x := tx.Execution(id)
+		changesLine := x.Ready && !x.Elsewhere && len(x.Def.Job.Uses) == 0
+		if changesLine {
+			tx.LeaveLine(x)
+		}
+		x.UnderQuota = tx.IsUnderQuota(x)
+		tx.Save(x)
+		if changesLine {
+			tx.EmitReady(x)
+		}
+	}
 }

@@ -133,7 +133,7 @@ func queueChild(
 		Inherited:  handedDown(tx, tree, child),
 	}
 	tx.UpdateBackfill(row.Backfill, func(b *orrerypb.BackfillRecord) {
-		bookings.AddPart(tx, b, child).Total++
+		bookings.EnsureBackfillPart(tx, b, child).Total++
 		b.Open++
 	})
 	tree.Open++

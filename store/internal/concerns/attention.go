@@ -198,7 +198,7 @@ func (in *inspection) waits(uid uint64) {
 // unplaced adds that the latest due time of a job found no member, unless that was dismissed, and reports whether it has.
 func (in *inspection) unplaced(j *orrerypb.JobState) bool {
 	last := load.Execution(in.KV, slices.Max(load.RecentClosedIDs(in.KV, j.Uid)))
-	u := load.Undone(in.KV, j.Uid, pick.If(last.Owed, owed.OwedWork(last.Date, last.Subject), owed.SharedMiss))
+	u := load.Undone(in.KV, j.Uid, pick.If(last.Owed, owed.WorkKey(last.Date, last.Subject), owed.SharedMiss))
 	if u == nil && last.Dismissed {
 		return false
 	}
@@ -258,7 +258,7 @@ func (in *inspection) failureOn(j *orrerypb.JobState, date int32) (failure *orre
 	if x := in.brokenLink(j); x != nil && x.Date == date && x.Subject == 0 {
 		return x
 	}
-	if u := load.Undone(in.KV, j.Uid, owed.OwedWork(date, 0)); u != nil && !u.Missed {
+	if u := load.Undone(in.KV, j.Uid, owed.WorkKey(date, 0)); u != nil && !u.Missed {
 		return load.Execution(in.KV, u.Execution)
 	}
 	if facts.IsFailure(uint32(facts.EndOn(j.Ends, orrery.Date(date)))) {

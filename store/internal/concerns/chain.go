@@ -30,7 +30,7 @@ func (in *inspection) strandedBehind(uid uint64) {
 	behind := func(broken *orrerypb.ExecutionRecord, u *orrerypb.Undone) {
 		hasOwnEntry := u.GetOwed() && facts.BookingKeyOf(broken) == ""
 		for _, s := range owed.StrandedBy(in.Query, culprit.Name, broken) {
-			handedOn := load.Undone(in.KV, s.Job.Uid, owed.OwedWork(broken.Date, broken.Subject)).GetBehind() != 0
+			handedOn := load.Undone(in.KV, s.Job.Uid, owed.WorkKey(broken.Date, broken.Subject)).GetBehind() != 0
 			if !handedOn && (hasOwnEntry || !added[s.Job.Uid]) && !in.HidesJob(s.Job.Uid) {
 				added[s.Job.Uid] = true
 				c := in.add(s.Job, attention.Stranded, broken.ClosedNs, broken.ClosedNs)

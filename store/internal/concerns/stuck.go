@@ -51,7 +51,7 @@ func (in *inspection) stuck(uid uint64) {
 		c := in.add(j, attention.Stuck, why.SinceNs, in.now.UnixNano())
 		c.Execution = x.Id
 		c.Stuck = why
-		c.Unreported = in.State.Has(feature.Stuck) && alerts.WantsStuck(in.State, in.KV, j, x)
+		c.Unreported = in.State.Has(feature.Stuck) && alerts.ShouldReportStuck(in.State, in.KV, j, x)
 		return false
 	})
 }

@@ -41,7 +41,7 @@ func (in *inspection) undoneOf(j *orrerypb.JobState) []*orrerypb.Undone {
 	if j.UndoneKnown {
 		return owed.AllUndone(in.KV, j)
 	}
-	return owed.FormerUndone(in.KV, j, func(id uint64) *orrerypb.ExecutionRecord { return load.Execution(in.KV, id) })
+	return owed.InferUndone(in.KV, j, func(id uint64) *orrerypb.ExecutionRecord { return load.Execution(in.KV, id) })
 }
 
 // undone adds a concern for each record of a job, and one for all its failed bookings.
@@ -59,7 +59,7 @@ func (in *inspection) undone(j *orrerypb.JobState) {
 	listed := min(len(all), in.perJob)
 	for i, u := range all[:listed] {
 		c := in.addUndone(j, u)
-		if other := open.byWork[owed.WorkOf(u)]; other != 0 && c.Repairing == 0 && c.Culprit == j.Name {
+		if other := open.byWork[owed.WorkKeyOf(u)]; other != 0 && c.Repairing == 0 && c.Culprit == j.Name {
 			c.Broken = 0 // a retry would do the work twice
 			c.Repairing = other
 		}
@@ -82,7 +82,7 @@ func (in *inspection) openWork(j *orrerypb.JobState, limit int) openWork {
 		x := load.Execution(in.KV, records.LastNumber(key))
 		open.ids[x.Id] = true
 		if x.Repairs == 0 && in.Sees(x.Scope) {
-			open.byWork[owed.OwedWork(x.Date, x.Subject)] = x.Id
+			open.byWork[owed.WorkKey(x.Date, x.Subject)] = x.Id
 		}
 		return len(open.ids) < limit
 	})
@@ -109,7 +109,7 @@ func (in *inspection) needsNobody(
 		case u.Behind != 0 && in.isInOpenChain(u.Behind):
 			return true
 		case u.Owed:
-			return u.Missed && (open.byWork[owed.WorkOf(u)] != 0 || (unplaced.GetOwed() && u.Execution == unplaced.Id))
+			return u.Missed && (open.byWork[owed.WorkKeyOf(u)] != 0 || (unplaced.GetOwed() && u.Execution == unplaced.Id))
 		case u.Missed:
 			return j.Disabled || unplaced != nil || dated[u.Execution] || lazy.RunsNow()
 		}

@@ -14,28 +14,36 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// earlyKept is how long early runs are listed after the last of their due times: longer than a night.
+// earlyKept is how long a job reports its early runs after the last of their due times, in nanoseconds. A day ensures
+// that a clock error at night is still visible in the morning.
 const earlyKept = int64(24 * time.Hour)
 
-// EarlyRuns returns the first and last due time of a job's early runs, or zeros if there are no recent ones. If the
-// runs predate version 7, first may be earlier than any of them.
-func EarlyRuns(j *orrerypb.JobState, now time.Time) (first, last time.Time) {
-	if !RecentlyEarly(j, now.UnixNano()) {
-		return first, last
+// Undecide moves a job's last decided time back to the present, so that its future due times are decided again. next
+// is the next due time that the leader proposes, in Unix nanoseconds. Undecide acts, and returns true, only if next is
+// in the future and yet counts as decided. Due times that have fired stay fired. The caller saves the job.
+func Undecide(tx *txn.Tx, j *txn.Job, next int64) bool {
+	if !tx.Has(feature.SetClock) || next <= tx.At || next > j.LastDecidedNs {
+		return false
 	}
-	return wire.Time(j.Early[0].FromNs), wire.Time(fired.Spans(j.Early).Last())
+	if PrecedesClaim(tx, j, next) {
+		overtakeClaim(tx, j)
+		return true
+	}
+	// An earlier command may have missed the early runs, if its timestamp was from before the step back. Record them
+	// now: once LastDecidedNs is reset, the job no longer appears to be ahead.
+	RecordEarlyRuns(tx, j)
+	MarkEarly(tx, j)
+	j.LastDecidedNs = tx.At
+	return true
 }
 
-func RecentlyEarly(j *orrerypb.JobState, now int64) bool {
-	return len(j.GetEarly()) > 0 && now-fired.Spans(j.Early).Last() < earlyKept
-}
-
-// NoteEarly records which runs of a job are early, and reports whether that has changed.
-func NoteEarly(tx *txn.Tx, j *txn.Job) bool {
+// RecordEarlyRuns records the job's fired due times that are now in the future as early runs, marks their executions,
+// and emits an event. It returns false if there are no such due times, or they are already recorded.
+func RecordEarlyRuns(tx *txn.Tx, j *txn.Job) bool {
 	if !tx.Has(feature.FiredOnce) {
 		return false
 	}
-	knowFired(tx, j)
+	initFired(tx, j)
 	tx.SaveJob(j)
 	passed, known := fired.Spans(j.Early).Split(tx.At)
 	_, ahead := fired.Spans(j.Fired).Split(tx.At)
@@ -48,7 +56,7 @@ func NoteEarly(tx *txn.Tx, j *txn.Job) bool {
 	return true
 }
 
-// MarkEarly marks the executions of a job whose due times are ahead.
+// MarkEarly sets Early in each execution of the job, open or closed, whose due time is in the future.
 func MarkEarly(tx *txn.Tx, j *txn.Job) {
 	for _, x := range decidedAhead(tx, j) {
 		x.Early = true
@@ -56,7 +64,8 @@ func MarkEarly(tx *txn.Tx, j *txn.Job) {
 	}
 }
 
-// decidedAhead returns the executions of a job whose due times are ahead.
+// decidedAhead returns the job's open and closed executions whose due time is in the future. For a range of skipped
+// due times, the end of the range counts.
 func decidedAhead(tx *txn.Tx, j *txn.Job) (ahead []*txn.Execution) {
 	for _, id := range append(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)...) {
 		if x := tx.Execution(id); txn.HasDueTime(x) && max(x.DueNs, x.SkippedToNs) > tx.At {
@@ -66,22 +75,24 @@ func decidedAhead(tx *txn.Tx, j *txn.Job) (ahead []*txn.Execution) {
 	return ahead
 }
 
-// Undecide makes a job's future due times undecided again, if next is a decided due time in the future.
-func Undecide(tx *txn.Tx, j *txn.Job, next int64) bool {
-	if !tx.Has(feature.SetClock) || next <= tx.At || next > j.LastDecidedNs {
-		return false
+// EarlyRuns returns the first and the last due time that a job ran too early, or zero times unless the job is
+// [RecentlyEarly]. For runs from before version 7, first is only a lower bound.
+func EarlyRuns(j *orrerypb.JobState, now time.Time) (first, last time.Time) {
+	if !RecentlyEarly(j, now.UnixNano()) {
+		return first, last
 	}
-	if PrecedesClaim(tx, j, next) {
-		overtakeClaim(tx, j)
-		return true
-	}
-	NoteEarly(tx, j) // the last chance: a stamp from before the step may have hidden that they are ahead
-	MarkEarly(tx, j)
-	j.LastDecidedNs = tx.At
-	return true
+	return wire.Time(j.Early[0].FromNs), wire.Time(fired.Spans(j.Early).Last())
 }
 
-// DismissEarly forgets the early runs that a step forward to now passes: the step back was the error.
+// RecentlyEarly reports whether a job has an early run whose due time is in the future, or less than a day before now.
+// now is in Unix nanoseconds, and j may be nil.
+func RecentlyEarly(j *orrerypb.JobState, now int64) bool {
+	return len(j.GetEarly()) > 0 && now-fired.Spans(j.Early).Last() < earlyKept
+}
+
+// DismissEarly handles a step of the cluster's time from tx.At to now, in Unix nanoseconds. If a step forward jumps
+// over a job's last early due time, the job forgets its early runs: the preceding step back was the error, and the
+// runs were on time.
 func DismissEarly(tx *txn.Tx, now int64) {
 	for _, uid := range tx.State.JobIndex.Early.Keys() {
 		if j := tx.Job(uid); j != nil {
@@ -93,11 +104,12 @@ func DismissEarly(tx *txn.Tx, now int64) {
 	}
 }
 
-// KeepEarly takes over the early runs of a replaced state, by job name, so that a restore does not repeat them.
-func KeepEarly(tx *txn.Tx, early map[string]fired.Spans) {
+// InheritEarlyRuns copies early runs from the state that a restore replaces into the restored state, so that their due
+// times do not fire a second time. early is keyed by job name. Names that the restored state lacks are ignored.
+func InheritEarlyRuns(tx *txn.Tx, early map[string]fired.Spans) {
 	for _, name := range slices.Sorted(maps.Keys(early)) {
 		if j := tx.JobNamed(name); j != nil && tx.Has(feature.FiredOnce) {
-			knowFired(tx, j)
+			initFired(tx, j)
 			j.Fired = fired.Spans(j.Fired).With(tx.At, early[name]...)
 			j.Early = slices.Clone(early[name])
 			tx.SaveJob(j)

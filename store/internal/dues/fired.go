@@ -13,69 +13,88 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A due time that has fired never fires again, whatever clocks do. After the cluster's time steps
-// back, a job's head returns to the present, so that due times that were only skipped are due again.
-// The head then reaches due times that have fired, and passes over them. To tell the two apart, each
-// job records what it has fired. Its history would not do: it may be short, or cleared.
-
-// HasFired reports whether a job has fired a due time, so that it will not fire it again. It may be
-// wrong about a due time that was skipped long ago, or between many other skips.
-func HasFired(j *orrerypb.JobState, due int64) bool { return fired.Spans(j.GetFired()).Has(due) }
-
-// everyTime is the step of a span that stands for all times between its ends.
-const everyTime = 1
-
-// knowFired starts the record of a job that an older version has decided. All its decided due times count as
-// fired, except for the skips in its history.
-func knowFired(tx *txn.Tx, j *txn.Job) {
-	if j.FiredKnown {
-		return
-	}
-	j.FiredKnown = true
-	if j.LastDecidedNs == 0 {
-		return
-	}
-	first := min(j.Def.Record.CreatedNs, j.LastDecidedNs) // only a single due time can be before its job
-	all := fired.Spans{fired.NewSpan(first, j.LastDecidedNs, everyTime)}
-	for _, id := range records.AllIDs(tx.KV, records.Skips.Of(j.Uid)) {
-		if x := tx.Execution(id); txn.HasDueTime(x) && !x.Early && !facts.HasStarted(x.ExecutionRecord) {
-			all = all.Without(tx.At, x.DueNs, max(x.DueNs, x.SkippedToNs))
-		}
-	}
-	j.Fired = all
-}
-
-// BeginDecision brings a job's record up to date before its last decided time moves.
+// BeginDecision prepares a job for a decision about its due times: it initializes the set of fired due times, and
+// forgets early runs that are no longer recent. Call it before the job's last decided time advances, because the
+// initial set is inferred from that time. The caller saves the job.
 func BeginDecision(tx *txn.Tx, j *txn.Job) {
 	if !tx.Has(feature.FiredOnce) {
 		return
 	}
-	knowFired(tx, j)
+	initFired(tx, j)
 	if !RecentlyEarly(j.JobState, tx.At) {
 		j.Early = nil
 	}
 }
 
-// TakeFire records that a due time fires, or reports false if it has before. previous is the due time that was
-// decided before it.
-func TakeFire(tx *txn.Tx, j *txn.Job, previous, due int64) bool {
+// TryFire records that a due time fires and returns true, or returns false if the job has already fired that due time.
+// previous is the due time that was decided just before due. Both are in Unix nanoseconds. The caller saves the job.
+func TryFire(tx *txn.Tx, j *txn.Job, previous, due int64) bool {
 	if HasFired(j.JobState, due) {
 		return tx.Knob("fire-again") || tx.Knob("fire-without-check")
 	}
 	if tx.Has(feature.FiredOnce) {
 		addFired(tx, j, previous, due)
 	}
-	if tx.Has(feature.Steps) && facts.RanEarly(j.JobState, due) { // its early run was skipped: nothing is left to repeat
+	if tx.Has(feature.Steps) && facts.RanEarly(j.JobState, due) {
+		// The early run for this due time was skipped. The due time fires now, so nobody needs to repeat that run.
 		j.Early = fired.Spans(j.Early).Without(tx.At, due, due)
 	}
 	return true
 }
 
-// addFired records a due time. It extends the span that ends with the previous due time, unless that changes its
-// step and the job was written since it began: the job may have been disabled, or have had another schedule.
+// HasFired reports whether a job has fired a due time, in Unix nanoseconds, and so will not fire it again. The set of
+// fired times is bounded: a due time that was skipped long ago, or among many other skips, may wrongly count as fired.
+// j may be nil.
+func HasFired(j *orrerypb.JobState, due int64) bool { return fired.Spans(j.GetFired()).Has(due) }
+
+// Unfire removes the due time of a skipped execution from the job's fired set, so that the due time can still run if
+// the cluster's time steps back. It does nothing if the execution had started, or stands for a whole range of skipped
+// due times.
+func Unfire(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+	if !txn.HasDueTime(x) || x.SkippedToNs != 0 || facts.HasStarted(x.ExecutionRecord) ||
+		!HasFired(j.JobState, x.DueNs) {
+		return
+	}
+	if x.Early {
+		if !mayUnfireEarly(tx, j, x) {
+			return
+		}
+		if x.DueNs > tx.At && (j.NextNs == 0 || j.NextNs > x.DueNs) {
+			// The job's head is already past this due time. Clearing the release of the zone data makes the leader
+			// recompute the next due times of all jobs, which moves the head back.
+			tx.Meta.Zones = ""
+		}
+	}
+	j.Fired = fired.Spans(j.Fired).Without(tx.At, x.DueNs, x.DueNs)
+	tx.SaveJob(j)
+}
+
+// mayUnfireEarly reports whether the skipped early execution x is certainly the only execution for its due time. There
+// may be another if a user has asked to rerun the job's early runs, or if x is skipped by a restore: the replaced
+// cluster may have run the due time.
+func mayUnfireEarly(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+	if !tx.Has(feature.Steps) || tx.Restoring || !facts.RanEarly(j.JobState, x.DueNs) {
+		return false
+	}
+	ids := append(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)...)
+	return !slices.ContainsFunc(ids, func(id uint64) bool {
+		if id <= x.Id {
+			return false
+		}
+		later := tx.Execution(id)
+		return later != nil && txn.HasDueTime(later) && later.DueNs == x.DueNs
+	})
+}
+
+// addFired adds a due time to the job's fired set. To keep the set small, it extends the span that ends at the
+// previous due time, if the new time fits the span's step or the job has not been edited since the span began.
+//
+// Otherwise it starts a new span. For example, joining an hourly span with the 12:10 of a new schedule would give a
+// step of ten minutes, and 11:10 would count as fired although it never was due.
 func addFired(tx *txn.Tx, j *txn.Job, previous, due int64) {
 	point, written := fired.NewSpan(due, due, 0), j.Def.Record.UpdatedNs
-	claimed := due > tx.At && tx.Has(feature.ExactSpans) // the span may be ahead of a write too
+	// A ping can claim a future due time. A span may then begin after an edit and still stem from the old schedule.
+	claimed := due > tx.At && tx.Has(feature.ExactSpans)
 	for i, s := range slices.Backward(j.Fired) {
 		since := pick.If(tx.Has(feature.ExactSpans), s.FromNs, previous)
 		sameVersion := (written < since || written > due) && !claimed
@@ -87,34 +106,27 @@ func addFired(tx *txn.Tx, j *txn.Job, previous, due int64) {
 	j.Fired = fired.Spans(j.Fired).With(tx.At, point)
 }
 
-// Unfire takes back the record of a due time whose execution was skipped without an attempt.
-func Unfire(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if !txn.HasDueTime(x) || x.SkippedToNs != 0 || facts.HasStarted(x.ExecutionRecord) || !HasFired(j.JobState, x.DueNs) {
+// everyTime is a step of one nanosecond. A span with this step contains every instant between its ends.
+const everyTime = 1
+
+// initFired builds the fired set of a job that has none yet. Versions before [feature.FiredOnce] did not record what
+// fired, so every instant up to the job's last decided time counts as fired, except for the skips that are still in
+// the history.
+func initFired(tx *txn.Tx, j *txn.Job) {
+	if j.FiredKnown {
 		return
 	}
-	if x.Early {
-		if !mayUnfireEarly(tx, j, x) {
-			return
-		}
-		if x.DueNs > tx.At && (j.NextNs == 0 || j.NextNs > x.DueNs) {
-			tx.Meta.Zones = "" // the leader then examines all due times, and moves the head back
+	j.FiredKnown = true
+	if j.LastDecidedNs == 0 {
+		return
+	}
+	// The single due time of a one-off schedule can be earlier than the creation of the job.
+	first := min(j.Def.Record.CreatedNs, j.LastDecidedNs)
+	all := fired.Spans{fired.NewSpan(first, j.LastDecidedNs, everyTime)}
+	for _, id := range records.AllIDs(tx.KV, records.Skips.Of(j.Uid)) {
+		if x := tx.Execution(id); txn.HasDueTime(x) && !x.Early && !facts.HasStarted(x.ExecutionRecord) {
+			all = all.Without(tx.At, x.DueNs, max(x.DueNs, x.SkippedToNs))
 		}
 	}
-	j.Fired = fired.Spans(j.Fired).Without(tx.At, x.DueNs, x.DueNs)
-	tx.SaveJob(j)
-}
-
-// mayUnfireEarly reports whether no other run can have had the due time of an early one. A rerun fires it again, and
-// what a restore skips may have run elsewhere.
-func mayUnfireEarly(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	if !tx.Has(feature.Steps) || tx.Restoring || !facts.RanEarly(j.JobState, x.DueNs) {
-		return false
-	}
-	return !slices.ContainsFunc(append(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)...), func(id uint64) bool {
-		if id <= x.Id {
-			return false
-		}
-		later := tx.Execution(id)
-		return later != nil && txn.HasDueTime(later) && later.DueNs == x.DueNs
-	})
+	j.Fired = all
 }

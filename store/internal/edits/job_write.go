@@ -93,7 +93,7 @@ func write(tx *txn.Tx, command *orrerypb.PutJob) *txn.Job {
 		Secrets:     command.Secrets,
 		Admin:       tx.Has(feature.Secrets) && tx.Author.GetAdmin(),
 		LegacyKnown: writesLegacyKnown(tx),
-		Rules:       catalog.RulesOfWrite(tx),
+		Rules:       catalog.CurrentRules(tx),
 	}, command.NextNs)
 	emitWritten(tx, j, event.JobPut)
 	history.Trim(tx, j)
@@ -152,7 +152,7 @@ func setVersion(tx *txn.Tx, j *txn.Job, record *orrerypb.JobRecord, next int64) 
 		}
 		j.Scope = j.Def.Job.Scope()
 	}
-	catalog.SetHead(tx, j, next)
+	catalog.SetNextDue(tx, j, next)
 	j.Over = j.Over && staysOver(former, j.Def)
 	if j.Disabled || j.Over {
 		j.NextNs = 0
@@ -161,13 +161,13 @@ func setVersion(tx *txn.Tx, j *txn.Job, record *orrerypb.JobRecord, next int64) 
 		// The job was disabled when the time stepped back: have the leader examine all due times again.
 		tx.Meta.Zones = ""
 	}
-	catalog.SetEdges(tx, j, former)
+	catalog.ReindexJob(tx, j, former)
 	tx.KV.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
 	tx.SaveJob(j)
-	alerts.RenewCheck(tx, j)
-	owed.KeepChains(tx, j, former)
+	alerts.RenewFinishCheck(tx, j)
+	owed.TrackEditedNeeds(tx, j, former)
 	if former != nil {
-		catalog.KeepFormer(tx, j, former.Record.Version)
+		catalog.TrimJobVersions(tx, j, former.Record.Version)
 		life.DeleteUnneeded(tx, slices.Concat(former.Job.Needs, former.Job.WaitFor))
 	}
 }

@@ -84,9 +84,9 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 		return catalog.DeleteNamed(tx, former, orrery.ReasonNone)
 	case command.Resume:
 		return catalog.PutVersion(tx, starts.Resumed(former.Named, tx.At, command.Named.Pause.GetMissed()), former, nil, former.Rules)
-	case former == nil && len(defs.Refs(tx.State.Catalog, kind)) >= limits.NamedKept[kind]:
+	case former == nil && len(defs.Refs(tx.State.Catalog, kind)) >= limits.MaxNamed[kind]:
 		return apply.Refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first",
-			kind, name, limits.NamedKept[kind])
+			kind, name, limits.MaxNamed[kind])
 	}
 	refused := cmp.Or(
 		checkCalendars(tx, command.Named.Pause.GetDays(), command.Named.Pause.GetScope()),

@@ -93,7 +93,7 @@ func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
 	if command.MovesDue { // only now: what it decides may start the jobs after it
 		starts.Settle(tx, j, command.Settle)
 		if facts.IsEnabled(j.JobState) {
-			catalog.SetHead(tx, j, command.NextNs)
+			catalog.SetNextDue(tx, j, command.NextNs)
 			tx.SaveJob(j)
 		}
 	}
@@ -225,7 +225,7 @@ func renameInRuns(tx *txn.Tx, j *txn.Job, from string) {
 	}
 	for _, id := range idsContaining(tx.KV, records.Backfills.Prefix, from) {
 		tx.UpdateBackfill(id, func(b *orrerypb.BackfillRecord) {
-			if part := bookings.PartOf(b, j.Uid); part != nil {
+			if part := bookings.BackfillPart(b, j.Uid); part != nil {
 				part.Name = j.Name
 				replaceName(b.Request.GetNames(), from, j.Name)
 			}

@@ -114,7 +114,7 @@ func renameInPause(tx *txn.Tx, current *orrerypb.NamedRecord, j *txn.Job, to str
 	if name != current.Named.Name {
 		catalog.DeleteNamed(tx, current, orrery.ReasonNone)
 	}
-	catalog.Revise(tx, named, versions)
+	catalog.ReplaceVersions(tx, named, versions)
 	author := tx.Author
 	if current.Author == nil { // it stays one that pause_after began
 		tx.Author = nil

@@ -68,7 +68,7 @@ func reportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
 		NextNs: late.ExpectedNs,
 		Reason: late.Path[0],
 	})
-	own, members := j.Def.Job.Notify.Receivers(alerts.Notifies(tx, j.Scope), orrery.Occasion{News: orrery.NewsLate})
+	own, members := j.Def.Job.Notify.Receivers(alerts.Subscriptions(tx, j.Scope), orrery.Occasion{News: orrery.NewsLate})
 	if own {
 		alerts.Outbox(tx).Add(&orrerypb.Notification{
 			Kind:     alerts.NotificationLate,

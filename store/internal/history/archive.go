@@ -9,21 +9,13 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// This file connects the state and its executions to package archive.
-
-func ArchiveWriter(tx *txn.Tx) archive.Writer {
-	return archive.Writer{
-		Outbox: tx.ArchiveOutbox(), CopyExecution: func(id uint64, lacks func(row uint64) bool) { copyToArchive(tx, id, lacks) }, CanCopy: func(id uint64) bool { return canCopy(tx, id) }, Forgotten: func() (gaps []*orrerypb.ArchiveGap) { return forgotten(tx) },
-		AuditAsCluster: func(entry *orrerypb.AuditRecord) { auditAsCluster(tx, entry) },
-	}
-}
-
-// Archive puts a saved execution into the outbox if it is closed: as a gap, if its job keeps no history.
+// Archive queues a copy of a closed execution in the archive's outbox, and stores the row's number in the execution.
+// For a job that keeps no history it queues a gap instead. It does nothing if the execution is open, or the cluster
+// never had an archive. The caller must have saved the execution.
 func Archive(tx *txn.Tx, x *txn.Execution) {
 	outbox := tx.ArchiveOutbox()
 	switch {
@@ -34,48 +26,30 @@ func Archive(tx *txn.Tx, x *txn.Execution) {
 	case outbox.IsOn():
 		x.ArchiveRow = outbox.AddGap(gap.OfExecution(gap.NoHistory, x.ExecutionRecord))
 	default:
-		x.ArchiveRow = 0 // a row that it has is outdated
+		x.ArchiveRow = 0 // the archive is off, so any earlier copy of x is now out of date
 	}
 }
 
-// IsEndedByRestore reports whether a restore has stopped an execution. It is never copied: the archive may have its
-// real end.
-func IsEndedByRestore(x *orrerypb.ExecutionRecord) bool {
-	return x.Cancelling == string(orrery.ReasonRestored)
-}
-
-// canCopy is [archive.Writer.CanCopy].
-func canCopy(tx *txn.Tx, id uint64) bool {
-	x := tx.Execution(id)
-	return x != nil && !IsEndedByRestore(x.ExecutionRecord)
-}
-
-// copyToArchive is [archive.Writer.CopyExecution].
-func copyToArchive(tx *txn.Tx, id uint64, lacks func(row uint64) bool) {
-	if x := tx.Execution(id); lacks(x.ArchiveRow) && canCopy(tx, id) {
-		tx.Save(x)
-		Archive(tx, x)
-	}
-}
-
-// ArchivedOf returns an execution as clients see it: with its values, but without secret ones, and without what its
-// parents have handed to it.
+// ArchivedOf returns an execution in the form that is archived, which is what clients see: with its parameter values,
+// but without secret values and without the output that jobs hand to one another. The result may be x's own record,
+// and must not be modified.
 func ArchivedOf(x *txn.Execution) *orrerypb.ExecutionRecord {
 	isPlain := x.Given == nil && x.Inherited == nil && len(x.Parents)+len(x.Carried)+len(x.SealedResults) == 0 &&
-		len(x.Outputs) == 0 && !slices.ContainsFunc(x.Slots, func(s *orrerypb.SlotRecord) bool { return s.Handed != nil })
-	values := values.ForLists(x.Def, x.ExecutionRecord)
-	if isPlain && len(values) == 0 {
+		len(x.Outputs) == 0 &&
+		!slices.ContainsFunc(x.Slots, func(s *orrerypb.SlotRecord) bool { return s.Handed != nil })
+	listed := values.ForLists(x.Def, x.ExecutionRecord)
+	if isPlain && len(listed) == 0 {
 		return x.ExecutionRecord
 	}
 	r := codec.Clone(x.ExecutionRecord)
-	r.Values = values
+	r.Values = listed
 	r.SealedResults = nil
 	r.Outputs = nil
-	keepNames(r.Given)
-	keepNames(r.SharedGiven)
-	keepNames(r.Inherited)
+	redactSealed(r.Given)
+	redactSealed(r.SharedGiven)
+	redactSealed(r.Inherited)
 	for _, carried := range r.Carried {
-		keepNames(carried)
+		redactSealed(carried)
 	}
 	for _, p := range r.Parents {
 		p.Output = nil
@@ -84,18 +58,58 @@ func ArchivedOf(x *txn.Execution) *orrerypb.ExecutionRecord {
 	}
 	for _, slot := range r.Slots {
 		slot.Handed = nil
-		keepNames(slot.Item.GetSource().GetResults())
+		redactSealed(slot.Item.GetSource().GetResults())
 	}
 	return r
 }
 
-// keepNames removes the sealed values, but not their names.
-func keepNames(values *orrerypb.Values) {
+// redactSealed erases the encrypted values in place, and keeps their names. values may be nil.
+func redactSealed(values *orrerypb.Values) {
 	for name := range values.GetSealed() {
 		values.Sealed[name] = nil
 	}
 }
 
-// ArchiveSpansRestore reports whether a snapshot was restored since an archive was first set. The archive may then have
-// executions that the state has never heard of.
-func ArchiveSpansRestore(a *orrerypb.ArchiveState) bool { return a.GetLastRow() >= facts.RestoreGap }
+// IsEndedByRestore reports whether an execution was stopped by a restore from a snapshot. Such an execution is left
+// out when existing history is copied to the archive, because the archive may already have the outcome that the
+// execution really had.
+func IsEndedByRestore(x *orrerypb.ExecutionRecord) bool {
+	return x.Cancelling == string(orrery.ReasonRestored)
+}
+
+// ArchiveWriter returns the writer that applies the archive's commands in tx. Its callbacks give package archive
+// access to executions and the audit log.
+func ArchiveWriter(tx *txn.Tx) archive.Writer {
+	return archive.Writer{
+		Outbox:         tx.ArchiveOutbox(),
+		CopyExecution:  func(id uint64, lacks func(row uint64) bool) { copyToArchive(tx, id, lacks) },
+		CanCopy:        func(id uint64) bool { return canCopy(tx, id) },
+		Forgotten:      func() []*orrerypb.ArchiveGap { return gapsBeforeArchive(tx) },
+		AuditAsCluster: func(entry *orrerypb.AuditRecord) { auditAsCluster(tx, entry) },
+	}
+}
+
+// copyToArchive queues an execution from the history for the archive, if lacks reports that the archive does not have
+// the execution's latest row. It implements [archive.Writer.CopyExecution].
+func copyToArchive(tx *txn.Tx, id uint64, lacks func(row uint64) bool) {
+	if x := tx.Execution(id); lacks(x.ArchiveRow) && canCopy(tx, id) {
+		tx.Save(x)
+		Archive(tx, x)
+	}
+}
+
+// canCopy reports whether an execution is still in the state and may be copied to the archive. It implements
+// [archive.Writer.CanCopy].
+func canCopy(tx *txn.Tx, id uint64) bool {
+	x := tx.Execution(id)
+	return x != nil && !IsEndedByRestore(x.ExecutionRecord)
+}
+
+// auditAsCluster adds an audit entry whose author is "orrery" instead of the sender of the current command. It
+// implements [archive.Writer.AuditAsCluster].
+func auditAsCluster(tx *txn.Tx, entry *orrerypb.AuditRecord) {
+	author := tx.Author
+	tx.Author = &orrerypb.Author{Who: "orrery"}
+	tx.AuditLog().Add(entry)
+	tx.Author = author
+}

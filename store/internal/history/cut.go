@@ -13,18 +13,19 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// Each job, and the cluster, records how far its history has been cut, so that a list can say since when
-// it is complete.
-
-// IsNotable reports whether a closed execution is a failure, a miss or a repair.
+// IsNotable reports whether a closed execution is a failure, a miss or a repair. Such executions are kept longer than
+// routine ones. The arguments are the fields of the same names in an ExecutionRecord.
 func IsNotable(outcome uint32, missed bool, cause uint32) bool {
 	return facts.IsFailure(outcome) || missed || orrery.CauseKind(cause) == orrery.CauseRepair
 }
 
+// notable is [IsNotable] for a decoded execution.
 func notable(x *txn.Execution) bool { return IsNotable(x.Outcome, x.Missed, x.Cause) }
 
-// noteCut records that an execution is about to leave the history.
-func noteCut(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+// advanceCuts moves the cuts of the job and of the cluster past an execution that is about to leave the history. A cut
+// has separate times for notable executions, other skips and other runs, because each kind is kept for a different
+// time.
+func advanceCuts(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if !tx.Has(feature.KeptByAge) || tx.State.NoHistory {
 		return
 	}
@@ -49,14 +50,17 @@ func noteCut(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	tx.SaveJob(j)
 }
 
-// Disown keeps the cut of a job that is deleted or leaves its scope, for the lists of its former team. It may be nil.
-func Disown(tx *txn.Tx, cut *orrerypb.HistoryCut) {
+// DisownCut merges the cut of a job that is deleted, or leaves its scope, into the cluster's cut for history that no
+// job accounts for. The lists of the job's former team can then still warn that executions are missing. A nil cut is
+// ignored.
+func DisownCut(tx *txn.Tx, cut *orrerypb.HistoryCut) {
 	if cut != nil && tx.Has(feature.ArchiveGaps) {
 		tx.Meta.UnownedCut = LaterCut(tx.Meta.UnownedCut, cut)
 	}
 }
 
-// LaterCut combines two cuts, which may be nil.
+// LaterCut returns a new cut that has, for each kind of execution, the later of the times in a and b. Either may be
+// nil.
 func LaterCut(a, b *orrerypb.HistoryCut) *orrerypb.HistoryCut {
 	return &orrerypb.HistoryCut{
 		NotableNs: max(a.GetNotableNs(), b.GetNotableNs()),
@@ -65,21 +69,29 @@ func LaterCut(a, b *orrerypb.HistoryCut) *orrerypb.HistoryCut {
 	}
 }
 
+// cutAt returns a cut with the same time for all kinds of executions.
 func cutAt(ns int64) *orrerypb.HistoryCut {
 	return &orrerypb.HistoryCut{NotableNs: ns, RunsNs: ns, SkipsNs: ns}
 }
 
-// PresumedCut infers the cut of a job from before version 7 from its counters: if they count more than the history
-// has, it is complete since its oldest record. def may be nil.
+// endOfCut returns the creation time from which a history is complete for all kinds of executions, or 0 for a nil cut.
+func endOfCut(cut *orrerypb.HistoryCut) int64 {
+	return max(cut.GetNotableNs(), cut.GetRunsNs(), cut.GetSkipsNs())
+}
+
+// PresumedCut infers the cut of a job from before version 7, when cuts were not recorded. If the job has counted more
+// runs than its history holds, some were dropped, and the history is taken to be complete from its oldest run. Skips
+// are treated in the same way. record loads an execution by id. def may be nil, and the result never is.
 func PresumedCut(
 	t *kv.Tx, j *orrerypb.JobState, def *defs.Definition, record func(id uint64) *orrerypb.ExecutionRecord,
 ) *orrerypb.HistoryCut {
 	cut := new(orrerypb.HistoryCut)
-	if def != nil && j.CountsSinceNs > def.Record.CreatedNs { // it was cleared
+	if def != nil && j.CountsSinceNs > def.Record.CreatedNs { // a user has cleared the history
 		cut = cutAt(j.CountsSinceNs)
 	}
 	if j.SuccessCount+j.ErrorCount > j.Kept-j.SkipsKept {
 		cut.RunsNs = max(j.LastSuccessNs, j.LastErrorNs)
+		// The latest failure outlives the runs around it, so it does not show where the complete history begins.
 		runs := slices.DeleteFunc(records.AllIDs(t, records.Runs.Of(j.Uid)), func(id uint64) bool {
 			return id == j.LastFailure
 		})
@@ -99,7 +111,9 @@ func PresumedCut(
 	return cut
 }
 
-// PresumedClusterCut is the cut of all jobs before version 7, which only knows whether an id is missing.
+// PresumedClusterCut infers the cluster's cut for a state from before version 7. It returns nil if the state still has
+// every execution that was ever created. Otherwise nothing tells which executions are missing, so the cut is the time
+// of the latest command.
 func PresumedClusterCut(s *txn.State) *orrerypb.HistoryCut {
 	if s.Meta.LastExecution == uint64(s.KV.Count(records.Executions.Prefix)) {
 		return nil
@@ -107,9 +121,9 @@ func PresumedClusterCut(s *txn.State) *orrerypb.HistoryCut {
 	return cutAt(s.Meta.LastAtNs)
 }
 
-// MigrateCut starts the cluster's cut.
+// MigrateCut initializes the cluster's cuts when the state is raised to [feature.KeptByAge].
 func MigrateCut(tx *txn.Tx) {
-	tx.Flush()
+	tx.Flush() // PresumedClusterCut counts the stored records
 	if !tx.State.NoHistory {
 		tx.Meta.Cut, tx.Meta.UnownedCut = PresumedClusterCut(tx.State), PresumedClusterCut(tx.State)
 	}

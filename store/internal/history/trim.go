@@ -10,17 +10,40 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A job's history has its latest runs and skips, up to its limit. From version 7 on, a job that sets no limit does not
-// lose its failures, misses and repairs that way: they are set aside, where only age and size remove them. They have
-// indices of their own, so the work on a job's latest executions does not grow with them. From version 8 on, every job
-// sets aside the owed runs whose work is undone.
-
 const (
-	formerHistory = 20     // the default limit before version 7
-	asideKept     = 10_000 // runs that a job sets aside, and as many skips: the greatest limit that a job may set
+	// formerHistory is how many runs a job kept by default before version 7.
+	formerHistory = 20
+
+	// asideKept is how many runs a job may set aside, and also how many skips. It equals the greatest history limit
+	// that a job may set.
+	asideKept = 10_000
 )
 
-// RunsKept returns how many of its latest runs a job keeps besides its latest failure: 0 with [orrery.NoHistory].
+// Trim enforces the limits of a job's history, oldest execution first. An execution beyond a limit is dropped, with
+// two exceptions that are set aside instead:
+//
+//   - failures, misses and repairs, if the job sets no limit of its own (from version 7);
+//   - owed runs whose work is still undone (from version 8; see package owed).
+//
+// Executions that are set aside have their own indices, so they do not slow down work on the latest runs. The history
+// of a deleted job is not trimmed: only the cluster's limits of age and size remove it.
+func Trim(tx *txn.Tx, j *txn.Job) {
+	MigrateSkips(tx, j)
+	if j.Moved && !j.Deleted {
+		trimInScope(tx, j)
+		return
+	}
+	for !j.Deleted && !tx.State.NoHistory {
+		id, ok := nextOverLimit(tx, j)
+		if !ok {
+			return
+		}
+		dropOrSetAside(tx, j, tx.Execution(id))
+	}
+}
+
+// RunsKept returns how many of its latest runs a job keeps, besides its latest failure. It is 0 for a job with
+// [orrery.NoHistory].
 func RunsKept(s *txn.State, def *defs.Definition) uint64 {
 	if def.Record.Job.GetHistory() == 0 && !s.Has(feature.KeptByAge) && !defs.IsDkronCompatible(def) {
 		return formerHistory
@@ -28,7 +51,8 @@ func RunsKept(s *txn.State, def *defs.Definition) uint64 {
 	return uint64(max(def.Job.History, 0))
 }
 
-// AsideLimit returns how many runs a job may set aside, and how many skips.
+// AsideLimit returns how many failures, misses and repairs a job may keep beyond [RunsKept]. The limit applies to runs
+// and to skips separately. It is 0 if the job sets a history limit of its own, and before version 7.
 func AsideLimit(s *txn.State, def *defs.Definition) uint64 {
 	if def.Record.Job.GetHistory() != 0 || !s.Has(feature.KeptByAge) {
 		return 0
@@ -36,24 +60,54 @@ func AsideLimit(s *txn.State, def *defs.Definition) uint64 {
 	return asideKept
 }
 
-// Trim cuts a job's history to its limits. The history of a deleted job only expires.
-func Trim(tx *txn.Tx, j *txn.Job) {
-	SetSkipsApart(tx, j)
-	if j.Moved && !j.Deleted {
-		trimInScope(tx, j)
-		return
+// nextOverLimit returns the oldest execution of a part of the job's history that exceeds its limit. The parts are
+// examined in this order: runs set aside, skips set aside, latest skips, latest runs. ok is false if there is nothing
+// to trim.
+func nextOverLimit(tx *txn.Tx, j *txn.Job) (id uint64, ok bool) {
+	limit, asideLimit := RunsKept(tx.State, j.Def), AsideLimit(tx.State, j.Def)
+	runs, skips := j.Kept-j.SkipsKept-j.RunsAside, j.SkipsKept-j.SkipsAside
+	if j.RunsAside > asideLimit {
+		id = oldestAside(tx, records.RunsAside.Of(j.Uid))
 	}
-	for !j.Deleted && !tx.State.NoHistory {
-		id, ok := surplus(tx, j)
-		if !ok {
-			return
+	if j.SkipsAside > asideLimit && id == 0 {
+		id = oldestAside(tx, records.SkipsAside.Of(j.Uid))
+	}
+	switch {
+	case id != 0:
+		return id, true
+	case tx.Knob("skips-push-runs") && runs+skips > limit && runs > 0:
+		return records.FirstID(tx.KV, records.Runs.Of(j.Uid))
+	case skips > min(limit, SkipsKept):
+		return records.FirstID(tx.KV, records.Skips.Of(j.Uid))
+	case runs <= limit:
+		return 0, false
+	}
+	tx.KV.Scan(records.Runs.Of(j.Uid), "", func(key, _ string) bool {
+		id = records.LastNumber(key)
+		spared := id == j.LastFailure && !tx.Knob("successes-push-failure")
+		if spared {
+			limit++ // the latest failure is kept in addition to the runs after it
 		}
-		displace(tx, j, tx.Execution(id))
-	}
+		return spared
+	})
+	return id, runs > limit
 }
 
-// displace takes an execution beyond a limit out of the history, or sets it aside.
-func displace(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+// oldestAside returns the id of the oldest execution under an index prefix that may be dropped, or 0. It passes over
+// executions that are kept so that their undone work can be repaired.
+func oldestAside(tx *txn.Tx, prefix string) (id uint64) {
+	tx.KV.Scan(prefix, "", func(key, value string) bool {
+		if value != facts.KeptForRepair {
+			id = records.LastNumber(key)
+		}
+		return id == 0
+	})
+	return id
+}
+
+// dropOrSetAside drops an execution that exceeds a limit of its job's history, or sets it aside if one of the
+// exceptions of [Trim] applies.
+func dropOrSetAside(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	keptByAge := !x.Aside && notable(x) && AsideLimit(tx.State, j.Def) > 0 && !tx.Knob("failures-not-set-aside")
 	if !keptByAge && !x.Undone {
 		Drop(tx, x)
@@ -63,77 +117,37 @@ func displace(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	tx.Save(x)
 }
 
-// trimInScope is trim for a job that has moved. What it has left in other scopes does not count, and only expires.
+// trimInScope is [Trim] for a job that has moved to another scope. Only the executions in the job's current scope are
+// counted and trimmed, so the new team cannot push out the history of the former team.
 func trimInScope(tx *txn.Tx, j *txn.Job) {
-	own := func(prefix string) []uint64 {
+	inScope := func(prefix string) []uint64 {
 		return slices.DeleteFunc(records.AllIDs(tx.KV, prefix), func(id uint64) bool {
 			return tx.ScopeOfExecution(id) != j.Scope
 		})
 	}
-	runs, skips := own(records.Runs.Of(j.Uid)), own(records.Skips.Of(j.Uid))
+	runs, skips := inScope(records.Runs.Of(j.Uid)), inScope(records.Skips.Of(j.Uid))
 	if j.Open == 0 && j.Kept-j.RunsAside-j.SkipsAside == uint64(len(runs)+len(skips)) &&
 		j.RunsAside+j.SkipsAside == uint64(
-			len(own(records.RunsAside.Of(j.Uid)))+len(own(records.SkipsAside.Of(j.Uid))),
+			len(inScope(records.RunsAside.Of(j.Uid)))+len(inScope(records.SkipsAside.Of(j.Uid))),
 		) {
+		// No execution is left in a former scope, so the next Trim can rely on the job's counters again.
 		j.Moved = false
 		tx.SaveJob(j)
 	}
-	cut := func(ids []uint64, limit uint64) {
+	trimTo := func(ids []uint64, limit uint64) {
 		for _, id := range ids[:max(0, len(ids)-int(limit))] {
 			if id != j.LastFailure {
-				displace(tx, j, tx.Execution(id))
+				dropOrSetAside(tx, j, tx.Execution(id))
 			}
 		}
 	}
-	history, aside := RunsKept(tx.State, j.Def), AsideLimit(tx.State, j.Def)
-	cut(runs, history)
-	cut(skips, min(history, SkipsKept))
-	if j.RunsAside > aside {
-		cut(own(records.RunsAside.Of(j.Uid)), aside)
+	runLimit, asideLimit := RunsKept(tx.State, j.Def), AsideLimit(tx.State, j.Def)
+	trimTo(runs, runLimit)
+	trimTo(skips, min(runLimit, SkipsKept))
+	if j.RunsAside > asideLimit {
+		trimTo(inScope(records.RunsAside.Of(j.Uid)), asideLimit)
 	}
-	if j.SkipsAside > aside {
-		cut(own(records.SkipsAside.Of(j.Uid)), aside)
+	if j.SkipsAside > asideLimit {
+		trimTo(inScope(records.SkipsAside.Of(j.Uid)), asideLimit)
 	}
-}
-
-// surplus returns the oldest closed execution of a job beyond one of its limits.
-func surplus(tx *txn.Tx, j *txn.Job) (id uint64, ok bool) {
-	history, aside := RunsKept(tx.State, j.Def), AsideLimit(tx.State, j.Def)
-	runs, skips := j.Kept-j.SkipsKept-j.RunsAside, j.SkipsKept-j.SkipsAside
-	if j.RunsAside > aside {
-		id = oldestAside(tx, records.RunsAside.Of(j.Uid))
-	}
-	if j.SkipsAside > aside && id == 0 {
-		id = oldestAside(tx, records.SkipsAside.Of(j.Uid))
-	}
-	switch {
-	case id != 0:
-		return id, true
-	case tx.Knob("skips-push-runs") && runs+skips > history && runs > 0:
-		return records.FirstID(tx.KV, records.Runs.Of(j.Uid))
-	case skips > min(history, SkipsKept):
-		return records.FirstID(tx.KV, records.Skips.Of(j.Uid))
-	case runs <= history:
-		return 0, false
-	}
-	tx.KV.Scan(records.Runs.Of(j.Uid), "", func(key, _ string) bool {
-		id = records.LastNumber(key)
-		spared := id == j.LastFailure && !tx.Knob("successes-push-failure")
-		if spared {
-			history++ // kept in addition to later ones
-		}
-		return spared
-	})
-	return id, runs > history
-}
-
-// oldestAside returns the first execution in an index that is not kept for a repair, or 0.
-func oldestAside(tx *txn.Tx, prefix string) (id uint64) {
-	tx.KV.Scan(prefix, "", func(key, value string) bool {
-		if value != facts.KeptForRepair {
-			id = records.LastNumber(key)
-		}
-		return id == 0
-	})
-	return id
 }

@@ -228,7 +228,7 @@ func (a *checker) checkBookings(j *orrerypb.JobState) {
 	prefix := records.Bookings.Of(j.Uid)
 	a.t.Scan(prefix, "", func(row, _ string) bool {
 		b := load.Booking(a.t, j.Uid, row[len(prefix):])
-		if key := bookings.BookingIndexKey(j.Uid, row[len(prefix):], b); key == "" {
+		if key := bookings.IndexKey(j.Uid, row[len(prefix):], b); key == "" {
 			x := load.Execution(a.t, b.Execution)
 			a.must(x != nil && x.Outcome == 0, "the booking %s is not done, but its execution is not open", row)
 		} else {
@@ -273,7 +273,7 @@ func (a *checker) checkUndone(j *orrerypb.JobState) {
 	all, named := load.Records(a.t, records.Undone.Of(j.Uid)), map[uint64]bool{}
 	for _, r := range all {
 		u := records.Load[orrerypb.Undone](a.t, r.Key)
-		a.want[records.Undone.Key(j.Uid, owed.WorkOf(u))] = ""
+		a.want[records.Undone.Key(j.Uid, owed.WorkKeyOf(u))] = ""
 		a.want[owed.UndoneAgeKey(j.Uid, u)] = ""
 		named[u.Execution] = true
 	}

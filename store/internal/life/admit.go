@@ -97,7 +97,7 @@ func lineLimit(tx *txn.Tx, j *txn.Job) int {
 // shedChained bounds the owed runs that wait, and applies the key missed of a pause to a chained run that arrives during
 // it. The latest of its rivals stay.
 func shedChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	if owed.OwesTooMany(tx, j, x) {
+	if owed.BacklogIsFull(tx, j, x) {
 		alerts.ReportMissed(tx, j, x, orrery.ReasonPiledUp)
 		Skip(tx, x, orrery.ReasonPiledUp, oldestOpen(tx, j))
 		return true

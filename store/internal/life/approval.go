@@ -199,10 +199,10 @@ func notifyApprovers(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		return
 	}
 	if notify.After.URL != "" {
-		alerts.QueueNotice(tx, x, &orrerypb.Notification{Kind: gate.NotificationAsked, Webhook: x.Def.Record.Job.Notify.After})
+		alerts.Enqueue(tx, x, &orrerypb.Notification{Kind: gate.NotificationAsked, Webhook: x.Def.Record.Job.Notify.After})
 	}
-	if alerts.Notifies(tx, x.Scope).After != orrery.NotifyEndsNone {
-		alerts.QueueNotice(tx, x, &orrerypb.Notification{Kind: gate.NotificationAsked})
+	if alerts.Subscriptions(tx, x.Scope).After != orrery.NotifyEndsNone {
+		alerts.Enqueue(tx, x, &orrerypb.Notification{Kind: gate.NotificationAsked})
 	}
 }
 

@@ -30,7 +30,7 @@ func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (some bool) {
 		x.Source = b.Source
 		x.Author = b.Author
 		owed.Mark(tx, j, x)
-		bookings.PlaceBooked(tx, j, x, b)
+		bookings.PlaceRun(tx, j, x, b)
 		chains.ContinueRun(tx, x, b)
 		b.Execution = x.Id
 		b.Values = nil

@@ -87,8 +87,8 @@ func closeReason(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) orrery
 // chains, notifications, and waiting executions.
 func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.Reason) {
 	j := tx.Job(x.Uid)
-	history.SetSkipsApart(tx, j)
-	owed.AdoptFormer(tx, j)
+	history.MigrateSkips(tx, j)
+	owed.MigrateJob(tx, j)
 	chains.LeaveArrivals(tx, x, reason)
 	x.Outcome = uint32(outcome)
 	x.Reason = string(reason)
@@ -100,26 +100,26 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 		x.TookNs = took(x.ExecutionRecord)
 	}
 	if x.Progress.GetStarted() > 0 && x.Repairs == 0 && !x.Chosen { // slow alerts and finish_by are about the whole run
-		stats.KeepSpan(tx, x, outcome, &orrerypb.Result{StartedNs: tx.At - x.TookNs, FinishedNs: tx.At})
-		stats.KeepUsualItems(tx, j, x)
+		stats.RecordRunTime(tx, x, outcome, &orrerypb.Result{StartedNs: tx.At - x.TookNs, FinishedNs: tx.At})
+		stats.RecordUsualItems(tx, j, x)
 	}
 	if outcome == orrery.OutcomeSkipped {
 		dues.Unfire(tx, j, x)
 	}
-	catalog.CountFailures(tx, j, x)
+	catalog.ApplyPauseAfter(tx, j, x)
 	bookings.End(tx, j, x)
 	handed := chains.TakeHanded(tx, x)
 	switch {
 	case tx.State.NoHistory:
 		history.Drop(tx, x)
 	case outcome == orrery.OutcomeSkipped && tx.Has(feature.SkipsApart):
-		history.KeepSkip(tx, j, x)
+		history.AddSkip(tx, j, x)
 	default:
 		tx.Save(x)
 		history.Archive(tx, x)
 	}
 	settled := owed.Track(tx, j, x)
-	end := alerts.EndOf(tx, j, x, settled)
+	end := alerts.RecordEnd(tx, j, x, settled)
 	stats.CountEnd(tx, j, x)
 	stats.CountDay(tx, outcome)
 	tx.State.EndCounts.Add(tx.At, cache.EndKind{Scope: x.Scope, Outcome: outcome})

@@ -22,12 +22,12 @@ import (
 func Remove(tx *txn.Tx, j *txn.Job, reason orrery.Reason) {
 	j.Deleted = true
 	j.NextNs = 0
-	history.Disown(tx, j.Cut)
+	history.DisownCut(tx, j.Cut)
 	tx.KV.Del(records.Names.Key(j.Name))
-	catalog.SetEdges(tx, j, j.Def)
+	catalog.ReindexJob(tx, j, j.Def)
 	catalog.EndFailurePause(tx, j)
 	owed.ClearUndone(tx, j)
-	alerts.RenewCheck(tx, j)
+	alerts.RenewFinishCheck(tx, j)
 	tx.SaveJob(j)
 	tx.EmitJob(j, &orrerypb.Event{Kind: event.JobDeleted, Reason: string(reason)})
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {

@@ -44,7 +44,7 @@ func enter(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) 
 	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !tx.Knob("backfill-before-tonight"):
 		tx.Save(x)
 	case policy == orrery.OverlapSkip && owed.KeepsTurn(tx, x):
-		if other := owed.DoneInstead(tx, j, x); other != 0 {
+		if other := owed.OpenDuplicate(tx, j, x); other != 0 {
 			Skip(tx, x, orrery.ReasonOverlap, other)
 		} else {
 			tx.Save(x)
@@ -167,7 +167,7 @@ func headOfFullQueue(tx *txn.Tx, j *txn.Job, x *txn.Execution) uint64 {
 
 // skipForQueue skips an execution that a full queue has no room for. It is missed if that leaves owed work undone.
 func skipForQueue(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
-	if owed.KeepsTurn(tx, x) && owed.DoneInstead(tx, j, x) == 0 {
+	if owed.KeepsTurn(tx, x) && owed.OpenDuplicate(tx, j, x) == 0 {
 		alerts.ReportMissed(tx, j, x, orrery.ReasonQueueFull)
 	}
 	Skip(tx, x, orrery.ReasonQueueFull, blocker)

@@ -131,7 +131,7 @@ func unmetWaits(tx *txn.Tx, j *txn.Job, x *txn.Execution) (names []string) {
 		}
 		ends := awaited.Ends
 		if backfill != nil {
-			part := bookings.PartOf(backfill, awaited.Uid)
+			part := bookings.BackfillPart(backfill, awaited.Uid)
 			if part == nil {
 				continue
 			}

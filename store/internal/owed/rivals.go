@@ -3,36 +3,44 @@ package owed
 import (
 	"slices"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// wait_for, overlap and pauses drop one run of a job in favour of another, as if any run did the job's work. That is
-// not so for a chained run that is owed: like a booking it waits for its turn, unless another run does the same work.
+// The policies wait_for and overlap, and pauses, may drop one run of a job in favour of another, on the assumption
+// that any run does the job's work. That is wrong for an owed run in a chain: if three files each start extract →
+// load, all three runs of load are needed. Such a run keeps its turn, which means that it waits instead of being
+// dropped.
 
-// KeepsTurn reports whether an execution is a chained run that is owed. Backfills have rules of their own.
+// KeepsTurn reports whether an execution must wait rather than be dropped in favour of a run for other work. That
+// holds for owed runs that a parent job has started, except in backfills, which have their own rules.
 func KeepsTurn(tx *txn.Tx, x *txn.Execution) bool {
 	return x.Owed && SourceOf(x.ExecutionRecord) == gate.Chain && tx.Has(feature.OwedWaits) && !tx.Knob("drop-owed")
 }
 
-// AreRivals reports whether one of two executions of a job may be dropped in favour of the other.
+// AreRivals reports whether one of two executions of a job may be dropped in favour of the other: either both are for
+// the same date and subject, or [KeepsTurn] protects neither.
 func AreRivals(tx *txn.Tx, a, b *txn.Execution) bool {
 	return (!KeepsTurn(tx, a) && !KeepsTurn(tx, b)) || facts.SameWork(a.ExecutionRecord, b.ExecutionRecord)
 }
 
-// RivalsIn returns the rivals of an execution in a part of an index.
+// RivalsIn returns the ids of the executions under an index prefix that may replace x or be replaced by x (see
+// [AreRivals]), in the order of the index.
 func RivalsIn(tx *txn.Tx, prefix string, x *txn.Execution) []uint64 {
 	return slices.DeleteFunc(records.AllIDs(tx.KV, prefix), func(id uint64) bool {
 		return !AreRivals(tx, x, tx.Execution(id))
 	})
 }
 
-// DoneInstead returns another execution that does the work of x and has passed the overlap policy, or 0.
-func DoneInstead(tx *txn.Tx, j *txn.Job, x *txn.Execution) uint64 {
+// OpenDuplicate returns the id of another open execution that has the same date and subject as x and has passed the
+// overlap policy, or 0. Runs of backfills do not count.
+func OpenDuplicate(tx *txn.Tx, j *txn.Job, x *txn.Execution) uint64 {
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		other := tx.Execution(id).ExecutionRecord
 		if id != x.Id && other.Backfill == 0 && !facts.WaitsAside(other) && facts.SameWork(x.ExecutionRecord, other) {
@@ -42,8 +50,10 @@ func DoneInstead(tx *txn.Tx, j *txn.Job, x *txn.Execution) uint64 {
 	return 0
 }
 
-// OwesTooMany reports whether a new execution would keep its turn, and as many as may already wait for theirs.
-func OwesTooMany(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+// BacklogIsFull reports whether the new execution x would wait for its turn (see [KeepsTurn]), but the job already has
+// the maximum number of such runs waiting. The maximum is [gate.MaxOwed] or the job's queue limit, whichever is
+// greater.
+func BacklogIsFull(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	limit := max(gate.MaxOwed, j.Def.Job.QueueLimit)
 	if !KeepsTurn(tx, x) || j.Waiting < uint64(limit) {
 		return false
@@ -53,4 +63,28 @@ func OwesTooMany(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		return !KeepsTurn(tx, other) || !facts.WaitsInLane(other.ExecutionRecord)
 	})
 	return len(waiting) >= limit
+}
+
+// SourceOf classifies what has started an execution, which determines the conditions that may keep it waiting (see
+// package gate). An execution for a boot or a ping counts as started by a person, so nothing holds it.
+func SourceOf(x *orrerypb.ExecutionRecord) gate.Source {
+	switch cause := orrery.CauseKind(x.Cause); {
+	case x.Backfill != 0, cause == orrery.CauseBackfill:
+		return gate.Backfill
+	case cause == orrery.CauseScheduled:
+		return gate.DueTime
+	case cause == orrery.CauseCatchUp:
+		return gate.CatchUp
+	case cause == orrery.CauseChain:
+		return gate.Chain
+	case x.FollowUp:
+		return gate.FollowUp
+	case cause == orrery.CauseRepair:
+		return gate.Repair
+	case cause == orrery.CauseBooking && x.Source != "":
+		return gate.Trigger
+	case cause == orrery.CauseBooking:
+		return gate.Booking
+	}
+	return gate.Person
 }

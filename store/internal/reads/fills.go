@@ -78,8 +78,8 @@ func fullTables(q txn.Query) []*orrerypb.Fill {
 			rows(records.Backfills.Prefix),
 			limits.BackfillsKept,
 			fillsOf(limits.BackfillsKept, func() map[string]int64 {
-				open, _ := limits.BackfillsByScope(s, t)
-				return limits.Lengths(open)
+				open, _ := limits.BackfillsByTeam(s, t)
+				return limits.CountByTeam(open)
 			}),
 		),
 		refusing(q, TableBookings, rows(records.Bookings.Prefix), int64(s.MaxBookings), func(scope string) teams.Fill {
@@ -94,8 +94,8 @@ func fullTables(q txn.Query) []*orrerypb.Fill {
 	if s.Has(feature.JobLimit) {
 		all = append(all, refusing(q, limits.TableJobs, rows(records.Names.Prefix), s.MaxJobs, func(scope string) teams.Fill { return limits.JobFill(s, scope) })...)
 	}
-	for _, kind := range slices.Sorted(maps.Keys(limits.NamedKept)) {
-		limit := int64(limits.NamedKept[kind])
+	for _, kind := range slices.Sorted(maps.Keys(limits.MaxNamed)) {
+		limit := int64(limits.MaxNamed[kind])
 		all = append(all, refusing(
 			q, kind+"s",
 			int64(defs.Count(s.Catalog)),

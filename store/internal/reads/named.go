@@ -24,7 +24,7 @@ func listNamed(q txn.Query, req *orrerypb.ListNamedRequest, r *orrerypb.Response
 	named := q.State.Catalog
 	hides := func(ref string) bool { return !txn.SeesNamed(q.Rights, defs.Current(named, ref).GetNamed()) }
 	refs := slices.DeleteFunc(defs.Refs(named, req.Kind), hides)
-	switch _, known := limits.NamedKept[req.Kind]; {
+	switch _, known := limits.MaxNamed[req.Kind]; {
 	case !known && (req.Kind != "" || req.Name != ""):
 		return orrery.Invalidf("list: unknown kind %q, want calendar, pause, resource or scope", req.Kind)
 	case req.Name != "":

@@ -12,6 +12,6 @@ func succeededUnseen(tx *txn.Tx, x *txn.Execution) bool {
 	if x.Reason != string(orrery.ReasonRestored) || !tx.Has(feature.Restores) {
 		return false
 	}
-	_, b := bookings.BookingOf(tx, x)
+	_, b := bookings.OfRun(tx, x)
 	return b.GetOutcome() == uint32(orrery.OutcomeSucceeded)
 }

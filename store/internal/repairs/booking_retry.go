@@ -35,7 +35,7 @@ func LastRun(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *orrerypb.An
 	case b.Outcome == uint32(orrery.OutcomeSucceeded):
 		return nil, apply.Refuse(orrery.Conflict, "booking %q has succeeded, as execution %d", key, b.Execution)
 	}
-	if x := bookings.RunOf(tx, j, key, b); x != nil {
+	if x := bookings.LatestRun(tx, j, key, b); x != nil {
 		return x, nil
 	}
 	if b.DueNs == 0 && command.Values == nil && len(j.Def.Job.Params) > 0 {
@@ -49,6 +49,6 @@ func LastRun(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *orrerypb.An
 		Author: b.Author,
 	}}
 	owed.Mark(tx, j, x)
-	bookings.PlaceBooked(tx, j, x, b)
+	bookings.PlaceRun(tx, j, x, b)
 	return x, nil
 }

@@ -71,7 +71,7 @@ func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 		return apply.Refuse(orrery.Conflict,
 			"execution %d is retrying the work of execution %d; wait for it, or cancel it first", repair.Id, repair.Repairs)
 	}
-	owed.AdoptFormer(tx, j)
+	owed.MigrateJob(tx, j)
 	for _, u := range d.undone {
 		letGo(tx, j, u)
 	}
@@ -107,12 +107,12 @@ func dismissalOf(tx *txn.Tx, j *txn.Job, command *orrerypb.Dismiss) (d dismissal
 	d.late = j.Late != nil && selects(0, j.Late.Date)
 	all := owed.AllUndone(tx.KV, j.JobState)
 	if !j.UndoneKnown {
-		all = owed.FormerUndone(tx.KV, j.JobState, func(id uint64) *orrerypb.ExecutionRecord { return owed.RecordOf(tx, id) })
+		all = owed.InferUndone(tx.KV, j.JobState, func(id uint64) *orrerypb.ExecutionRecord { return owed.ExecutionRecord(tx, id) })
 	}
 	for _, u := range all {
 		if selects(cmp.Or(u.Execution, u.Behind), u.Date) {
 			d.undone = append(d.undone, u)
-			d.late = d.late || (j.Late != nil && u.Behind == 0 && owed.WorkOf(u) == owed.OwedWork(j.Late.Date, 0))
+			d.late = d.late || (j.Late != nil && u.Behind == 0 && owed.WorkKeyOf(u) == owed.WorkKey(j.Late.Date, 0))
 		}
 	}
 	tx.KV.Scan(records.FailedBookings.Of(j.Uid), "", func(row, _ string) bool {
@@ -135,7 +135,7 @@ func openRepairOf(tx *txn.Tx, j *txn.Job, undone []*orrerypb.Undone) *txn.Execut
 		}
 	}
 	for _, u := range undone {
-		repair := cmp.Or(repairs[u.Execution], tx.Execution(owed.RecordOf(tx, u.Execution).GetRepairedBy()))
+		repair := cmp.Or(repairs[u.Execution], tx.Execution(owed.ExecutionRecord(tx, u.Execution).GetRepairedBy()))
 		if repair != nil && !repair.Closed() {
 			return repair
 		}
@@ -146,8 +146,8 @@ func openRepairOf(tx *txn.Tx, j *txn.Job, undone []*orrerypb.Undone) *txn.Execut
 // letGo removes a record, and with it the jobs that are stranded behind its execution. Those in which the author lacks
 // the role get records of their own, if the work is owed.
 func letGo(tx *txn.Tx, j *txn.Job, u *orrerypb.Undone) {
-	owed.RemoveUndone(tx, j, owed.WorkOf(u))
-	owed.HandOnUndone(tx, j, u, func(s owed.StrandedJob) bool { return !tx.Rights.May(orrery.RoleRun, s.Job.Scope) })
+	owed.RemoveUndone(tx, j, owed.WorkKeyOf(u))
+	owed.HandOn(tx, j, u, func(s owed.StrandedJob) bool { return !tx.Rights.May(orrery.RoleRun, s.Job.Scope) })
 	if x := tx.Execution(u.Execution); x != nil {
 		x.Dismissed = true
 		tx.Save(x)

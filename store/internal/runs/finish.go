@@ -83,7 +83,7 @@ func endAttempt(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord, 
 	chains.KeepResults(tx, x, tx.Slot(x, i))
 	chains.KeepHanded(x, tx.Slot(x, i), result)
 	if result.GetReason() != string(orrery.ReasonParameters) && x.Progress == nil {
-		stats.KeepSpan(tx, x, how, result)
+		stats.RecordRunTime(tx, x, how, result)
 	}
 	life.AfterAttempt(tx, x, i, how)
 }

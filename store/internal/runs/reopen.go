@@ -17,7 +17,7 @@ func Reopen(tx *txn.Tx, x *txn.Execution) {
 	tx.State.EndCounts.TakeBack(x.ClosedNs, cache.EndKind{Scope: x.Scope, Outcome: orrery.Outcome(x.Outcome)})
 	bookings.ReopenBackfill(tx, x)
 	chains.ReopenTree(tx, x)
-	if key, b := bookings.BookingOf(tx, x); b != nil {
+	if key, b := bookings.OfRun(tx, x); b != nil {
 		bookings.Reopen(tx, key, b, x)
 	}
 	tx.Meta.HistoryBytes -= x.Counted

@@ -54,7 +54,7 @@ func repeatsOthers(slots []*orrerypb.SlotRecord, rerun []*orrerypb.Item, others 
 // withdrawRepair ends a repair that has not started. Its original must be open again, so that no other execution gets
 // its turn, and its tree stays open.
 func withdrawRepair(tx *txn.Tx, repair, original *txn.Execution) {
-	if key, b := bookings.BookingOf(tx, repair); b != nil {
+	if key, b := bookings.OfRun(tx, repair); b != nil {
 		bookings.Reopen(tx, key, b, original)
 	}
 	attempts.CloseWaiting(tx, repair, orrery.OutcomeSkipped)

@@ -115,8 +115,8 @@ func makeRoomForBackfill(tx *txn.Tx, scope string) *orrerypb.Answer {
 	if tx.State.Teams().Exist() {
 		tx.Flush() // updates the index
 	}
-	open, ended := limits.BackfillsByScope(tx.State, tx.KV)
-	f := teams.FillOf(limits.Lengths(open), scope, limits.BackfillsKept)
+	open, ended := limits.BackfillsByTeam(tx.State, tx.KV)
+	f := teams.FillOf(limits.CountByTeam(open), scope, limits.BackfillsKept)
 	if f.All >= limits.BackfillsKept {
 		return apply.Refuse(orrery.Conflict, "%d backfills are in progress, which is the limit; cancel one or wait",
 			limits.BackfillsKept)
@@ -134,16 +134,16 @@ func openBackfill(tx *txn.Tx, id uint64, command *orrerypb.StartBackfill, jobs [
 	b := &orrerypb.BackfillRecord{Id: id, Request: command.Request, CreatedNs: tx.At, Author: tx.Author, Reach: tx.WritableScopes()}
 	for i, j := range jobs {
 		n := uint64(len(command.Jobs[i].DueNs))
-		bookings.AddPart(tx, b, j).Total = n
+		bookings.EnsureBackfillPart(tx, b, j).Total = n
 		b.Open = b.Open + n
 	}
 	for _, j := range jobs {
 		for _, uid := range tx.Descendants(j, load.EdgeNeeds) {
-			bookings.AddPart(tx, b, tx.Job(uid))
+			bookings.EnsureBackfillPart(tx, b, tx.Job(uid))
 		}
 	}
 	for _, broken := range command.Request.GetRepairs() {
-		bookings.AddRun(tx, b, tx.Execution(broken))
+		bookings.AddBackfillRun(tx, b, tx.Execution(broken))
 	}
 	tx.KV.Put(records.Backfills.Key(id), records.Encode(b))
 	tx.EmitJob(jobs[0], &orrerypb.Event{Kind: event.BackfillStarted, Backfill: id, Count: b.Open})

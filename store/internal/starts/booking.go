@@ -87,7 +87,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 		txn.HasRoomForBooking(j.JobState, j.Def) && b.AtNs <= tx.At && !facts.IsDue(j.BookedNs, tx.At)
 	var noRoom *orrerypb.Answer
 	if former == nil && !startsNow {
-		noRoom = limits.CheckRoomToWait(tx, j.Scope)
+		noRoom = limits.CheckWaitingBooking(tx, j.Scope)
 	}
 	switch {
 	case life.IsOver(tx, j):
@@ -139,7 +139,7 @@ func addSeenBy(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, member s
 	}
 	b.SeenBy = append(b.SeenBy, member)
 	bookings.Set(tx, j, key, b)
-	if x := bookings.RunOf(tx, j, key, b); x != nil && len(x.SeenBy) > 0 {
+	if x := bookings.LatestRun(tx, j, key, b); x != nil && len(x.SeenBy) > 0 {
 		x.SeenBy = b.SeenBy
 		tx.Save(x)
 		if !x.Closed() {

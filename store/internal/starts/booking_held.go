@@ -113,7 +113,7 @@ func ReleaseBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, now
 	b.AtNs = max(b.AtNs, now)
 	bookings.Set(tx, j, key, b)
 	tx.EmitJob(j, &orrerypb.Event{Kind: event.Booked, Name: key, DueNs: b.AtNs})
-	bookings.ForgetHeld(j)
+	bookings.UnacknowledgeHeld(j)
 }
 
 // discardBooking ends a booking that has not started, and keeps its key.
@@ -126,5 +126,5 @@ func discardBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 	b.Body = nil
 	bookings.Set(tx, j, key, b)
 	tx.EmitJob(j, &orrerypb.Event{Kind: event.BookingCancelled, Name: key})
-	bookings.ForgetHeld(j)
+	bookings.UnacknowledgeHeld(j)
 }

@@ -10,12 +10,12 @@ import (
 // MakeSpaceForBooking drops done bookings, from the jobs that have the most, until another booking fits.
 func MakeSpaceForBooking(tx *txn.Tx) bool {
 	for tx.KV.Count(records.Bookings.Prefix) >= tx.State.MaxBookings || tx.Meta.BookingBytes >= txn.BookingBytesKept {
-		uid, some := limits.MostDone(tx)
+		uid, some := limits.JobWithMostDoneBookings(tx)
 		if !some {
 			return false
 		}
 		if j := tx.Job(uid); j.BookingsDone > 0 {
-			bookings.Drop(tx, j)
+			bookings.DropOldest(tx, j)
 		} else {
 			tx.MarkBookings(j)
 		}

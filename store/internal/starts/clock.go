@@ -91,6 +91,6 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 	tx.Meta.ClockSet = tx.Index
 	redateNamed(tx, now)
 	tx.Emit(&orrerypb.Event{Kind: event.ClockSet, ForNs: by})
-	alerts.CheckAll(tx, min(now, tx.At))
+	alerts.ScheduleFinishChecks(tx, min(now, tx.At))
 	return apply.Changed()
 }

@@ -109,7 +109,7 @@ func rerunEarly(tx *txn.Tx, command *orrerypb.RerunEarly) *orrerypb.Answer {
 		dues.MarkEarly(tx, j)
 		j.LastDecidedNs = min(j.LastDecidedNs, tx.At)
 		if head := j.NextNs; facts.IsEnabled(j.JobState) && command.NextNs > tx.At && (head == 0 || command.NextNs < head) {
-			catalog.SetHead(tx, j, command.NextNs)
+			catalog.SetNextDue(tx, j, command.NextNs)
 			tx.EmitJob(j, &orrerypb.Event{Kind: event.DueAgain, DueNs: head, NextNs: command.NextNs})
 			tx.CheckSoon(j, 0)
 		}

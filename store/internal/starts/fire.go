@@ -131,7 +131,7 @@ func Decide(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orrerypb.Pl
 	defer life.Admitting(tx, j)()
 	j.ReviewAfter = true // others may wait for a due time that is skipped now
 	j.LastDecidedNs = max(j.LastDecidedNs, lastOf(d))
-	catalog.SetHead(tx, j, d.NextNs)
+	catalog.SetNextDue(tx, j, d.NextNs)
 	tx.SaveJob(j)
 	tx.EmitJob(j, &orrerypb.Event{
 		Kind: event.Decided, DueNs: d.DueNs, NextNs: d.NextNs,
@@ -149,7 +149,7 @@ func Decide(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orrerypb.Pl
 		tx.CheckSoon(j, 0)
 	}
 	for _, fire := range d.Fires {
-		cause, isNew := orrery.CauseScheduled, dues.TakeFire(tx, j, previous, fire.DueNs)
+		cause, isNew := orrery.CauseScheduled, dues.TryFire(tx, j, previous, fire.DueNs)
 		previous = fire.DueNs
 		if fire.CatchUp {
 			cause = orrery.CauseCatchUp
@@ -213,5 +213,5 @@ func recordSkipped(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision) {
 		alerts.ReportMissed(tx, j, x, orrery.Reason(d.SkippedReason))
 	}
 	life.Close(tx, x, orrery.OutcomeSkipped, orrery.Reason(d.SkippedReason))
-	owed.LeaveDatesUndone(tx, j, x, d.SkippedDates)
+	owed.TrackSkippedDates(tx, j, x, d.SkippedDates)
 }

@@ -36,7 +36,7 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 			continue
 		}
 		if j.LastDecidedNs > tx.Meta.LastAtNs && !dues.MayHaveClaim(tx, j) {
-			if dues.NoteEarly(tx, j) {
+			if dues.RecordEarlyRuns(tx, j) {
 				answer.Changed = true
 			}
 		}
@@ -45,7 +45,7 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 		}
 		revised := defs.UsesCalendars(j.Def) && j.Revision != tx.Meta.Revision // later due times may have moved
 		catalog.MoveSkip(tx, moved.Skip)
-		catalog.SetHead(tx, j, moved.NextNs)
+		catalog.SetNextDue(tx, j, moved.NextNs)
 		if moved.NextNs != moved.DueNs {
 			j.MovedNs = moved.NextNs
 			tx.EmitJob(j, &orrerypb.Event{Kind: event.DueMoved, DueNs: moved.DueNs, NextNs: moved.NextNs})

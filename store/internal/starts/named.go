@@ -45,6 +45,6 @@ func redateNamed(tx *txn.Tx, now int64) {
 				}
 			}
 		}
-		catalog.Revise(tx, current.Named, versions)
+		catalog.ReplaceVersions(tx, current.Named, versions)
 	}
 }

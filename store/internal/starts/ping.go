@@ -190,7 +190,7 @@ func recordPing(tx *txn.Tx, x *txn.Execution, p *orrerypb.PingRequest) {
 		a.Result.Reason = string(orrery.ReasonExit)
 	}
 	if a.Result.StartedNs != 0 { // otherwise its duration is unknown
-		stats.KeepSpan(tx, x, runs.OutcomeOf(a.Result), a.Result)
+		stats.RecordRunTime(tx, x, runs.OutcomeOf(a.Result), a.Result)
 	}
 	life.EndElsewhere(tx, x, runs.OutcomeOf(a.Result), orrery.Reason(a.Result.Reason))
 }

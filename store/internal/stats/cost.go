@@ -9,12 +9,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The cost of an attempt is part of its result, at every version: an older server stores it too, as an unknown field,
-// and with the same bytes. Only the sums need the feature. They are stored because a slot keeps only its latest
-// attempts, and a list has no items.
-
-// CountCost adds the cost of an attempt to its slot, to the progress of its execution, and to its job. The caller must
-// save the slot and the execution.
+// CountCost adds the cost of an attempt, which is its use of CPU and memory, to slot i of the execution and to the
+// execution's progress. It also adds the CPU time to the job. result may be nil. The caller saves the slot and the
+// execution.
+//
+// The sums are stored because a slot keeps only its latest attempts, and lists of executions omit the items. Only the
+// sums need [feature.Costs]: an older server preserves the cost inside a result byte for byte, as an unknown protobuf
+// field.
 func CountCost(tx *txn.Tx, x *txn.Execution, i int, result *orrerypb.Result) {
 	if result.GetCost() == nil || !tx.Has(feature.Costs) {
 		return
@@ -30,11 +31,13 @@ func CountCost(tx *txn.Tx, x *txn.Execution, i int, result *orrerypb.Result) {
 	tx.SaveJob(j)
 }
 
+// plusCost returns a stored sum, which may be nil, combined with the cost of one more attempt.
 func plusCost(sum *orrerypb.Cost, cost orrery.Cost) *orrerypb.Cost {
 	return wire.FromCost(executions.AddCosts(wire.ToCost(sum), cost))
 }
 
-// largestProcess returns the size of the largest process of a closed execution, in bytes; 0: none was measured.
+// largestProcess returns the memory of the largest process of a closed execution, in bytes, or 0 if no process was
+// measured.
 func largestProcess(x *txn.Execution) (size int64) {
 	for _, slot := range x.Slots {
 		size = max(size, slot.Cost.GetMemoryBytes())

@@ -11,19 +11,54 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// An execution that has ended with a lost attempt is reopened when that is resumed. What its end has counted is taken
-// back. What it has caused stays: a notification, a job that ran after it. Its next end replaces the former in its
-// tree, like that of a repair, and is notified if the outcome differs.
+// UncountEnd takes back what [CountEnd] has counted for an execution that is being reopened. Call it while the
+// execution still has its outcome. If the execution was the job's latest failure, the failure before it is looked up
+// in the history.
+func UncountEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+	successes, errors := counterIncrements(tx, x)
+	j.SuccessCount -= min(successes, j.SuccessCount)
+	j.ErrorCount -= min(errors, j.ErrorCount)
+	if j.LastFailure == x.Id {
+		last, failed := latestOtherEnds(tx, j, x)
+		j.LastFailure = failed.GetId()
+		j.LastErrorNs = failed.GetClosedNs()
+		if facts.IsFailure(j.LastOutcome) {
+			j.LastOutcome = last.GetOutcome()
+			j.Partly = false
+			tx.State.JobIndex.Streaks.Add(cache.Failure{UID: j.Uid, Void: true})
+		}
+	}
+	tx.SaveJob(j)
+}
 
-// IsOutdated reports whether an execution that ends again must not count as its job's latest, because a newer run has
-// ended. A success after a newer success counts: it hides nothing, and its loss may still need a recovery.
+// UncountDay takes back a failure that [CountDay] counted at the given time, in Unix nanoseconds. It does nothing if
+// the counts of that day are no longer kept.
+func UncountDay(tx *txn.Tx, at int64) {
+	tx.FlushDay() // the next line reads the stored record
+	if records.Load[orrerypb.DayCount](tx.KV, records.Days.Key(records.DayOf(at))).GetFailed() > 0 {
+		dayCountAt(tx, at).Failed--
+	}
+}
+
+// IsOutdated reports whether the second end of a reopened execution must not become the job's latest outcome, because
+// a newer run has ended. For example, run 7 is lost, run 8 fails, and then run 7 resumes and succeeds: the job is
+// still failing.
+//
+// If both runs have succeeded, x is not outdated. Its success hides no failure, and the alert about its loss may still
+// need a notification of recovery.
 func IsOutdated(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	newer := newerOutcome(tx, j, x)
 	return facts.IsFailure(newer) || (newer != 0 && x.Outcome != newer)
 }
 
-// newerOutcome returns the outcome of the newest run of a job that has succeeded, has failed or was lost. It
-// returns 0 unless that run is newer than x, and x was reopened.
+// HasVerdict reports whether an execution has succeeded, has failed or was lost. Open, skipped and cancelled
+// executions have no verdict: they say nothing about whether the job works.
+func HasVerdict(x *txn.Execution) bool {
+	return facts.IsFailure(x.Outcome) || x.Outcome == uint32(orrery.OutcomeSucceeded)
+}
+
+// newerOutcome returns the outcome of the job's newest run with a verdict (see [HasVerdict]), even if that run has
+// left the history. It returns 0 unless x was reopened and that run is newer than x.
 func newerOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) (outcome uint32) {
 	if !facts.IsReopened(x.ExecutionRecord) {
 		return 0
@@ -33,8 +68,8 @@ func newerOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) (outcome uint32) {
 		newest = j.DroppedRun
 		outcome = j.DroppedOutcome
 	}
-	for _, history := range []records.ByOwner{records.Runs, records.RunsAside} {
-		tx.KV.ScanDown(history.Of(j.Uid), "", func(key, _ string) bool {
+	for _, space := range []records.ByOwner{records.Runs, records.RunsAside} {
+		tx.KV.ScanDown(space.Of(j.Uid), "", func(key, _ string) bool {
 			id := records.LastNumber(key)
 			if id <= newest {
 				return false
@@ -49,33 +84,11 @@ func newerOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) (outcome uint32) {
 	return outcome
 }
 
-// HasVerdict reports whether an execution has succeeded, has failed or was lost.
-func HasVerdict(x *txn.Execution) bool {
-	return facts.IsFailure(x.Outcome) || x.Outcome == uint32(orrery.OutcomeSucceeded)
-}
-
-// UncountEnd is the inverse of [CountEnd].
-func UncountEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	successes, errors := counterIncrements(tx, x)
-	j.SuccessCount -= min(successes, j.SuccessCount)
-	j.ErrorCount -= min(errors, j.ErrorCount)
-	if j.LastFailure == x.Id {
-		last, failed := endsBefore(tx, j, x)
-		j.LastFailure = failed.GetId()
-		j.LastErrorNs = failed.GetClosedNs()
-		if facts.IsFailure(j.LastOutcome) {
-			j.LastOutcome = last.GetOutcome()
-			j.Partly = false
-			tx.State.JobIndex.Streaks.Add(cache.Failure{UID: j.Uid, Void: true})
-		}
-	}
-	tx.SaveJob(j)
-}
-
-// endsBefore returns the latest run and the latest failure in a job's history, other than x. Either may be nil.
-func endsBefore(tx *txn.Tx, j *txn.Job, x *txn.Execution) (last, failed *orrerypb.ExecutionRecord) {
-	for _, history := range []records.ByOwner{records.Runs, records.RunsAside} {
-		tx.KV.ScanDown(history.Of(j.Uid), "", func(key, _ string) bool {
+// latestOtherEnds returns the latest run and the latest failed or lost run in a job's history, ignoring x. Each result
+// is nil if the history has no such run.
+func latestOtherEnds(tx *txn.Tx, j *txn.Job, x *txn.Execution) (last, failed *orrerypb.ExecutionRecord) {
+	for _, space := range []records.ByOwner{records.Runs, records.RunsAside} {
+		tx.KV.ScanDown(space.Of(j.Uid), "", func(key, _ string) bool {
 			id := records.LastNumber(key)
 			if id == x.Id || failed != nil || (last != nil && !hasFailed(tx, id)) {
 				return failed == nil
@@ -93,7 +106,7 @@ func endsBefore(tx *txn.Tx, j *txn.Job, x *txn.Execution) (last, failed *orreryp
 	return last, failed
 }
 
-// hasFailed reports whether an execution has failed or was lost, without decoding it.
+// hasFailed reports whether an execution has failed or was lost. It avoids decoding the stored record.
 func hasFailed(tx *txn.Tx, id uint64) bool {
 	if x := tx.Executions[id]; x != nil {
 		return facts.IsFailure(x.Outcome)

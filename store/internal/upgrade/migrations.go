@@ -30,7 +30,7 @@ func migrateElsewhere(tx *txn.Tx) {
 		}
 		j := tx.Job(uid)
 		j.Def = tx.State.Definition(tx.KV, uid, j.Version)
-		catalog.SetEdges(tx, j, nil)
+		catalog.ReindexJob(tx, j, nil)
 	}
 	for _, id := range records.AllIDs(tx.KV, records.Open.Prefix) {
 		if x := tx.Execution(id); x.Def.Job.Elsewhere() {

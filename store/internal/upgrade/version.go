@@ -73,7 +73,7 @@ func RaiseVersion(tx *txn.Tx, command *orrerypb.RaiseVersion) *orrerypb.Answer {
 		edits.MigrateRules(tx, former)
 	}
 	if gains(feature.ArchiveGaps) {
-		history.Disown(tx, tx.Meta.Cut) // it may be that of jobs which have been deleted or moved since
+		history.DisownCut(tx, tx.Meta.Cut) // it may be that of jobs which have been deleted or moved since
 		history.MigrateGaps(tx)
 	}
 	if gains(feature.FormerScopes) {

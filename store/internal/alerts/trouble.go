@@ -1,0 +1,122 @@
+package alerts
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/stats"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// Commands lists the commands that report and acknowledge problems.
+var Commands = []txn.Command{
+	slowCommand, stuckCommand, countCallsCommand, acknowledgeCommand, acknowledgeProblemCommand,
+}
+
+// RecordEnd updates a job's trouble for an execution that has just closed, and returns the occasion to pass to
+// [NotifyEnd]: the outcome, any new problems, and the problems from which the job has recovered. settled says that the
+// execution has completed work that was undone or late.
+//
+// Call RecordEnd before [stats.CountEnd], because the trouble may be inferred from the job's previous outcome.
+func RecordEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled bool) orrery.Occasion {
+	o := orrery.Occasion{Ended: orrery.Outcome(x.Outcome)}
+	if !tx.Has(feature.Alerts) || o.Ended == orrery.OutcomeSkipped {
+		return o
+	}
+	switch outdated := stats.IsOutdated(tx, j, x); {
+	case outdated && facts.IsFailure(x.Outcome):
+		o.News = orrery.NewsFailure
+	case outdated: // a newer run has already determined the job's trouble
+	case facts.IsFailure(x.Outcome):
+		o.News = orrery.NewsFailure
+		if len(x.Slots) == 0 && x.Progress == nil && !x.Missed && x.Problem == "" {
+			o.News |= orrery.NewsMissed // the execution failed without ever starting
+		}
+		AddTrouble(tx, j, o.News)
+	case x.Backfill != 0 && tx.Has(feature.Holds) && !settled:
+		// A backfill's run for one date is no recovery from a problem on another date.
+		AddTrouble(tx, j, 0)
+	case o.Ended == orrery.OutcomeSucceeded && !otherIsSlowOrStuck(tx, j, x) && !tx.Knob("forget-trouble"):
+		o.Recovers = tryRecover(tx, j)
+	}
+	return o
+}
+
+// AddTrouble adds problems to a job's trouble, and saves the job. A new problem also ends the job's status as
+// dismissed. With news 0, it only stores the trouble that the job's latest outcome implies, so that the trouble
+// survives the next outcome.
+func AddTrouble(tx *txn.Tx, j *txn.Job, news orrery.News) {
+	j.Trouble = uint32(facts.TroubleOf(j.JobState) | news)
+	j.Dismissed = j.Dismissed && news == 0
+	tx.SaveJob(j)
+}
+
+// tryRecover clears a job's trouble after a success, and returns the problems that have ended. While the job is late
+// or has undone work, the trouble stays and the result is 0.
+func tryRecover(tx *txn.Tx, j *txn.Job) (problems orrery.News) {
+	if !tx.Has(feature.Owed) {
+		j.Late = nil
+	}
+	unacknowledgeCured(tx, j)
+	if j.Late != nil || HasUndoneRuns(tx, j) {
+		AddTrouble(tx, j, 0)
+		return 0
+	}
+	problems = facts.TroubleOf(j.JobState)
+	j.Trouble = 0
+	j.MissedNs = 0
+	j.Dismissed = false
+	j.Stuck = nil
+	return problems
+}
+
+// HasUndoneRuns reports whether any of a job's own runs has left work undone, including work whose record was dropped
+// for lack of room. Work that never ran because its chain stopped at an earlier job does not count.
+func HasUndoneRuns(tx *txn.Tx, j *txn.Job) (has bool) {
+	if j.Undone > 0 {
+		load.ScanUndone(tx.KV, j.Uid, func(u *orrerypb.Undone) bool {
+			has = u.Behind == 0
+			return !has
+		})
+	}
+	return has || j.UndoneDropped > 0
+}
+
+// MissedAgain is the least time between two notifications that a job keeps missing its runs. Without it, a job that is
+// due every minute would send a message every minute. It is shorter than a day, so that each miss of a daily job is
+// reported, and alerts that expire after a day are renewed.
+const MissedAgain = 20 * time.Hour
+
+// ReportMissed marks an execution as not having started in time, adds the miss to the job's trouble, and queues a
+// notification, at most once per [MissedAgain] until the job recovers. An execution is reported only once, whatever
+// happens to it later. Runs of backfills are ignored, because they are late on purpose. The caller saves the
+// execution.
+//
+// Typical misses are a due time that passed without a catch-up, and a run that found no member or passed its start
+// deadline. An ordinary skip by the overlap policy is no miss: if the blocking execution is slow, that has its own
+// alert.
+func ReportMissed(tx *txn.Tx, j *txn.Job, x *txn.Execution, reason orrery.Reason) {
+	if !tx.Has(feature.Alerts) || x.Missed || x.Backfill != 0 {
+		return
+	}
+	x.Missed = true
+	AddTrouble(tx, j, orrery.NewsMissed)
+	tx.EmitExecution(x, &orrerypb.Event{
+		Kind:        event.Missed,
+		Reason:      string(reason),
+		DueNs:       x.DueNs,
+		SkippedToNs: x.SkippedToNs,
+	})
+	if j.MissedNs != 0 && tx.At-j.MissedNs < int64(MissedAgain) {
+		return
+	}
+	if notifyOccasion(tx, x, NotificationMissed, reason, orrery.Occasion{News: orrery.NewsMissed}) {
+		j.MissedNs = tx.At
+		tx.SaveJob(j)
+	}
+}

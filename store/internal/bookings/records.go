@@ -1,0 +1,119 @@
+package bookings
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/field"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// Set stores the booking of a job under a key, or deletes the booking if b is nil. It updates the indices and the
+// counters of the job and the cluster, and saves the job.
+func Set(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
+	count := func(b *orrerypb.Booking, value string, by uint64) {
+		tx.Meta.BookingBytes += by * txn.BookingSize(key, value)
+		if IsWaiting(b) {
+			j.Bookings += by
+		} else if b.Outcome != 0 {
+			j.BookingsDone += by
+		}
+		if b.Held {
+			j.BookingsHeld += by
+		}
+		if listsAsFailed(tx, b) {
+			j.BookingsFailed += by
+		}
+	}
+	row := records.Bookings.Key(j.Uid, key)
+	if value, had := tx.KV.Get(row); had {
+		former := load.Booking(tx.KV, j.Uid, key)
+		tx.KV.Del(IndexKey(j.Uid, key, former))
+		tx.KV.Del(row)
+		if listsAsFailed(tx, former) {
+			tx.KV.Del(FailedKey(j.Uid, key, former))
+		}
+		count(former, value, math.MaxUint64) // adding this wraps around, and so subtracts one
+	}
+	if b != nil {
+		value := records.Encode(b)
+		tx.KV.Put(row, value)
+		if IndexKey(j.Uid, key, b) != "" {
+			tx.KV.Put(IndexKey(j.Uid, key, b), "")
+		}
+		if listsAsFailed(tx, b) {
+			tx.KV.Put(FailedKey(j.Uid, key, b), "")
+		}
+		count(b, value, 1)
+	}
+	j.BookedNs, _ = load.FirstBooking(tx.KV, records.WaitingBookings, j.Uid)
+	tx.SaveJob(j)
+}
+
+// DropOldest deletes the job's oldest done booking. If no booking is done, it deletes the first waiting booking, or
+// else the first held one, which is how a deleted job loses its bookings. The record of a deleted job is removed too
+// once nothing refers to it.
+func DropOldest(tx *txn.Tx, j *txn.Job) {
+	_, done := load.FirstBooking(tx.KV, records.DoneBookings, j.Uid)
+	_, waiting := load.FirstBooking(tx.KV, records.WaitingBookings, j.Uid)
+	_, held := load.FirstBooking(tx.KV, records.HeldBookings, j.Uid)
+	owed.CountForgottenBooking(tx, j, done)
+	Set(tx, j, cmp.Or(done, waiting, held), nil)
+	tx.MarkBookings(j)
+	tx.DropJobIfUnused(j)
+}
+
+// IsWaiting reports whether a booking has neither an execution nor an outcome yet. Held bookings count as waiting. It
+// returns false for nil.
+func IsWaiting(b *orrerypb.Booking) bool { return b != nil && b.Execution == 0 && b.Outcome == 0 }
+
+// IndexKey returns the key of a booking in the index of done, held or waiting bookings. It returns "" while the
+// booking's execution is open, because no index lists such a booking.
+func IndexKey(uid uint64, key string, b *orrerypb.Booking) string {
+	switch {
+	case b.Outcome != 0:
+		return records.DoneBookings.Key(uid, b.AtNs, key)
+	case b.Execution != 0:
+		return ""
+	case b.Held:
+		return records.HeldBookings.Key(uid, b.AtNs, key)
+	}
+	return records.WaitingBookings.Key(uid, b.AtNs, key)
+}
+
+// FailedKey returns the key of a booking in [records.FailedBookings]. A failed booking has this key in addition to its
+// [IndexKey].
+func FailedKey(uid uint64, key string, b *orrerypb.Booking) string {
+	return records.FailedBookings.Key(uid, b.AtNs, key)
+}
+
+// listsAsFailed reports whether a booking belongs in [records.FailedBookings].
+func listsAsFailed(tx *txn.Tx, b *orrerypb.Booking) bool {
+	return owed.HasOpenFailure(b) && tx.Has(feature.BookingRetries)
+}
+
+// MigrateFailedBookings indexes and counts the bookings that have already failed. It runs when the state is raised to
+// [feature.BookingRetries].
+func MigrateFailedBookings(tx *txn.Tx) {
+	var rows []string
+	tx.KV.Scan(records.Bookings.Prefix, "", func(row, value string) bool {
+		if facts.IsFailure(uint32(peek.Number(value, field.BookingOutcome))) {
+			rows = append(rows, row)
+		}
+		return true
+	})
+	for _, row := range rows {
+		uid, key := records.Bookings.Split(row)
+		j := tx.Job(uid)
+		tx.KV.Put(FailedKey(j.Uid, key, load.Booking(tx.KV, j.Uid, key)), "")
+		j.BookingsFailed++
+		tx.SaveJob(j)
+	}
+}

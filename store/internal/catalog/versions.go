@@ -1,0 +1,104 @@
+package catalog
+
+import (
+	"cmp"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/history"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// Jobs and named definitions keep their latest versions, so that users can look them up or roll back.
+const (
+	// VersionsKept is the most versions that one definition keeps, including the current version.
+	VersionsKept = 20
+
+	// VersionBytesKept bounds the total size of one definition's versions. The current and the previous version are
+	// kept whatever their size.
+	VersionBytesKept = 1 << 18
+)
+
+// NextVersion returns the number for the next version of a definition. version is the current number, or 0 for a new
+// definition. restored says that the current version came from a snapshot.
+//
+// After a restore the numbers jump. If the snapshot has version 3 and the lost state had reached 4, reusing 4 would
+// let a client's write "if the version is 4" overwrite a definition that the client has never seen.
+func NextVersion(tx *txn.Tx, version uint64, restored bool) uint64 {
+	if restored && version != 0 {
+		return max(version, tx.Meta.Restored.GetVersionFloor()) + 1
+	}
+	return version + 1
+}
+
+// KeptVersions returns the numbers of a job's stored versions from oldest to current, inclusive and ascending. If
+// oldest is 0, only current is considered.
+func KeptVersions(t *kv.Tx, uid, oldest, current uint64) (versions []uint64) {
+	first := records.Definitions.Key(uid, cmp.Or(oldest, current))
+	t.Scan(records.Definitions.Of(uid), first, func(key, _ string) bool {
+		version := records.LastNumber(key)
+		if version <= current {
+			versions = append(versions, version)
+		}
+		return version < current
+	})
+	return versions
+}
+
+// TrimJobVersions drops a job's oldest versions beyond [VersionsKept] and [VersionBytesKept], after an edit has
+// replaced the version former. Versions that open executions use stay stored. Before [feature.FormerVersions], a job
+// keeps no versions for a rollback.
+func TrimJobVersions(tx *txn.Tx, j *txn.Job, former uint64) {
+	if !tx.Has(feature.FormerVersions) {
+		history.DropVersionIfUnused(tx, j, former)
+		return
+	}
+	versions := KeptVersions(tx.KV, j.Uid, cmp.Or(j.Oldest, former), j.Version)
+	first, bytes := len(versions), 0
+	for ; first > 0; first-- {
+		record, _ := tx.KV.Get(records.Definitions.Key(j.Uid, versions[first-1]))
+		bytes += len(record)
+		if versions[first-1] < former && (bytes > VersionBytesKept || len(versions)-first >= VersionsKept) {
+			break
+		}
+	}
+	j.Oldest = versions[first]
+	for _, version := range versions[:first] {
+		history.DropVersionIfUnused(tx, j, version)
+	}
+	tx.SaveJob(j)
+}
+
+// CurrentRules returns the rules number to store with a definition that is written now. The number says which
+// release's meaning the definition has, so that an upgrade does not change that meaning. It is 0 before version 8.
+func CurrentRules(tx *txn.Tx) uint32 {
+	if !tx.Has(feature.Rules) {
+		return 0
+	}
+	return uint32(schedule.Rules8)
+}
+
+// HasRules reports whether a named definition stores a rules number (see [CurrentRules]). Only calendars and pauses
+// do.
+func HasRules(named *orrerypb.Named) bool {
+	return named.Kind == wire.KindCalendar || named.Kind == wire.KindPause
+}
+
+// rulesOfNamed returns the rules number for a named definition that replaces former, which may be nil. A pause from
+// release 1.0.0 keeps its old number as long as it holds only due times. Its file may omit the key holds, and under
+// newer rules the same file would hold more.
+func rulesOfNamed(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord) uint32 {
+	holdsOnlyDue := named.Pause.GetHolds() == uint32(orrery.HoldsDue)
+	switch {
+	case !HasRules(named):
+		return 0
+	case tx.Has(feature.KeptHolds) && holdsOnlyDue && former.GetRules() == uint32(schedule.Rules6):
+		return former.Rules
+	}
+	return CurrentRules(tx)
+}

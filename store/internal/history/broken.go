@@ -1,0 +1,104 @@
+package history
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// A tree is the record of one run of a chain of jobs. It lists its broken executions: those that have neither
+// succeeded nor been repaired.
+//
+// Each job trims its own history. In the chain extract → load, the failed run of load may thus be dropped while the
+// run of extract stays, and a retry of extract's run must still repair load. So the tree keeps a reduced copy of the
+// failure in its list Forgotten, as long as the history has any run of the tree that a user could retry.
+
+// BrokenIn returns the executions of a tree that need a repair. An execution that has left the history is rebuilt from
+// the tree's reduced copy and marked as Gone, or omitted if its job's record is gone too. tree may be nil.
+func BrokenIn(tx *txn.Tx, tree *orrerypb.TreeRecord) (broken []*txn.Execution) {
+	for _, record := range tree.GetForgotten() {
+		record = proto.CloneOf(record) // the caller may save the tree, whose copy must stay reduced
+		for i, p := range record.Parents {
+			if whole := successIn(tree, p.Execution); whole != nil {
+				record.Parents[i] = whole
+			}
+		}
+		if j := tx.Job(record.Uid); j != nil {
+			record.JobName = j.Name
+			broken = append(broken, &txn.Execution{ExecutionRecord: record, Gone: true})
+		}
+	}
+	for _, id := range tree.GetBroken() {
+		broken = append(broken, tx.Execution(id))
+	}
+	return broken
+}
+
+// ForgetBroken takes x off its tree's list of broken executions, because x leaves the history or another execution has
+// taken over its work. If x ran after other jobs and still needs a repair, the tree keeps a reduced copy of x.
+func ForgetBroken(tx *txn.Tx, x *txn.Execution) {
+	if !tx.Has(feature.Values) {
+		return
+	}
+	tree := load.Tree(tx.KV, x.Root)
+	isBroken := slices.Contains(tree.GetBroken(), x.Id)
+	if !isBroken && len(tree.GetForgotten()) == 0 {
+		return
+	}
+	tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == x.Id })
+	if isBroken && x.RepairedBy == 0 && len(x.Parents) > 0 &&
+		tx.Has(feature.CurrentValues) && !tx.Knob("tree-forgets-failures") {
+		tree.Forgotten = append(tree.Forgotten, reducedCopy(tree, x.ExecutionRecord))
+	}
+	PruneForgotten(tx, tree, x.Id)
+	tx.SaveTree(tree)
+}
+
+// PruneForgotten drops a tree's copies of failures once nobody can retry them: the chain has ended, and none of its
+// executions is left in the history. leaving is the id of an execution to treat as already gone, or 0. The caller
+// saves the tree.
+func PruneForgotten(tx *txn.Tx, tree *orrerypb.TreeRecord, leaving uint64) {
+	isKept := func(p *orrerypb.Parent) bool {
+		x := tx.Execution(p.Execution)
+		// After a restore, the id may belong to an execution of another tree.
+		return x != nil && x.Id != leaving && x.Root == tree.Root
+	}
+	if len(tree.Forgotten) > 0 && tree.Open == 0 && !slices.ContainsFunc(tree.Ended, isKept) {
+		tree.Forgotten = nil
+	}
+}
+
+// reducedCopy returns a copy of an execution with only what a repair needs. Each slot keeps the results and the exit
+// code of its last attempt, but no output. A parent that has succeeded is reduced to its id: the tree never loses a
+// success, so [BrokenIn] can look the parent up there.
+func reducedCopy(tree *orrerypb.TreeRecord, x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
+	x = proto.CloneOf(x)
+	for _, slot := range x.Slots {
+		last := facts.LastAttempt(slot).GetResult()
+		result := &orrerypb.Result{Results: last.GetResults(), ExitCode: last.GetExitCode()}
+		slot.Attempts = []*orrerypb.AttemptRecord{{Result: result}}
+	}
+	for i, p := range x.Parents {
+		if successIn(tree, p.Execution) != nil {
+			x.Parents[i] = &orrerypb.Parent{Execution: p.Execution}
+		}
+	}
+	return x
+}
+
+// successIn returns the tree's record of how the execution id ended, or nil unless that execution has succeeded.
+func successIn(tree *orrerypb.TreeRecord, id uint64) *orrerypb.Parent {
+	for _, p := range tree.Ended {
+		if p.Execution == id && p.Outcome == uint32(orrery.OutcomeSucceeded) {
+			return p
+		}
+	}
+	return nil
+}

@@ -1,0 +1,144 @@
+package owed
+
+import (
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// The work keys (see [WorkKeyOf]) of the two undone records that a job has for all its runs that are not owed.
+const (
+	sharedFailure = "failure"
+	SharedMiss    = "miss"
+)
+
+// WorkKey returns the key, within a job, of the undone record for the owed work with a date and a subject.
+func WorkKey(date int32, subject uint64) string {
+	return records.Number(uint64(date)) + records.Number(subject)
+}
+
+// WorkKeyOf returns the key of an undone record within its job: its [WorkKey] if the work is owed, and otherwise the
+// key of the shared record for misses or for failures.
+func WorkKeyOf(u *orrerypb.Undone) string {
+	if u.Owed {
+		return WorkKey(u.Date, u.Subject)
+	}
+	return pick.If(u.Missed, SharedMiss, sharedFailure)
+}
+
+// UndoneAgeKey returns the key of an undone record in [records.UndoneAges], the index that orders the records of the
+// job uid by the end of their latest runs.
+func UndoneAgeKey(uid uint64, u *orrerypb.Undone) string {
+	return records.UndoneAges.Key(uid, u.AtNs, WorkKeyOf(u))
+}
+
+// AllUndone returns the stored undone records of a job, newest first.
+func AllUndone(t *kv.Tx, j *orrerypb.JobState) (all []*orrerypb.Undone) {
+	if j.Undone == 0 {
+		return nil
+	}
+	load.ScanUndone(t, j.Uid, func(u *orrerypb.Undone) bool {
+		all = append(all, u)
+		return true
+	})
+	return all
+}
+
+// PutUndone stores an undone record, replacing any record of the job for the same work. It does not enforce the limit
+// on the number of records.
+func PutUndone(tx *txn.Tx, j *txn.Job, u *orrerypb.Undone) {
+	RemoveUndone(tx, j, WorkKeyOf(u))
+	tx.KV.Put(records.Undone.Key(j.Uid, WorkKeyOf(u)), records.Encode(u))
+	tx.KV.Put(UndoneAgeKey(j.Uid, u), "")
+	j.Undone++
+	tx.SaveJob(j)
+	setKeptForRepair(tx, u, true)
+}
+
+// RemoveUndone deletes the job's undone record with the given work key, if there is one. The record's execution is
+// then no longer protected from the history's limit, so the caller should trim the history.
+func RemoveUndone(tx *txn.Tx, j *txn.Job, work string) {
+	u := load.Undone(tx.KV, j.Uid, work)
+	if u == nil {
+		return
+	}
+	tx.KV.Del(records.Undone.Key(j.Uid, work))
+	tx.KV.Del(UndoneAgeKey(j.Uid, u))
+	j.Undone--
+	tx.SaveJob(j)
+	setKeptForRepair(tx, u, false)
+}
+
+// ClearUndone deletes all undone records of a job, and resets its count of records that were dropped for lack of room.
+// The caller saves the job.
+func ClearUndone(tx *txn.Tx, j *txn.Job) {
+	for _, u := range AllUndone(tx.KV, j.JobState) {
+		RemoveUndone(tx, j, WorkKeyOf(u))
+	}
+	j.UndoneDropped = 0
+	j.UndoneDroppedNs = 0
+}
+
+// setKeptForRepair sets whether the execution of an undone record stays beyond the limit of its job's history, so that
+// a user can still retry it. Only owed runs are kept. The run of a booking is not, because a booking can be retried
+// without its run.
+func setKeptForRepair(tx *txn.Tx, u *orrerypb.Undone, keep bool) {
+	if x := tx.Execution(u.Execution); x != nil && x.Owed && facts.BookingKeyOf(x.ExecutionRecord) == "" {
+		x.Undone = keep
+		tx.Save(x)
+	}
+}
+
+// makeRoomForUndone drops a job's oldest undone record if the job is at its limit. The limit is lower while the
+// cluster as a whole has very many records.
+func makeRoomForUndone(tx *txn.Tx, j *txn.Job) {
+	crowded := tx.KV.Count(records.Undone.Prefix) >= attention.CrowdedUndone
+	if j.Undone < pick.If[uint64](crowded, attention.FewUndone, attention.MaxUndone) {
+		return
+	}
+	_, _, work := records.UndoneAges.Split(records.FirstKey(tx.KV, records.UndoneAges.Of(j.Uid)))
+	// A failed booking stays visible without its record. CountForgottenBooking counts it when the booking goes too.
+	if !IsFailedBooking(tx.KV, j.Uid, load.Undone(tx.KV, j.Uid, work)) {
+		countDropped(tx, j)
+	}
+	RemoveUndone(tx, j, work)
+}
+
+// countDropped counts a piece of undone work that the job can no longer list, so that users at least see how many are
+// missing.
+func countDropped(tx *txn.Tx, j *txn.Job) {
+	j.UndoneDropped++
+	j.UndoneDroppedNs = tx.At
+}
+
+// CountForgottenBooking is called before the booking with the given key is deleted. If the booking has failed and has
+// no undone record, the last trace of the failure is about to vanish, so the job counts it as dropped work. The caller
+// saves the job.
+func CountForgottenBooking(tx *txn.Tx, j *txn.Job, key string) {
+	if !j.UndoneKnown || j.Deleted || j.BookingsFailed == 0 {
+		return
+	}
+	b := load.Booking(tx.KV, j.Uid, key)
+	if HasOpenFailure(b) && load.Undone(tx.KV, j.Uid, WorkKey(b.Date, bookingSubject(key))) == nil {
+		countDropped(tx, j)
+	}
+}
+
+// IsFailedBooking reports whether an undone record names the latest run of a booking of the job uid, and that booking
+// [HasOpenFailure]. The record and the booking then describe the same failure.
+func IsFailedBooking(t *kv.Tx, uid uint64, u *orrerypb.Undone) bool {
+	if u.Booking == "" {
+		return false
+	}
+	b := load.Booking(t, uid, u.Booking)
+	return HasOpenFailure(b) && b.Execution == u.Execution
+}
+
+// HasOpenFailure reports whether a booking's run has failed or was lost, and nobody has dismissed the failure. b may
+// be nil.
+func HasOpenFailure(b *orrerypb.Booking) bool { return facts.IsFailure(b.GetOutcome()) && !b.Dismissed }

@@ -1,0 +1,212 @@
+package owed
+
+import (
+	"cmp"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/alerts"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/history"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// Track updates a job's undone records for an execution that has just closed. A success removes the records of the
+// work that it has done. A failure, a miss or a dropped owed run adds or updates a record. settled reports that the
+// execution has completed work that the job's own runs had left undone, or has ended the job's lateness.
+//
+// Call Track after adding the execution to the history, and before trimming the history: Track decides which runs must
+// be kept for a repair.
+func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled bool) {
+	if !tx.Has(feature.Owed) || j.Deleted || facts.IsWithdrawn(x.ExecutionRecord) {
+		return false
+	}
+	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
+		settled = trackSuccess(tx, j, x)
+		trackAwayMembers(tx, j, x)
+		return settled
+	}
+	switch former := continuedRecord(tx, j, x); {
+	case former != nil:
+		advanceRecord(tx, j, x, former)
+	case facts.IsReopened(x.ExecutionRecord):
+		// The record from the execution's first end is gone: the work was done or dismissed meanwhile, or the record
+		// now names a newer run. The second end must not bring the record back.
+	case facts.IsFailure(x.Outcome), x.Missed && x.Outcome == uint32(orrery.OutcomeSkipped), isDropped(tx, j, x):
+		mergeRecord(tx, j, newRecord(tx, j, x))
+	}
+	return false
+}
+
+// TrackSkippedDates adds an undone record for each date in a range of skipped due times, if the job [IsDated]. gap is
+// the single execution that stands for the whole range. After an outage of three days, a daily job thus owes three
+// dates. Dates that have succeeded or are already owed are left out, and so are jobs that run elsewhere.
+func TrackSkippedDates(tx *txn.Tx, j *txn.Job, gap *txn.Execution, dates []int32) {
+	if len(dates) == 0 || gap.Elsewhere || !tx.Has(feature.Owed) || !IsDated(tx, j) {
+		return
+	}
+	for _, date := range dates {
+		u := newRecord(tx, j, gap)
+		u.Owed = true
+		u.Date = date
+		if !hasSucceededOn(j.JobState, date) && !owesDate(tx, j, date) {
+			mergeRecord(tx, j, u)
+		}
+	}
+	history.Trim(tx, j)
+}
+
+// isDropped reports whether an owed run was skipped or cancelled although its work is still wanted.
+func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+	if !x.Owed || (x.Subject == 0 && !x.OwnDate && hasSucceededOn(j.JobState, x.Date)) {
+		return false
+	}
+	switch orrery.Reason(x.Reason) {
+	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp:
+		return true
+	case orrery.ReasonUnmet, orrery.ReasonUnapproved: // needed for backfills, whose runs are never marked as missed
+		return true
+	case orrery.ReasonUser:
+		// A user who cancels a started run may only want to end a hang. A user who cancels a waiting run, or a
+		// backfill, gives the work up.
+		return facts.HasStarted(x.ExecutionRecord) && x.Backfill == 0
+	case orrery.ReasonDisabled:
+		// Disabling a side branch of a chain leaves no dates owed, unless the branch itself needs every date.
+		return x.Subject != 0 || IsDated(tx, j)
+	case orrery.ReasonEarly, orrery.ReasonOver:
+		// A job owes no dates before its start or after its expiry, and an ephemeral job owes no second success.
+		return x.Subject != 0 && !j.Def.Job.Ephemeral
+	case orrery.ReasonRestored: // the work of a booking stays visible as a held booking instead
+		return facts.BookingKeyOf(x.ExecutionRecord) == ""
+	}
+	return false
+}
+
+// hasSucceededOn reports whether a job's regular work for a date is known to be done: the date's latest outcome is a
+// success, and a run without a subject has succeeded for that date or a later one. Jobs remember only recent dates.
+func hasSucceededOn(j *orrerypb.JobState, date int32) bool {
+	return date <= j.DoneDate && facts.EndOn(j.Ends, orrery.Date(date)) == orrery.OutcomeSucceeded
+}
+
+// MissesMembers reports whether a closed execution that rolled through members has left some out, because they were
+// away when it started, and has not run on them since.
+func MissesMembers(x *orrerypb.ExecutionRecord) bool { return items.Count(x.Others, items.Away.Is) > 0 }
+
+// trackAwayMembers records a miss for a successful execution that has left out members which were away, so that the
+// work on those members is not forgotten.
+func trackAwayMembers(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+	if MissesMembers(x.ExecutionRecord) && !x.Gone {
+		u := newRecord(tx, j, x)
+		u.Reason = items.ReasonAway
+		mergeRecord(tx, j, u)
+	}
+}
+
+// newRecord builds the undone record for the work of an execution, without storing it. For work with a subject, the
+// record has the booking key and the values, so that users can recognize the work after the execution has left the
+// history.
+func newRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
+	u := &orrerypb.Undone{
+		Execution: pick.If(x.Gone, j.LastSkip, x.Id), // a skip may have been merged into the previous skip's record
+		Missed:    !facts.IsFailure(x.Outcome),
+		Owed:      x.Owed,
+		Date:      x.Date,
+		Subject:   x.Subject,
+		Scope:     x.Scope,
+		Chained:   len(x.Parents) > 0,
+		SinceNs:   tx.At,
+		AtNs:      tx.At,
+		Reason:    x.Reason,
+		Booking:   facts.BookingKeyOf(x.ExecutionRecord),
+	}
+	if u.Missed {
+		u.SinceNs = min(cmp.Or(x.DueNs, x.CreatedNs), tx.At)
+	}
+	if x.Subject == 0 {
+		return u
+	}
+	u.Values = alerts.WithoutSecrets(x.Given)
+	// The first run of a chain describes the work best, but its values must not leak into another scope.
+	if root := tx.Execution(x.Root); u.Chained && root != nil && root.Scope == x.Scope {
+		u.Booking = root.Booking
+		u.Values = cmp.Or(u.Values, alerts.WithoutSecrets(root.Given))
+	}
+	return u
+}
+
+// mergeRecord stores an undone record. If the job already has a record for the same work, u replaces it and inherits
+// the time since when the work is undone, unless u would hide a failure or a newer run.
+func mergeRecord(tx *txn.Tx, j *txn.Job, u *orrerypb.Undone) {
+	if !u.Owed && !u.Missed {
+		RemoveUndone(tx, j, SharedMiss) // a failure shows that the job has run since the miss
+	}
+	former := load.Undone(tx.KV, j.Uid, WorkKeyOf(u))
+	switch {
+	case former == nil:
+		makeRoomForUndone(tx, j)
+	case u.Missed && !former.Missed: // a miss must not hide a failure
+		return
+	case !u.Owed && u.Date < former.Date && isRepair(tx, u.Execution): // an old date's repair must not hide a newer run
+		return
+	default:
+		u.SinceNs = former.SinceNs
+		handOnToJoins(tx, j, former, u.Chained)
+	}
+	PutUndone(tx, j, u)
+}
+
+// isRepair reports whether the execution id is still in the state, and is the repair of another execution.
+func isRepair(tx *txn.Tx, id uint64) bool {
+	x := tx.Execution(id)
+	return x != nil && x.Repairs != 0
+}
+
+// continuedRecord returns the undone record that names x, or names the execution that x repairs. It returns nil if
+// there is none.
+func continuedRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
+	for _, u := range affectedRecords(tx, j, x) {
+		if continuesWork(x, u) {
+			return u
+		}
+	}
+	return nil
+}
+
+// continuesWork reports whether the undone record u names x, or names the execution that x repairs.
+func continuesWork(x *txn.Execution, u *orrerypb.Undone) bool {
+	return u.Execution != 0 && (u.Execution == x.Id || u.Execution == x.Repairs)
+}
+
+// advanceRecord makes the undone record former name x, which has tried the same work again without success. x is a
+// repair, or the record's own execution after it was reopened.
+func advanceRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution, former *orrerypb.Undone) {
+	u := newRecord(tx, j, x)
+	u.Missed = u.Missed && former.Missed
+	u.SinceNs = former.SinceNs
+	u.Booking = former.Booking
+	u.Values = cmp.Or(former.Values, u.Values) // the original values identify the work, even if the repair had others
+	RemoveUndone(tx, j, WorkKeyOf(former))
+	mergeRecord(tx, j, u)
+}
+
+// affectedRecords returns the undone records that the end of an execution can affect: the records for the execution's
+// own date and subject, and the job's two shared records.
+func affectedRecords(tx *txn.Tx, j *txn.Job, x *txn.Execution) (near []*orrerypb.Undone) {
+	if j.Undone == 0 {
+		return nil
+	}
+	names := []string{WorkKey(x.Date, x.Subject), sharedFailure, SharedMiss}
+	if other := correctedSubject(x); other != x.Subject {
+		names = append(names, WorkKey(x.Date, other))
+	}
+	for _, work := range names {
+		if u := load.Undone(tx.KV, j.Uid, work); u != nil {
+			near = append(near, u)
+		}
+	}
+	return near
+}
