@@ -1,20 +1,30 @@
 package attempts
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// AttemptsKept is how many attempts of a slot its record contains: the newest. A job may retry
-// a thousand times; the spools have the rest.
+// AttemptsKept is how many of a slot's newest attempts stay in its record. A job may retry a thousand times, so older
+// attempts are only in the members' output spools.
 const AttemptsKept = 10
 
-// CreateSlots creates the slots of an execution, and starts their first attempts as far as parallel allows.
+// MaxAbsent is how many absent members an execution's record names. That many names take about two kilobytes, in each
+// execution of a job's history.
+const MaxAbsent = 100
+
+// CreateSlots starts an execution on the members that the leader has chosen: it creates the slots, and begins as many
+// first attempts as the job's parallel allows. places must not be empty. The first place also lists the matching
+// members that are absent.
 func CreateSlots(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
 	x.HandOver = chains.HandOver(tx, x)
 	x.Ready = false
@@ -25,22 +35,80 @@ func CreateSlots(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
 		recordAbsent(tx, x, places[0].Away)
 		for i, place := range places {
 			x.Slots = append(x.Slots, &orrerypb.SlotRecord{})
-			BeginAttempt(tx, x, i, place)
+			beginAttempt(tx, x, i, place)
 		}
 	}
-	MarkStarted(tx, x)
+	markStarted(tx, x)
 }
 
-// MarkStarted records the start of an execution, once its first attempts are assigned.
-func MarkStarted(tx *txn.Tx, x *txn.Execution) {
-	x.StartedNs = tx.At
-	keepResources(tx, x)
-	alerts.StartSlowTimer(tx, x)
-	alerts.NotifyStart(tx, x)
+// PinSlots creates the slots of an execution that must run on exactly x.Members, such as the repair of the members that
+// have failed. No attempt begins yet. Each slot gets an expired back-off, so the leader places it like a retry: when
+// its member is present and has capacity. The slots of a fan-out first wait for [AdvanceSlots].
+func PinSlots(tx *txn.Tx, x *txn.Execution) {
+	x.HandOver = chains.HandOver(tx, x)
+	if x.FansOut() {
+		createWaitingSlots(tx, x, x.Members, nil)
+	} else {
+		for i, member := range x.Members {
+			x.Slots = append(x.Slots, &orrerypb.SlotRecord{
+				State:        uint32(orrery.StateBackoff),
+				Member:       member,
+				BackoffSetNs: tx.At,
+				BackoffTerm:  tx.State.Term,
+				Item:         rerunAt(x, i),
+			})
+		}
+		x.Rerun = nil
+	}
 }
 
-// BeginAttempt assigns a slot's next attempt to a member, with a new fence.
-func BeginAttempt(tx *txn.Tx, x *txn.Execution, i int, place *orrerypb.Place) {
+// AssignNext begins the next attempt of existing slots on the members that the leader has chosen. It ignores
+// assignments that are outdated, name no member, or lack a resource. It reports whether any attempt has begun, and in
+// that case saves the execution.
+func AssignNext(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) (changed bool) {
+	started := facts.HasStarted(x.ExecutionRecord)
+	for _, s := range slots {
+		if s.Place.GetMember() == "" || !awaitsAttempt(tx, x, s) || !ResourcesFit(tx, x) {
+			continue
+		}
+		// The leader may repeat an execution's first assignment, and choose other members the second time. Such a
+		// repeat must not move a slot of a roll to another member, or an item away from its home.
+		if p := x.Progress; p != nil && !p.Items && s.Place.Member != tx.Slot(x, int(s.Slot)).Member {
+			continue
+		}
+		if home := tx.Slot(x, int(s.Slot)).Item.GetHome(); home != "" && home != s.Place.Member {
+			continue
+		}
+		beginAttempt(tx, x, int(s.Slot), s.Place)
+		changed = true
+		if x.Progress != nil {
+			tx.Save(x) // updates the resources in use, which ResourcesFit reads for the next slot
+		}
+	}
+	if !changed {
+		return false
+	}
+	if !started {
+		markStarted(tx, x)
+	}
+	AdvanceSlots(tx, x)
+	tx.Save(x)
+	return true
+}
+
+// awaitsAttempt reports whether an assignment is still current: its slot exists, is in back-off, and waits for the
+// attempt with the assignment's number.
+func awaitsAttempt(tx *txn.Tx, x *txn.Execution, s *orrerypb.SlotAssignment) bool {
+	if int(s.Slot) >= facts.CountSlots(x.ExecutionRecord) {
+		return false
+	}
+	slot := tx.Slot(x, int(s.Slot))
+	return slot.State == uint32(orrery.StateBackoff) && s.N == slot.N+1
+}
+
+// beginAttempt assigns the next attempt of a slot to a member, and clears what the previous attempt has left in the
+// slot. The event tells the leader to send the attempt to the member.
+func beginAttempt(tx *txn.Tx, x *txn.Execution, i int, place *orrerypb.Place) {
 	slot := tx.Slot(x, i)
 	x.Reason = ""
 	slot.N++
@@ -72,6 +140,8 @@ func BeginAttempt(tx *txn.Tx, x *txn.Execution, i int, place *orrerypb.Place) {
 	})
 }
 
+// nextFence returns the fencing token for a new attempt. Tokens grow across the whole cluster, so a message about an
+// outdated attempt never matches a newer attempt.
 func nextFence(tx *txn.Tx, slot *orrerypb.SlotRecord) uint64 {
 	switch {
 	case tx.Knob("fence-reuse"):
@@ -81,4 +151,22 @@ func nextFence(tx *txn.Tx, slot *orrerypb.SlotRecord) uint64 {
 	}
 	tx.Meta.LastFence++
 	return tx.Meta.LastFence
+}
+
+// markStarted records the start of an execution whose first attempts have just been assigned, sets the timer of its
+// slow alert, and queues the notification of its start.
+func markStarted(tx *txn.Tx, x *txn.Execution) {
+	x.StartedNs = tx.At
+	keepResourcesForRoll(tx, x)
+	alerts.StartSlowTimer(tx, x)
+	alerts.NotifyStart(tx, x)
+}
+
+// recordAbsent records the members that match a job for all members, but were absent and got no slot. The execution can
+// succeed without them. A roll differs: it keeps a row for each absent member, so that a repair can run there later.
+func recordAbsent(tx *txn.Tx, x *txn.Execution, away []string) {
+	if tx.Has(feature.LeftOut) {
+		x.Absent = slices.Clone(away[:min(len(away), MaxAbsent)])
+		x.AbsentCount = uint32(len(away))
+	}
 }

@@ -1,70 +1,80 @@
 package attempts
 
 import (
-	"cmp"
+	"slices"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
-	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// An execution of a job with each, parallel or stop_after fans out: its slots do not all start at once. The state
-// decides which are due, and the leader places those as it places a retry.
+// The slots of a fan-out do not all start at once. The store decides which slots are due, and the leader places a due
+// slot as it places a retry: in the record, a due slot is in an expired back-off and has no attempt.
 //
 //	waiting ──has room──▶ due ──Assign──▶ running ◀──▶ back-off
 //	   ▲                   │                 │
 //	   └────── a pause ────┘                 ▼
 //	   └──▶ stop_after, cancel ──────────▶ closed
 
-// MaxDue bounds the slots of an execution that the leader is asked to place, so that its work does not grow with a long
-// list. Each Assign makes room for as many more.
+// MaxDue is how many slots of one execution the leader is asked to place at a time, so that the leader's work does not
+// grow with the length of a list. Each slot that is assigned makes room for another.
 const MaxDue = 64
 
-// LineUp creates the slots of an execution that fans out: one for each item, or else for each member. All of them wait.
-// away are the members that a new roll must do without.
-func LineUp(tx *txn.Tx, x *txn.Execution, members, away []string) {
-	var slots []*orrerypb.SlotRecord
-	if x.Def.Job.Each.IsZero() {
-		for i, member := range members {
-			slots = append(slots, &orrerypb.SlotRecord{
-				Member: member,
-				Item:   cmp.Or(RerunAt(x, i), &orrerypb.Item{Index: uint32(i)}),
-			})
-		}
-		Adopt(x, planRoll(x, len(members), away), true)
+// startFanOut creates the slots of a fan-out and begins its first attempts: one item of a list, or as many members of a
+// roll as may run at once.
+func startFanOut(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
+	members := make([]string, len(places))
+	for i, place := range places {
+		members[i] = place.Member
+	}
+	createWaitingSlots(tx, x, members, pick.If(tx.Has(feature.ItemRows), places[0].Away, nil))
+	if x.Progress.Items {
+		beginAttempt(tx, x, firstSlotFor(tx, x, places[0].Member), places[0])
 	} else {
-		plan, _ := chains.PlanItems(tx, x) // see EndsUnstarted
-		for _, item := range plan.Items {
-			slots = append(slots, &orrerypb.SlotRecord{Item: item})
+		for i, place := range places[:min(len(places), int(x.Progress.Parallel))] {
+			beginAttempt(tx, x, i, place)
 		}
-		Adopt(x, plan, false)
 	}
-	setWindow(tx, x)
-	for _, carried := range x.Carried {
-		x.Progress.ResultBytes += uint64(len(records.Encode(carried)))
-	}
-	tx.SetApart(x, slots)
+	AdvanceSlots(tx, x)
 }
 
-// planRoll returns the plan of a roll with some slots. The members that are away come after them.
-func planRoll(x *txn.Execution, slots int, away []string) chains.ItemPlan {
-	plan := chains.PlanRows(x, x.Others)
-	plan.Total = cmp.Or(plan.Total, slots)
-	for i, member := range away {
-		row := &orrerypb.ItemRow{Index: uint32(plan.Total + i), Text: member, State: string(items.Away)}
-		plan.Others = append(plan.Others, row)
+// AdvanceSlots moves a fan-out on after its slots have changed. If too many slots have failed, it skips the slots that
+// have not started. Otherwise it makes waiting slots due, in order, as far as parallel allows and unless the fan-out is
+// held. It does nothing for an execution that does not fan out.
+func AdvanceSlots(tx *txn.Tx, x *txn.Execution) {
+	p := x.Progress
+	if p == nil {
+		return
 	}
-	return plan
+	if p.Canary {
+		setWindow(tx, x)
+	}
+	if p.Waiting+p.Due > 0 && failedTooOften(tx, x) {
+		for i, slot := range tx.Slots(x) {
+			if slot.N == 0 && slot.State != uint32(orrery.StateClosed) {
+				CloseSlot(tx, x, i, orrery.OutcomeSkipped)
+			}
+		}
+		p.Stopped = true
+		tx.EmitExecution(x, &orrerypb.Event{Kind: event.SlotsStopped})
+	}
+	// makeDue updates the counts in p, which ends the loop when the window is full.
+	for ; p.Held == "" && p.Waiting > 0 && p.Due < MaxDue && p.Due+p.Running+p.Backoff < p.Parallel; p.Next++ {
+		if tx.Slot(x, int(p.Next)).State == uint32(orrery.StateQueued) {
+			makeDue(tx, x, int(p.Next))
+		}
+	}
+	syncDeadlineWithHold(tx, x)
 }
 
-// setWindow sets how many slots may be in progress. With a canary, that depends on how many have succeeded.
+// setWindow sets how many slots of a fan-out may be in progress at once. With a canary, a few slots run first, and the
+// window widens once they have succeeded.
 func setWindow(tx *txn.Tx, x *txn.Execution) {
 	p := x.Progress
 	size, canary := jobs.Window(&x.Def.Job, int(x.Total), int(p.Succeeded))
@@ -75,59 +85,9 @@ func setWindow(tx *txn.Tx, x *txn.Execution) {
 	}
 }
 
-// RerunAt returns the position that a slot of a repair had in the first run, or nil.
-func RerunAt(x *txn.Execution, slot int) *orrerypb.Item {
-	if slot < len(x.Rerun) {
-		return x.Rerun[slot]
-	}
-	return nil
-}
-
-// startFanOut starts an execution that fans out: its first item, or as many of its members as may run at once.
-func startFanOut(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
-	members := make([]string, len(places))
-	for i, place := range places {
-		members[i] = place.Member
-	}
-	LineUp(tx, x, members, pick.If(tx.Has(feature.ItemRows), places[0].Away, nil))
-	if x.Progress.Items {
-		BeginAttempt(tx, x, firstSlotFor(tx, x, places[0].Member), places[0])
-	} else {
-		for i, place := range places[:min(len(places), int(x.Progress.Parallel))] {
-			BeginAttempt(tx, x, i, place)
-		}
-	}
-	AdvanceSlots(tx, x)
-}
-
-// AdvanceSlots makes slots due, as far as parallel allows, or ends those that stop_after keeps from starting. It does
-// nothing for an execution that does not fan out.
-func AdvanceSlots(tx *txn.Tx, x *txn.Execution) {
-	p := x.Progress
-	if p == nil {
-		return
-	}
-	if p.Canary {
-		setWindow(tx, x)
-	}
-	if p.Waiting+p.Due > 0 && FailedTooOften(tx, x) {
-		for i, slot := range tx.Slots(x) {
-			if slot.N == 0 && slot.State != uint32(orrery.StateClosed) {
-				CloseSlot(tx, x, i, orrery.OutcomeSkipped)
-			}
-		}
-		p.Stopped = true
-		tx.EmitExecution(x, &orrerypb.Event{Kind: event.SlotsStopped})
-	}
-	for ; p.Held == "" && p.Waiting > 0 && p.Due < MaxDue && p.Due+p.Running+p.Backoff < p.Parallel; p.Next++ {
-		if tx.Slot(x, int(p.Next)).State == uint32(orrery.StateQueued) {
-			MakeDue(tx, x, int(p.Next))
-		}
-	}
-	HoldDeadline(tx, x)
-}
-
-func FailedTooOften(tx *txn.Tx, x *txn.Execution) bool {
+// failedTooOften reports whether a fan-out must start no further slots: as many slots have failed as stop_after allows,
+// or any slot has failed during the canary.
+func failedTooOften(tx *txn.Tx, x *txn.Execution) bool {
 	limit := jobs.FailureLimit(&x.Def.Job, int(x.Total))
 	if x.Progress.Canary && !tx.Knob("ignore-canary-failure") {
 		limit = 1
@@ -135,8 +95,8 @@ func FailedTooOften(tx *txn.Tx, x *txn.Execution) bool {
 	return limit > 0 && int(x.Progress.Failed) >= limit && !tx.Knob("ignore-stop-after")
 }
 
-// MakeDue asks the leader to place a waiting slot.
-func MakeDue(tx *txn.Tx, x *txn.Execution, i int) {
+// makeDue asks the leader to place a slot that has no attempt yet.
+func makeDue(tx *txn.Tx, x *txn.Execution, i int) {
 	slot := tx.Slot(x, i)
 	slot.State = uint32(orrery.StateBackoff)
 	slot.BackoffSetNs = tx.At
@@ -146,8 +106,8 @@ func MakeDue(tx *txn.Tx, x *txn.Execution, i int) {
 	tx.EmitAttempt(x, i, &orrerypb.AttemptRecord{Member: slot.Member}, &orrerypb.Event{Kind: event.SlotDue})
 }
 
-// DeferSlot makes a slot without an attempt wait again.
-func DeferSlot(tx *txn.Tx, x *txn.Execution, i int) {
+// deferSlot is the inverse of [makeDue]: the slot waits until [AdvanceSlots] makes it due again.
+func deferSlot(tx *txn.Tx, x *txn.Execution, i int) {
 	slot := tx.Slot(x, i)
 	slot.State = uint32(orrery.StateQueued)
 	slot.BackoffSetNs = 0
@@ -156,10 +116,66 @@ func DeferSlot(tx *txn.Tx, x *txn.Execution, i int) {
 	tx.SaveSlot(x, i)
 }
 
-// HoldDeadline stops the deadline of a fan-out while slots of it are held, and lets it continue afterwards.
-func HoldDeadline(tx *txn.Tx, x *txn.Execution) {
+// DeferSurplus makes due slots of a fan-out wait again, last first, while more slots are in progress than parallel
+// allows. Such a surplus arises when a lost attempt is resumed after another slot has taken its place.
+func DeferSurplus(tx *txn.Tx, x *txn.Execution) {
+	p := x.Progress
+	for i, slot := range slices.Backward(tx.Slots(x)) {
+		if slot.N == 0 && slot.State == uint32(orrery.StateBackoff) && p.Due+p.Running+p.Backoff > p.Parallel {
+			deferSlot(tx, x, i)
+		}
+	}
+}
+
+// FinishFanOut completes the record of a fan-out whose slots have all closed, so that the execution can close. The
+// slots, which were stored separately, return to the execution's record.
+func FinishFanOut(tx *txn.Tx, x *txn.Execution) {
+	tx.Gather(x)
+	chains.RecallRows(tx, x)
+	// Awaited items have no slot, because they have not yet succeeded in the parent job. stop_after and the canary
+	// apply to these items too. Stopped is computed afresh: the losses that set it at an earlier end of the execution
+	// may have been taken back since.
+	if p := x.Progress; p.Awaited > 0 {
+		p.Stopped = (p.Stopped && p.Unstarted > 0) || failedTooOften(tx, x)
+	}
+}
+
+// SetHold keeps further slots of a fan-out from starting, or lets them start again if wait is "". wait is the kind of
+// hold, and pause the name of the pause that causes it, if any. Slots that have had an attempt continue, with their
+// retries. SetHold saves the execution if anything has changed.
+func SetHold(tx *txn.Tx, x *txn.Execution, wait gate.Wait, pause string) {
+	p := x.Progress
+	if (p.Held == string(wait) && p.HeldBy == pause) || tx.Knob("items-in-pause") {
+		syncDeadlineWithHold(tx, x) // the hold may have begun under an older version, which did not stop deadlines
+		return
+	}
+	p.Held = string(wait)
+	p.HeldBy = pause
+	if p.Waiting+p.Due > 0 {
+		tx.EmitExecution(x, &orrerypb.Event{Kind: event.SlotsHeld, Reason: p.Held, Name: pause})
+	}
+	if wait != "" && p.Due > 0 {
+		for i, slot := range tx.Slots(x) {
+			if slot.N == 0 && slot.State == uint32(orrery.StateBackoff) {
+				deferSlot(tx, x, i)
+			}
+		}
+	}
+	AdvanceSlots(tx, x)
+	tx.Save(x)
+}
+
+// SlotsHeld reports whether a fan-out has slots that wait for the end of a pause, or for the job to be enabled.
+func SlotsHeld(x *orrerypb.ExecutionRecord) bool {
+	return x.Progress.GetHeld() != "" && x.Progress.Waiting > 0
+}
+
+// syncDeadlineWithHold stops the clock of a fan-out's deadline while slots are held, and restarts the clock afterwards.
+// For example, a pause of ten minutes postpones the deadline by ten minutes.
+func syncDeadlineWithHold(tx *txn.Tx, x *txn.Execution) {
 	p, held := x.Progress, SlotsHeld(x.ExecutionRecord)
-	if held == (p.HeldSinceNs != 0) || x.Def.Job.Deadline == 0 || !tx.Has(feature.Rechecks) || tx.Knob("deadline-in-pause") {
+	if held == (p.HeldSinceNs != 0) || x.Def.Job.Deadline == 0 ||
+		!tx.Has(feature.Rechecks) || tx.Knob("deadline-in-pause") {
 		return
 	}
 	e := &orrerypb.Event{Kind: event.SlotsHeld}
@@ -170,12 +186,7 @@ func HoldDeadline(tx *txn.Tx, x *txn.Execution) {
 		p.HeldForNs += max(0, tx.At-p.HeldSinceNs)
 		p.HeldSinceNs = 0
 	}
-	x.Revision++
+	x.Revision++ // invalidates the leader's timer for the previous deadline
 	tx.Save(x)
 	tx.EmitExecution(x, e)
-}
-
-// SlotsHeld reports whether slots of an execution wait for the end of a pause, or for their job to be enabled.
-func SlotsHeld(x *orrerypb.ExecutionRecord) bool {
-	return x.Progress.GetHeld() != "" && x.Progress.Waiting > 0
 }

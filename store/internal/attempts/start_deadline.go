@@ -8,23 +8,20 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// An execution that does not start within its job's start_deadline is skipped. It only triggers
-// dependents that accept any outcome. For a due time, the deadline counts from that time, however
-// late it was decided.
-
-// StartStep is the step on an execution's way to its first attempt at which its start_deadline is checked.
+// StartStep is a point on an execution's way to its first attempt at which the job's start_deadline is checked.
 type StartStep uint8
 
 const (
 	WhenQueued   StartStep = iota // the execution begins to wait for a member
-	WhenAssigned                  // the leader has chosen its members
+	WhenAssigned                  // the leader has chosen the execution's members
 )
 
-// TooLate reports whether an execution has missed its job's start_deadline. The deadline counts from the due time or
-// the booked time.
+// TooLate reports whether an execution has missed its job's start_deadline, and so must be skipped. The deadline counts
+// from the due time or the booked time, however late the execution was created.
 //
-// For any other execution, such as a manual one, the deadline counts from its creation, and the member refuses a late
-// attempt. A member cannot tell the first item of a fan-out from the later ones, so that case is decided here.
+// An execution without such a time, such as a manual run, has a deadline that counts from its creation, and normally
+// the member refuses a late attempt. But a member cannot tell the first item of a fan-out from later items, which may
+// start after the deadline. So TooLate checks such a fan-out too, when it is assigned.
 func TooLate(tx *txn.Tx, x *txn.Execution, step StartStep) bool {
 	limit := int64(x.Def.Job.StartDeadline)
 	if limit <= 0 || !tx.Has(feature.StartDeadline) {
@@ -39,10 +36,12 @@ func TooLate(tx *txn.Tx, x *txn.Execution, step StartStep) bool {
 	}
 	countsFromDue := txn.HasDueTime(x) || x.Booking != ""
 	countsFromCreation := checksFanOut && x.FansOut() && x.Backfill == 0 && !txn.HasDueTime(x)
-	return (countsFromDue && tx.At > facts.AddCapped(x.DueNs, limit)) || (countsFromCreation && tx.At > facts.AddCapped(x.CreatedNs, limit))
+	return (countsFromDue && tx.At > facts.AddCapped(x.DueNs, limit)) ||
+		(countsFromCreation && tx.At > facts.AddCapped(x.CreatedNs, limit))
 }
 
-// MissedStart reports whether a member did not start an attempt because it was too late.
+// MissedStart reports whether a result says that the member refused to start the attempt, because the job's
+// start_deadline had passed. result may be nil.
 func MissedStart(tx *txn.Tx, result *orrerypb.Result) bool {
 	return tx.Has(feature.StartDeadline) &&
 		result.GetReason() == string(orrery.ReasonStartDeadline) && result.GetStartedNs() == 0

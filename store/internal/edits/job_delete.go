@@ -40,7 +40,7 @@ func deleteJob(tx *txn.Tx, command *orrerypb.DeleteJob) *orrerypb.Answer {
 		return refused
 	}
 	starts.Settle(tx, j, command.Settle)
-	life.Remove(tx, j, orrery.ReasonDeleted)
+	life.RemoveJob(tx, j, orrery.ReasonDeleted)
 	return txn.ChangedJob(j)
 }
 

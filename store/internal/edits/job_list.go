@@ -47,7 +47,7 @@ func writeJobs(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 		}
 		answer.Changed = true
 		starts.Settle(tx, j, d.Settle)
-		life.Remove(tx, j, orrery.ReasonDeleted)
+		life.RemoveJob(tx, j, orrery.ReasonDeleted)
 		tx.Audit(auditDelete(tx, d, txn.ChangedJob(j)))
 	}
 	tx.DeferDeletes = false

@@ -184,7 +184,7 @@ func (a *checker) checkHolds(state *orrerypb.JobState, def *defs.Definition) {
 			a.must(x.Progress.Held == string(wait) && x.Progress.HeldBy == pause,
 				"the slots of execution %d are held for %q, want %q %s", id, x.Progress.Held, wait, pause)
 		} else if gate.AwaitsApproval(x.ExecutionRecord) {
-			a.must(life.MayAsk(x) && !x.Ready && x.Held == "" && life.ApprovalRule(tx, j, x) != nil,
+			a.must(life.MayRequestApproval(x) && !x.Ready && x.Held == "" && life.ApprovalRule(tx, j, x) != nil,
 				"execution %d waits for an approval out of turn", id)
 		} else if len(x.Slots) == 0 && !facts.AwaitsJobs(x.ExecutionRecord) {
 			a.must(life.IsApproved(x) || life.ApprovalRule(tx, j, x) == nil, "execution %d has passed without an approval", id)

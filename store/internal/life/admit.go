@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
@@ -17,53 +18,51 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// Every execution passes the conditions of package gate in one order. Where it stands is in its record, and
-// [gate.WaitOf] reads it there.
+// Admit announces a new execution, and takes it through the conditions for starting until one makes it wait or skips
+// it. The execution may be closed when Admit returns.
 //
-//	admit ──▶ wait_for ──▶ approval ──▶ pause, disabled ──▶ overlap ──▶ resources, scope, member ──▶ first attempt
-//	          wait.go      approval.go  hold.go ◀──────────────┴───────────────┘ a hold takes it back
-//
-// wait_for is asked again when a hold ends and before the first attempt; see [AwaitAgain].
-
-// Admit takes every new execution through the conditions, until one keeps it. If none does, it is assigned to the given
-// members, if there are any. admit reports whether it has used them.
+// members are the places that the leader has chosen in advance, or nil. Admit reports whether the execution has started
+// on them.
 func Admit(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
 	tx.EmitCreated(x)
-	defer Admitting(tx, j)()
+	defer KeepDatesOpen(tx, j)()
 	if admitElsewhere(tx, j, x) {
 		return false
 	}
-	if shed(tx, j, x) {
+	if limitPileUp(tx, j, x) {
 		return false
 	}
-	if await(tx, j, x) {
+	if awaitJobs(tx, j, x) {
 		return false
 	}
-	return proceed(tx, j, x, members)
+	return admitAfterWaitFor(tx, j, x, members)
 }
 
-// proceed is [Admit] for the conditions after wait_for.
-func proceed(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
-	if awaitApproval(tx, j, x) {
+// admitAfterWaitFor takes an execution whose wait_for is met through the remaining conditions: approval, holds and the
+// overlap policy. It reports whether the execution has started on members.
+func admitAfterWaitFor(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
+	if admitToApproval(tx, j, x) {
 		return false
 	}
-	if holdRun(tx, j, x) {
+	if holdIfNeeded(tx, j, x) {
 		return false
 	}
-	return enter(tx, j, x, members)
+	return applyOverlap(tx, j, x, members)
 }
 
-// shed keeps the runs of a job from piling up, and reports whether it has skipped the new one.
-func shed(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+// limitPileUp bounds how many chained executions of a job wait, and how many of its due times wait for resources. It
+// reports whether it has skipped the new execution x.
+func limitPileUp(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	switch source := owed.SourceOf(x.ExecutionRecord); {
 	case !tx.Has(feature.Holds):
 		return false
 	case source == gate.Chain:
-		return shedChained(tx, j, x)
+		return limitChained(tx, j, x)
 	case source != gate.DueTime, !x.UsesResources(), tx.Knob("pile-up"):
 		return false
 	}
-	limit := lineLimit(tx, j)
+	limit := resourceQueueLimit(tx, j)
+	// The job's counters give an upper bound, which usually saves loading its open executions.
 	if j.Open-j.Waiting < uint64(limit) {
 		return false
 	}
@@ -79,8 +78,9 @@ func shed(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	return true
 }
 
-// lineLimit returns how many due times of a job may wait for resources.
-func lineLimit(tx *txn.Tx, j *txn.Job) int {
+// resourceQueueLimit returns how many due times of a job may wait for resources at once. Unless the job sets a limit,
+// there is none if a start_deadline ends the waits anyway, or if the job keeps the rules of release 1.0.0.
+func resourceQueueLimit(tx *txn.Tx, j *txn.Job) int {
 	const none = math.MaxInt
 	knowsRules := tx.Has(feature.Rules) && !tx.Knob("forget-rules")
 	switch job := &j.Def.Job; {
@@ -94,9 +94,12 @@ func lineLimit(tx *txn.Tx, j *txn.Job) int {
 	return gate.MaxInLine
 }
 
-// shedChained bounds the owed runs that wait, and applies the key missed of a pause to a chained run that arrives during
-// it. The latest of its rivals stay.
-func shedChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+// limitChained bounds the waiting executions of a job that runs after other jobs, and reports whether it has skipped
+// the new execution x. It skips x if too many owed executions wait already.
+//
+// During a pause, the pause's setting missed decides: skip drops x, once drops the held rivals of x, and otherwise only
+// the newest [gate.MaxHeld] rivals stay, counting x.
+func limitChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if owed.BacklogIsFull(tx, j, x) {
 		alerts.ReportMissed(tx, j, x, orrery.ReasonPiledUp)
 		Skip(tx, x, orrery.ReasonPiledUp, oldestOpen(tx, j))
@@ -111,7 +114,9 @@ func shedChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	})
 	switch orrery.Missed(h.Missed) {
 	case orrery.MissedSkip:
-		if owed.KeepsTurn(tx, x) && (x.Subject != 0 || x.OwnDate) { // the pause's author has only let scheduled dates go
+		// Whoever set the pause agreed to lose scheduled dates. Owed work with its own values or a chosen date was
+		// requested separately, so its loss is reported.
+		if owed.KeepsTurn(tx, x) && (x.Subject != 0 || x.OwnDate) {
 			x.Pause = h.Pause
 			alerts.ReportMissed(tx, j, x, orrery.ReasonPaused)
 		}
@@ -130,7 +135,26 @@ func shedChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	return false
 }
 
+// skipPaused skips an execution, and records which pause is the cause.
 func skipPaused(tx *txn.Tx, x *txn.Execution, h *orrerypb.Hold) {
 	x.Pause = h.Pause
 	Skip(tx, x, orrery.ReasonPaused, 0)
+}
+
+// revokeTurn saves an execution without slots as waiting, after the caller has recorded what it waits for. The
+// execution no longer occupies its job, and its new revision invalidates the leader's timers for it.
+func revokeTurn(tx *txn.Tx, x *txn.Execution) {
+	x.Ready = false
+	x.Reason = ""
+	x.Replacing = 0
+	x.Revision++
+	tx.Save(x)
+}
+
+// MarkReleased records that an execution's deadline counts from now, because a wait has ended that does not count
+// against the deadline, such as the wait for other jobs. The caller must save the execution.
+func MarkReleased(tx *txn.Tx, x *txn.Execution) {
+	x.ReleasedNs = tx.At
+	x.ReleasedTerm = tx.State.Term
+	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Released, DueNs: x.DueNs, Date: x.Date})
 }

@@ -15,37 +15,40 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// itemsAsked is how many items a question names: what fits the screen of a phone.
+// itemsAsked is how many items an approval request lists by name: as many as fit on the screen of a phone.
 const itemsAsked = 20
 
-// questionOf returns the question for what an execution without slots would run now: its rule, its items, and as its
-// subject a hash of all that an approval covers. That has no names of jobs, so that a rename changes nothing.
-func questionOf(tx *txn.Tx, x *txn.Execution, rule *orrerypb.ApprovalRule) *orrerypb.Approval {
+// newApprovalRequest returns the request to approve what an execution without slots would run now. The request's
+// subject is a hash of everything that an approval covers: the rule, the scope, the items, the command and the input.
+// The hash includes no job names, so renaming a job keeps approvals valid.
+func newApprovalRequest(tx *txn.Tx, x *txn.Execution, rule *orrerypb.ApprovalRule) *orrerypb.Approval {
 	items, subject := itemsToApprove(tx, x), sha256.New()
 	fmt.Fprintf(subject, "%d %t %x %x\n", rule.Role, rule.SecondPerson, x.Scope, items)
 	writeCommand(subject, x.Def.Record.Job)
 	writeInput(subject, x)
-	question := &orrerypb.Approval{Rule: rule, Subject: subject.Sum(nil), ItemCount: uint32(len(items))}
+	request := &orrerypb.Approval{Rule: rule, Subject: subject.Sum(nil), ItemCount: uint32(len(items))}
 	for _, item := range items[:min(len(items), itemsAsked)] {
-		question.Items = append(question.Items, fmt.Sprintf("%.*s", alerts.MaxNoticeItem, item))
+		request.Items = append(request.Items, fmt.Sprintf("%.*s", alerts.MaxNoticeItem, item))
 	}
-	return question
+	return request
 }
 
-// itemsToApprove returns the items that an execution would run, or its members if they are given.
+// itemsToApprove returns the items that an execution would run. For a job without each, it returns the members that the
+// execution is bound to, if any.
 func itemsToApprove(tx *txn.Tx, x *txn.Execution) (texts []string) {
-	followEach(x)
+	dropOutdatedItems(x)
 	if x.Def.Job.Each.IsZero() {
 		return x.Members
 	}
-	plan, _ := chains.PlanItems(tx, x) // with a wrong list it runs nothing
+	plan, _ := chains.PlanItems(tx, x) // an invalid list runs nothing, so there is no item to approve
 	for _, item := range plan.Items {
 		texts = append(texts, item.Text)
 	}
 	return texts
 }
 
-// writeCommand writes what a job runs, where, and at which pace.
+// writeCommand adds to an approval's hash the fields of a job that say what runs, where, and at which pace. An edit of
+// another field, such as the schedule, keeps the approval valid.
 func writeCommand(w io.Writer, job *orrerypb.Job) {
 	covered := &orrerypb.Job{
 		Executor:         job.Executor,
@@ -63,7 +66,8 @@ func writeCommand(w io.Writer, job *orrerypb.Job) {
 	fmt.Fprintf(w, "%x\n", records.Encode(covered))
 }
 
-// writeInput writes the values of an execution, and the parents whose output and members it may use.
+// writeInput adds to an approval's hash the parameter values of an execution, and the parent executions whose output
+// and members it may use.
 func writeInput(w io.Writer, x *txn.Execution) {
 	job := &x.Def.Job
 	values, err := values.Of(job, x.ExecutionRecord)
@@ -77,7 +81,8 @@ func writeInput(w io.Writer, x *txn.Execution) {
 	if jobs.Followed(job) == "" {
 		return
 	}
-	for _, name := range job.Params.Names() { // each item has its own value
+	// A job that follows its parent item by item has other values for each item, so hash where the values come from.
+	for _, name := range job.Params.Names() {
 		p := job.Params[name]
 		fmt.Fprintf(w, "%x<%x\n", name, strings.TrimPrefix(p.From, job.Each.From+"."))
 		if p.Default != nil {

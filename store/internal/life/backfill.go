@@ -1,6 +1,8 @@
 package life
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
@@ -14,23 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// stopOnFailure cancels the backfill of a closed execution, if that has failed and the request says so. It acts for the
-// backfill's author: the runs of other scopes neither stop it nor are stopped.
-func stopOnFailure(tx *txn.Tx, x *txn.Execution) {
-	if !facts.IsFailure(x.Outcome) || !tx.Has(feature.Holds) {
-		return
-	}
-	b := load.Backfill(tx.KV, x.Backfill)
-	if len(b.GetRequest().GetRepairs()) > 0 && items.OnlyAwaits(x.Progress) {
-		return // the repair of the job that it follows may still succeed
-	}
-	if b.GetRequest().GetStopOnFailure() && b.Cancelled == nil && b.Open > 0 && txn.Reach(b.Reach).Has(x.Scope) {
-		CancelWithin(tx, b, b.Reach, false)
-	}
-}
-
-// ReviewBackfill ends a backfill in which nothing is left to run. Executions that still wait for
-// other jobs are skipped, as no further end can come.
+// ReviewBackfill ends a backfill in which nothing is left to run. If all its open executions wait for other jobs, they
+// are skipped first: only an end within the same backfill could release them, and none can come. An id of 0 is ignored.
 func ReviewBackfill(tx *txn.Tx, id uint64) {
 	b := load.Backfill(tx.KV, id)
 	if b == nil || b.Open > b.Awaiting || b.ClosedNs != 0 || tx.Stopping == id {
@@ -54,31 +41,15 @@ func ReviewBackfill(tx *txn.Tx, id uint64) {
 	})
 }
 
-// stopBackfill calls stop for each open execution of a backfill. None of them starts meanwhile.
-func stopBackfill(tx *txn.Tx, b *orrerypb.BackfillRecord, stop func(*txn.Execution)) {
-	outer := tx.Stopping
-	tx.Stopping = b.Id
-	for _, part := range b.Jobs {
-		for _, id := range load.OpenIDs(tx.KV, part.Uid) {
-			if x := tx.Execution(id); x != nil && x.Backfill == b.Id && !x.Closed() {
-				stop(x)
-			}
-		}
-	}
-	tx.Stopping = outer
-	for _, part := range b.Jobs {
-		if j := tx.Job(part.Uid); j != nil {
-			StartQueued(tx, j) // another backfill may be next
-		}
-	}
-	ReviewBackfill(tx, b.Id)
-}
-
-// CancelWithin cancels the part of an open backfill that is in some scopes.
-func CancelWithin(tx *txn.Tx, b *orrerypb.BackfillRecord, within txn.Reach, running bool) *orrerypb.Answer {
+// CancelBackfill cancels the executions of an open backfill in the given scopes, or in all scopes if within is empty.
+// Executions that have slots may finish, unless running is true. The backfill stores the cancellation, so that it also
+// applies to child executions that are created later. The answer says whether anything has changed.
+func CancelBackfill(tx *txn.Tx, b *orrerypb.BackfillRecord, within txn.Reach, running bool) *orrerypb.Answer {
 	cancelled := &orrerypb.CancelBackfill{Id: b.Id, Running: running, Reach: within}
+	// The record holds one cancellation. A repeat adds its scopes to the stored ones, except that the first request to
+	// stop running executions replaces them.
 	if former := b.Cancelled; former != nil && (former.Running || !running) {
-		cancelled.Running, cancelled.Reach = former.Running, with(within, former.Reach)
+		cancelled.Running, cancelled.Reach = former.Running, unionOfScopes(within, former.Reach)
 	}
 	answer := &orrerypb.Answer{Execution: b.Id, Changed: !proto.Equal(cancelled, b.Cancelled)}
 	if answer.Changed {
@@ -103,4 +74,50 @@ func CancelWithin(tx *txn.Tx, b *orrerypb.BackfillRecord, within txn.Reach, runn
 		}
 	})
 	return answer
+}
+
+// stopBackfillOnFailure cancels the backfill of an execution that has failed or was lost, if the backfill was requested
+// to stop on a failure. It acts with the rights of the backfill's author: executions in other scopes neither stop the
+// backfill nor are stopped.
+func stopBackfillOnFailure(tx *txn.Tx, x *txn.Execution) {
+	if !facts.IsFailure(x.Outcome) || !tx.Has(feature.Holds) {
+		return
+	}
+	b := load.Backfill(tx.KV, x.Backfill)
+	if len(b.GetRequest().GetRepairs()) > 0 && items.OnlyAwaits(x.Progress) {
+		return // x only lacks items of its parent job, whose repair may still succeed
+	}
+	if b.GetRequest().GetStopOnFailure() && b.Cancelled == nil && b.Open > 0 && txn.Reach(b.Reach).Has(x.Scope) {
+		CancelBackfill(tx, b, b.Reach, false)
+	}
+}
+
+// stopBackfill calls stop for each open execution of a backfill, and then ends the backfill if nothing is left to run.
+func stopBackfill(tx *txn.Tx, b *orrerypb.BackfillRecord, stop func(*txn.Execution)) {
+	// Each execution that closes would pass its turn to the backfill's next execution. Stopping prevents that. The
+	// outer value is restored, because this call may be nested in the stopping of another backfill.
+	outer := tx.Stopping
+	tx.Stopping = b.Id
+	for _, part := range b.Jobs {
+		for _, id := range load.OpenIDs(tx.KV, part.Uid) {
+			if x := tx.Execution(id); x != nil && x.Backfill == b.Id && !x.Closed() {
+				stop(x)
+			}
+		}
+	}
+	tx.Stopping = outer
+	for _, part := range b.Jobs {
+		if j := tx.Job(part.Uid); j != nil {
+			StartQueued(tx, j) // another backfill may be next
+		}
+	}
+	ReviewBackfill(tx, b.Id)
+}
+
+// unionOfScopes returns the union of two sets of scopes. An empty set stands for all scopes.
+func unionOfScopes(a, b txn.Reach) txn.Reach {
+	if len(a) == 0 || len(b) == 0 {
+		return nil
+	}
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }

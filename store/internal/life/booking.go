@@ -12,9 +12,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// StartBookings turns up to limit due bookings of a job into executions, and reports whether there was one.
-// Bookings past the start deadline need no room, as they are skipped.
-func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (some bool) {
+// StartBookings turns up to limit due bookings of an enabled job into executions, earliest first, and reports whether
+// it has created any. It stops when the job has no room for another execution; see [txn.HasRoomForBooking]. A booking past the
+// job's start_deadline needs no room, because its execution is skipped at once.
+func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (started bool) {
 	for ; limit > 0 && facts.IsEnabled(j.JobState) &&
 		(facts.IsDue(j.BookedNs, tx.At) || (j.BookedNs != 0 && tx.Knob("book-early"))); limit-- {
 		late := j.Def.Job.StartDeadline > 0 && tx.At > facts.AddCapped(j.BookedNs, int64(j.Def.Job.StartDeadline))
@@ -34,7 +35,7 @@ func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (some bool) {
 		chains.ContinueRun(tx, x, b)
 		b.Execution = x.Id
 		b.Values = nil
-		some = true
+		started = true
 		bookings.Set(tx, j, key, b)
 		switch {
 		case late:
@@ -47,11 +48,11 @@ func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (some bool) {
 			Admit(tx, j, x, nil)
 		}
 	}
-	return some
+	return started
 }
 
-// startBookingFirst gives a job's room to a booking that is due, before the next run of a backfill takes it. It reports
-// whether there was one.
+// startBookingFirst starts one due booking of a job that is not paused, and reports whether it did. It is called before
+// a backfill takes the job's turn, so that a long backfill does not starve bookings.
 func startBookingFirst(tx *txn.Tx, j *txn.Job) bool {
 	if !tx.Has(feature.Holds) || tx.Meta.Paused || IsPaused(tx, j) || j.JustPaused {
 		return false

@@ -13,11 +13,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The state stores the last known boot of each member, whether or not an @reboot job was due. So
-// each boot is handled once under any leader, and jobs written later do not run for it.
-
-// RunOnBoot runs a job on the member that booted. It does not queue, as it would run long after
-// the boot.
+// RunOnBoot creates the execution of an @reboot job for the member that has booted, with the given date. If the overlap
+// policy does not let the execution start at once, it is skipped: from a queue it might run long after the boot. It can
+// still wait for an approval or for resources.
 func RunOnBoot(tx *txn.Tx, j *txn.Job, place *orrerypb.Place, date int32) {
 	x := tx.NewExecution(j, orrery.CauseBoot)
 	x.Date = date
@@ -25,13 +23,13 @@ func RunOnBoot(tx *txn.Tx, j *txn.Job, place *orrerypb.Place, date int32) {
 	tx.EmitCreated(x)
 	endEarlierBoot(tx, j, place.Member)
 	if ApprovalRule(tx, j, x) != nil {
-		askOnBoot(tx, j, x, place.Member)
+		awaitApprovalOnBoot(tx, j, x, place.Member)
 		return
 	}
 	makeWay(tx, j, index.LaneCurrent)
 	if mayStartAnother(tx, j, index.LaneCurrent) {
 		if x.UsesResources() {
-			x.Members = []string{place.Member} // it waits there for its resources
+			x.Members = []string{place.Member} // bound to this member, the execution waits for its resources
 		}
 		start(tx, x, []*orrerypb.Place{place})
 		return
@@ -39,31 +37,32 @@ func RunOnBoot(tx *txn.Tx, j *txn.Job, place *orrerypb.Place, date int32) {
 	Skip(tx, x, orrery.ReasonOverlap, oldestOpen(tx, j))
 }
 
-// askOnBoot makes a run for a member wait for its approval, in the place of one for an earlier boot.
-func askOnBoot(tx *txn.Tx, j *txn.Job, x *txn.Execution, member string) {
+// awaitApprovalOnBoot binds an @reboot execution to its member and makes it wait for an approval. An execution that is
+// still unapproved from an earlier boot of that member is skipped.
+func awaitApprovalOnBoot(tx *txn.Tx, j *txn.Job, x *txn.Execution, member string) {
 	x.Members = []string{member}
 	for _, id := range unapprovedIDs(tx.KV, j.Uid) {
 		if other := tx.Execution(id); other.Cause == x.Cause && slices.Equal(other.Members, x.Members) {
 			Skip(tx, other, orrery.ReasonReplaced, x.Id)
 		}
 	}
-	awaitApproval(tx, j, x)
+	admitToApproval(tx, j, x)
 }
 
-// endEarlierBoot ends executions of a member's earlier boot that wait for a retry: the job runs
-// for the new boot instead.
+// endEarlierBoot closes a job's executions for earlier boots of a member, if they only wait for an attempt. The job
+// runs for the new boot instead.
 func endEarlierBoot(tx *txn.Tx, j *txn.Job, member string) {
 	if !tx.Has(feature.Stranding) {
 		return
 	}
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		if x := tx.Execution(id); isForBoot(x, member) && !facts.IsRunning(x.ExecutionRecord) {
-			GiveUp(tx, x)
+			giveUp(tx, x)
 		}
 	}
 }
 
-// bootedSince reports whether the job has run for a later boot than the one that x is for.
+// bootedSince reports whether x is an @reboot execution whose job has since run for a later boot of the same member.
 func bootedSince(tx *txn.Tx, x *txn.Execution) bool {
 	if !tx.Has(feature.Stranding) || orrery.CauseKind(x.Cause) != orrery.CauseBoot {
 		return false
@@ -76,7 +75,7 @@ func bootedSince(tx *txn.Tx, x *txn.Execution) bool {
 	return false
 }
 
-// isForBoot reports whether an execution runs because a member's machine booted.
+// isForBoot reports whether an execution, which may be nil, was started by a boot of the given member.
 func isForBoot(x *txn.Execution, member string) bool {
 	return x != nil && orrery.CauseKind(x.Cause) == orrery.CauseBoot && len(x.Slots) > 0 && x.Slots[0].Member == member
 }

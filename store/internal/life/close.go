@@ -1,11 +1,18 @@
 package life
 
 import (
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
-	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
@@ -13,82 +20,30 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/dues"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/stats"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// CloseIfDone closes an execution if all its slots have ended, and saves it otherwise. The outcome
-// is the first that applies: cancelled, failed, lost, succeeded.
-func CloseIfDone(tx *txn.Tx, x *txn.Execution) {
-	attempts.AdvanceSlots(tx, x)
-	if x.Progress != nil {
-		if facts.HasOpenSlots(x.Progress) {
-			tx.Save(x)
-			return
-		}
-		tx.Gather(x)
-		chains.RecallRows(tx, x)
-		attempts.StopAwaited(tx, x)
-	}
-	var worst *orrerypb.SlotRecord // nil: each was cancelled alone
-	for _, slot := range x.Slots {
-		if slot.State != uint32(orrery.StateClosed) {
-			tx.Save(x)
-			return
-		}
-		if !isCancelledAlone(x, slot) && (worst == nil || severity(slot) > severity(worst)) {
-			worst = slot
-		}
-	}
-	switch {
-	case worst != nil && worst.Outcome != uint32(orrery.OutcomeSucceeded):
-		Close(tx, x, orrery.Outcome(worst.Outcome), closeReason(tx, x, worst))
-	case x.Progress.GetStopped() && tx.Has(feature.Resume):
-		// The losses that stop_after counted were taken back, but the slots that it has skipped need a repair.
-		Close(tx, x, orrery.OutcomeLost, orrery.ReasonSilent)
-	default:
-		closeUnfailed(tx, x)
-	}
-}
-
-// severity orders the outcomes of slots: the execution gets the highest. So an execution only
-// counts as skipped if no slot started.
-func severity(slot *orrerypb.SlotRecord) int {
-	switch orrery.Outcome(slot.Outcome) {
-	case orrery.OutcomeCancelled:
-		return 3
-	case orrery.OutcomeFailed:
-		return 2
-	case orrery.OutcomeLost:
-		return 1
-	case orrery.OutcomeSkipped:
-		return -1
-	}
-	return 0
-}
-
-// closeReason returns the reason for the outcome of the decisive slot: why it was stopped, or the
-// reason of its last attempt.
-func closeReason(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) orrery.Reason {
-	last := facts.LastAttempt(slot)
-	switch {
-	case x.Cancelling != "" && slot.Outcome == uint32(facts.StoppedOutcome(x.Cancelling)):
-		return orrery.Reason(x.Cancelling)
-	case slot.Outcome == uint32(orrery.OutcomeCancelled):
-		return orrery.ReasonDeleted
-	case last == nil:
-		return orrery.ReasonUnplaced
-	}
-	return orrery.Reason(last.Reason)
-}
-
-// Close sets the outcome of an execution, and everything that follows: counters, history,
-// chains, notifications, and waiting executions.
+// Close gives an open execution its outcome, and carries out everything that follows: history, counters, child jobs,
+// notifications, and the start of executions that have waited. Any slots of the execution must be closed and back in
+// its record; [CloseIfDone] sees to that. Afterwards x can still be read, but may have left the history.
+//
+// Close is recursive: a waiter that it releases may be skipped, and a backfill that it cancels closes more executions,
+// all before the outer call continues. A work queue would be flatter, but would emit events and allot ids in another
+// order, and old logs must replay to the same state. For the same reason, even steps that do not depend on each other
+// must keep their order.
 func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.Reason) {
 	j := tx.Job(x.Uid)
+
+	// 1. Migrate a job that an older release wrote. Both steps infer records from the job's history, so they must read
+	// the history before this execution joins it. Otherwise a skip, for example, would count twice.
 	history.MigrateSkips(tx, j)
 	owed.MigrateJob(tx, j)
+
+	// 2. Write the end into the execution. Almost every later step reads the outcome from there.
 	chains.LeaveArrivals(tx, x, reason)
 	x.Outcome = uint32(outcome)
 	x.Reason = string(reason)
@@ -97,18 +52,27 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	x.Ready = false
 	x.ReadyNs = 0
 	if tx.Has(feature.RunTime) {
-		x.TookNs = took(x.ExecutionRecord)
+		x.TookNs = runTime(x.ExecutionRecord)
 	}
-	if x.Progress.GetStarted() > 0 && x.Repairs == 0 && !x.Chosen { // slow alerts and finish_by are about the whole run
+	// Slow alerts and finish_by predict how long a whole list takes, so a repair or a choice of items is no sample. An
+	// execution that does not fan out was sampled when its attempts ended.
+	if x.Progress.GetStarted() > 0 && x.Repairs == 0 && !x.Chosen {
 		stats.RecordRunTime(tx, x, outcome, &orrerypb.Result{StartedNs: tx.At - x.TookNs, FinishedNs: tx.At})
 		stats.RecordUsualItems(tx, j, x)
 	}
+
+	// 3. Update the due time, the job's count for pause_after and the booking, and take the output for child jobs out
+	// of the slots. CountFailures and TakeHanded both change the execution, so they must precede phase 4, which copies
+	// the execution for the archive.
 	if outcome == orrery.OutcomeSkipped {
 		dues.Unfire(tx, j, x)
 	}
 	catalog.ApplyPauseAfter(tx, j, x)
 	bookings.End(tx, j, x)
 	handed := chains.TakeHanded(tx, x)
+
+	// 4. Move the execution from the indices of open executions to the history. From here on it neither occupies its
+	// job nor keeps its date open, which phases 7 to 9 rely on.
 	switch {
 	case tx.State.NoHistory:
 		history.Drop(tx, x)
@@ -118,36 +82,56 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 		tx.Save(x)
 		history.Archive(tx, x)
 	}
-	settled := owed.Track(tx, j, x)
-	end := alerts.RecordEnd(tx, j, x, settled)
+
+	// 5. Count and announce the end. Undone work comes first, because it decides whether a success is notified as a
+	// recovery. EndOf reads the job's previous outcome, which CountEnd overwrites. Nothing so far starts or closes
+	// another execution, so this end is counted and announced before any end that it causes.
+	didUndoneWork := owed.Track(tx, j, x)
+	end := alerts.RecordEnd(tx, j, x, didUndoneWork)
 	stats.CountEnd(tx, j, x)
 	stats.CountDay(tx, outcome)
 	tx.State.EndCounts.Add(tx.At, cache.EndKind{Scope: x.Scope, Outcome: outcome})
 	tx.EmitClosed(x)
 	bookings.CountInBackfill(tx, j, x)
-	if x.SkippedToNs == 0 { // a gap of due times is not an end
+
+	// 6. Queue the child jobs and the notifications. Approvals are reviewed after the chain has handed its new values
+	// down. A record that stands for a span of skipped due times triggers no child.
+	if x.SkippedToNs == 0 {
 		chains.ContinueAfter(tx, x, handed)
-		reviewAfterRepair(tx, x)
+		reviewApprovalsAfterRepair(tx, x)
 	}
+	// A reopened execution that ends as it did before has been notified already.
 	if outcome != orrery.OutcomeSkipped && x.Outcome != x.FormerOutcome {
 		alerts.NotifyEnd(tx, x, end)
 	}
-	recordEnd(tx, j, x)
+
+	// 7. Release the executions whose wait_for names this job. The children must be queued by now: a queued child keeps
+	// its date open, so a waiter for that child does not start on an older outcome.
+	recordDateOutcome(tx, j, x)
+
+	// 8. Remove what is no longer needed. Trimming must follow phase 5, which marks the executions to spare: the last
+	// failure, and those with undone work. An ephemeral job and a failed backfill must end before phase 9, which would
+	// otherwise start their next execution.
 	history.Trim(tx, j)
 	if outcome == orrery.OutcomeSucceeded && !stats.PartiallyFailed(tx, x) && completesEphemeral(tx, j, x) {
-		retire(tx, j)
+		retireEphemeral(tx, j)
 	}
 	history.DropVersionIfUnused(tx, j, x.JobVersion)
-	stopOnFailure(tx, x)
+	stopBackfillOnFailure(tx, x)
+
+	// 9. Pass the turn on. Executions that already wait go before new follow-ups. The backfill is reviewed last,
+	// because children and follow-ups can add to its open executions, and it ends when it has none.
 	StartQueued(tx, j)
-	followUp(tx, x)
+	admitFollowUps(tx, x)
 	ReviewBackfill(tx, x.Backfill)
 }
 
-// took returns the run time of a closed execution: that of its longest slot, or 0 if none ran. The last attempt is
-// timed by its member's monotonic clock. Earlier ones, their back-offs and a whole fan-out are timed by
-// the leaders' stamps.
-func took(x *orrerypb.ExecutionRecord) (longest int64) {
+// runTime returns how long a closed execution ran, in nanoseconds, or 0 if it had no attempt. For a fan-out, that is
+// the time from its start to its end. Otherwise it is the time of the longest slot, including retries.
+//
+// A slot's last attempt is timed by its member's monotonic clock, if the result has times. Everything else is timed by
+// the leaders' timestamps.
+func runTime(x *orrerypb.ExecutionRecord) (longest int64) {
 	if x.Progress.GetStarted() > 0 {
 		return max(0, x.ClosedNs-x.StartedNs)
 	}
@@ -161,4 +145,43 @@ func took(x *orrerypb.ExecutionRecord) (longest int64) {
 		}
 	}
 	return longest
+}
+
+// admitFollowUps creates the follow-ups that the end of an execution makes possible. A follow-up is an automatic repair
+// in a job that follows its parent item by item. For example, if item b fails in the parent, the child runs only a and
+// c. Once a repair of the parent succeeds for b, a follow-up runs b in the child.
+func admitFollowUps(tx *txn.Tx, ended *txn.Execution) {
+	for items.HasRows(ended.ExecutionRecord) {
+		old := chains.NextToFollowUp(tx, load.Tree(tx.KV, ended.Root), ended)
+		if old == nil {
+			return
+		}
+		x := chains.NewRepair(tx, old)
+		x.FollowUp = true
+		x.Author = nil
+		x.RequestId = ""
+		x.Given = sharedValues(x)
+		if tx.Knob("follow-up-runs-all") {
+			chains.RerunRows(x, old.ExecutionRecord, items.Rows(old.ExecutionRecord))
+		} else {
+			chains.RerunRows(x, old.ExecutionRecord, nil)
+		}
+		bookings.FollowInBackfill(tx, x, old, ended)
+		Admit(tx, tx.Job(x.Uid), x, nil)
+	}
+}
+
+// sharedValues returns the given values of a follow-up that apply to all items. It drops parameters that each item
+// takes from its own result in the parent: a person who overrode such a parameter did so for other items.
+func sharedValues(x *txn.Execution) *orrerypb.Values {
+	job := &x.Def.Job
+	parent := values.FollowedParent(job, x.Parents)
+	if x.Given == nil || parent == nil {
+		return x.Given
+	}
+	shared := jobs.SharedParams(job, orrery.Given{}, wire.ToParent(parent)).Names()
+	values := proto.CloneOf(x.Given)
+	maps.DeleteFunc(values.Plain, func(name, _ string) bool { return !slices.Contains(shared, name) })
+	maps.DeleteFunc(values.Sealed, func(name string, _ []byte) bool { return !slices.Contains(shared, name) })
+	return values
 }

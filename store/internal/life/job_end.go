@@ -1,43 +1,98 @@
 package life
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/alerts"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// When a job is over, from version 3 on:
+// A job ends when it is deleted, or when it is over. From version 3 of the state, a job can be over in two ways; before
+// that, the Janitor deleted both kinds some time later.
 //
-// After its expires_at, a job is no longer due and no longer runs after others. It stays, with
-// its history, until it is deleted.
+// After its expires_at, a job is no longer due and no longer runs after other jobs. The job and its history stay until
+// someone deletes the job.
 //
-// An ephemeral job ends with its first success: the same entry deletes it, or, while other jobs
-// need it, marks it as over and deletes it with the last of them. Until then its executions
-// never overlap, whatever the policy, or two could succeed. A run that began before an edit
-// counts if the job still does the same work: see [orrery.Job.SameWork]. Only an edit of its
-// work or schedule restarts a job that is over; a restore, or disabling and enabling it, does
-// not.
-//
-// Before version 3 the Janitor deleted both kinds some time later.
+// An ephemeral job is deleted by its first success. While other jobs depend on it, it is only marked as over, and is
+// deleted with the last of those jobs. Its executions never overlap, whatever its policy says, because two could then
+// succeed. Only an edit of its work or its schedule restarts it; a restore does not, nor does disabling and enabling
+// it.
 
+// ReasonOver is the reason of an execution that ends because its job is over.
+//
 // Deprecated: Use [orrery.ReasonOver].
 const ReasonOver = orrery.ReasonOver
 
-// completesEphemeral reports whether a successful execution completes its ephemeral job.
+// IsOver reports whether a job has expired, or is ephemeral and has succeeded. Such a job no longer runs for its
+// parents or its bookings.
+func IsOver(tx *txn.Tx, j *txn.Job) bool {
+	expires := j.Def.Record.Job.ExpiresAtNs
+	return tx.Has(feature.JobEnds) && (j.Over || (expires != 0 && expires <= tx.At))
+}
+
+// RemoveJob deletes a job, frees its name and cancels its waiting executions. Running attempts may finish, but get no
+// retry. The job's record stays, marked as deleted, until nothing refers to it. reason goes into the event.
+func RemoveJob(tx *txn.Tx, j *txn.Job, reason orrery.Reason) {
+	j.Deleted = true // first, so that the executions that close below start no others of this job
+	j.NextNs = 0
+	history.DisownCut(tx, j.Cut)
+	tx.KV.Del(records.Names.Key(j.Name))
+	catalog.ReindexJob(tx, j, j.Def)
+	catalog.EndFailurePause(tx, j)
+	owed.ClearUndone(tx, j)
+	alerts.RenewFinishCheck(tx, j)
+	tx.SaveJob(j)
+	tx.EmitJob(j, &orrerypb.Event{Kind: event.JobDeleted, Reason: string(reason)})
+	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
+		// Closing one execution may end its backfill, which skips later executions in the list.
+		if x := tx.Execution(id); x != nil && !x.Closed() {
+			abandon(tx, x)
+		}
+	}
+	for _, version := range catalog.KeptVersions(tx.KV, j.Uid, j.Oldest, j.Version) {
+		history.DropVersionIfUnused(tx, j, version)
+	}
+	tx.DropJobIfUnused(j)
+	DeleteUnneeded(tx, slices.Concat(j.Def.Job.Needs, j.Def.Job.WaitFor))
+}
+
+// abandon cancels the waiting parts of an execution whose job is deleted. The execution closes at once, unless a member
+// still runs one of its attempts.
+func abandon(tx *txn.Tx, x *txn.Execution) {
+	switch {
+	case !facts.HasSlots(x.ExecutionRecord):
+		Close(tx, x, orrery.OutcomeCancelled, orrery.ReasonDeleted)
+	case x.Elsewhere: // a deleted job accepts no pings, so the end would never be reported
+		StopAttempts(tx, x, orrery.ReasonDeleted)
+	default:
+		attempts.CloseWaiting(tx, x, orrery.OutcomeCancelled)
+		CloseIfDone(tx, x)
+	}
+}
+
+// completesEphemeral reports whether a successful execution ends its job, because the job is ephemeral. An execution of
+// an older version counts only if the job still does the same work; see [orrery.Job.SameWork].
 func completesEphemeral(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	return tx.Has(feature.JobEnds) && !j.Deleted && j.Def.Record.Job.Ephemeral && !tx.Knob("ephemeral-goes-on") &&
 		x.Def.Job.SameWork(j.Def.Job)
 }
 
-// retire ends an ephemeral job.
-func retire(tx *txn.Tx, j *txn.Job) {
+// retireEphemeral deletes an ephemeral job that has succeeded. If other jobs depend on the job, it is marked as over
+// instead, and its executions that are not running are cancelled.
+func retireEphemeral(tx *txn.Tx, j *txn.Job) {
 	if _, needed := records.FirstID(tx.KV, records.Edges.Of(j.Name)); !needed {
-		Remove(tx, j, orrery.ReasonOver)
+		RemoveJob(tx, j, orrery.ReasonOver)
 		return
 	}
 	if !j.Over {
@@ -45,7 +100,7 @@ func retire(tx *txn.Tx, j *txn.Job) {
 	}
 	j.Over = true
 	j.NextNs = 0
-	j.Blocked = true
+	j.Blocked = true // cancelling one execution must not start the next
 	tx.SaveJob(j)
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		if x := tx.Execution(id); x != nil && !x.Closed() && !facts.IsRunning(x.ExecutionRecord) {
@@ -53,13 +108,14 @@ func retire(tx *txn.Tx, j *txn.Job) {
 		}
 	}
 	j.Blocked = false
-	if tx.Has(feature.Rechecks) { // a due time that is dropped no longer keeps a date open
+	if tx.Has(feature.Rechecks) { // waiters may have waited for the due time that was dropped above
 		ReviewWaitersOf(tx, j, 0)
 	}
 }
 
-// DeleteUnneeded deletes the jobs in needs that are over and that no other job needs any more. While a
-// list of jobs is written, the deletion is deferred to the end of the list.
+// DeleteUnneeded deletes the ephemeral jobs among needs that have succeeded, and on which no job depends any more.
+// While a list of jobs is being written it only notes them in tx.Deferred, because a later job of the list may need
+// them.
 func DeleteUnneeded(tx *txn.Tx, needs []orrery.Need) {
 	if tx.DeferDeletes {
 		tx.Deferred = append(tx.Deferred, needs...)
@@ -71,19 +127,13 @@ func DeleteUnneeded(tx *txn.Tx, needs []orrery.Need) {
 			continue
 		}
 		if _, needed := records.FirstID(tx.KV, records.Edges.Of(j.Name)); !needed {
-			Remove(tx, j, orrery.ReasonOver)
+			RemoveJob(tx, j, orrery.ReasonOver)
 		}
 	}
 }
 
-// IsOver reports whether a job is over, and so no longer runs after others.
-func IsOver(tx *txn.Tx, j *txn.Job) bool {
-	expires := j.Def.Record.Job.ExpiresAtNs
-	return tx.Has(feature.JobEnds) && (j.Over || (expires != 0 && expires <= tx.At))
-}
-
-// MigrateExpiries keeps the jobs that version 2 was about to delete, except ephemeral ones
-// that have succeeded in their current version.
+// MigrateExpiries empties the index of jobs that version 2 of the state would have deleted, when the state is raised to
+// version 3. These jobs now stay, except ephemeral jobs that have succeeded since their last edit.
 func MigrateExpiries(tx *txn.Tx) {
 	var rows []string
 	var done []*txn.Job
@@ -94,9 +144,10 @@ func MigrateExpiries(tx *txn.Tx) {
 	for _, key := range rows {
 		tx.KV.Del(key)
 		if records.Expiries.Time(key) > tx.At {
-			continue // not an ephemeral job that has succeeded: the key of such a job has the time of that success
+			continue // an ephemeral job that has succeeded is indexed at the time of its success, never in the future
 		}
-		if j := tx.Job(records.LastNumber(key)); j.Def.Record.Job.Ephemeral && j.LastSuccessNs > j.Def.Record.UpdatedNs {
+		j := tx.Job(records.LastNumber(key))
+		if j.Def.Record.Job.Ephemeral && j.LastSuccessNs > j.Def.Record.UpdatedNs {
 			done = append(done, j)
 		}
 	}
@@ -105,7 +156,7 @@ func MigrateExpiries(tx *txn.Tx) {
 	}
 	for _, j := range done {
 		if !j.Deleted {
-			retire(tx, j)
+			retireEphemeral(tx, j)
 		}
 	}
 }

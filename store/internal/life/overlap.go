@@ -6,10 +6,9 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
-	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -18,12 +17,15 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The overlap policies. An execution occupies its job from the moment it may start until it
-// closes: while it waits for a member, runs or is in back-off, and while its member is silent.
+// A job's overlap policy decides what happens to an execution while others occupy the job. An execution occupies its
+// job from the moment it gets its turn until it closes: while it waits for a member, runs or is in back-off, and also
+// while its member is silent.
 
-// enter starts, queues or skips an execution, as the current overlap policy says.
-func enter(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
+// applyOverlap starts, queues or skips an execution that has passed all earlier conditions, as the job's current
+// overlap policy says. It reports whether the execution has started on members.
+func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
 	lane := index.LaneOf(x.ExecutionRecord)
+	// A backfill always goes through its lane, so that its executions start in order and after all others.
 	if lane == index.LaneBackfill {
 		tx.Save(x)
 		StartQueued(tx, j)
@@ -31,15 +33,17 @@ func enter(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) 
 	}
 	makeWay(tx, j, lane)
 	if blocker := UnplacedBlocker(tx, j, x); blocker != nil {
-		miss(tx, j, x, blocker.Id)
+		applyMisfire(tx, j, x, blocker.Id)
 		return false
 	}
+	// Saving an execution that is not ready queues it in its lane, without regard to the queue's limit.
 	switch policy := defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)); {
-	case mayStartAnother(tx, j, lane), bypassesOverlap(j, x): // if it may start, nothing waits ahead of it: see release
+	case mayStartAnother(tx, j, lane), bypassesOverlap(j, x):
+		// A free turn means that nobody waits for it: StartQueued hands out each turn as soon as it is free.
 		return start(tx, x, members)
-	case lane == index.LaneSerial, x.Booking != "" && x.WasHeld: // no policy drops a booking
+	case lane == index.LaneSerial, x.Booking != "" && x.WasHeld: // no policy drops a catch-up, a repair or a booking
 		tx.Save(x)
-	case IsApproved(x) && policy != orrery.OverlapReplace: // nor what a person has agreed to
+	case IsApproved(x) && policy != orrery.OverlapReplace: // only replace drops approved work
 		tx.Save(x)
 	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !tx.Knob("backfill-before-tonight"):
 		tx.Save(x)
@@ -52,15 +56,27 @@ func enter(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) 
 	case policy == orrery.OverlapSkip:
 		Skip(tx, x, orrery.ReasonOverlap, oldestOpen(tx, j))
 	case policy == orrery.OverlapReplace:
-		return replace(tx, j, x, members)
+		return replaceRivals(tx, j, x, members)
 	default: // queue, and allow beyond max_parallel
 		enqueue(tx, j, x)
 	}
 	return false
 }
 
-// makeWay removes the executions that would block a new one although they do not run. Stranded executions
-// end, and a backfill's execution that has no member yet returns to its lane.
+// mayStartAnother reports whether the overlap policy of a job lets one more execution from the given lane start now.
+func mayStartAnother(tx *txn.Tx, j *txn.Job, lane string) bool {
+	return txn.OverlapAllows(j.JobState, j.Def, defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)), lane) ||
+		tx.Knob("no-overlap-check")
+}
+
+// bypassesOverlap reports whether an execution ignores the overlap policy. Manual executions do if their job follows
+// Dkron's rules.
+func bypassesOverlap(j *txn.Job, x *txn.Execution) bool {
+	return defs.IsDkronCompatible(j.Def) && orrery.CauseKind(x.Cause) == orrery.CauseManual
+}
+
+// makeWay frees a job for a new execution in the given lane, if executions block it without running. Stranded
+// executions close, and the newest backfill execution that still waits for a member gives its turn back.
 func makeWay(tx *txn.Tx, j *txn.Job, lane string) {
 	endStranded(tx, j, lane)
 	if j.Backfills == j.BackfillsWaiting ||
@@ -70,129 +86,35 @@ func makeWay(tx *txn.Tx, j *txn.Job, lane string) {
 	}
 	for _, id := range slices.Backward(load.OpenIDs(tx.KV, j.Uid)) {
 		if x := tx.Execution(id); x.Backfill != 0 && x.Ready {
-			holdBack(tx, x)
+			returnToLane(tx, x)
 			return
 		}
 	}
 }
 
-// holdBack returns an execution that has no member yet to its lane.
-func holdBack(tx *txn.Tx, x *txn.Execution) {
-	tx.LeaveLine(x)
-	x.Ready = false
-	x.Reason = ""
-	tx.Save(x)
-}
-
-// BeforeOverlap returns how many executions of a job have not reached the overlap policy.
-func BeforeOverlap(j *txn.Job) uint64 { return j.Awaiting + j.Unapproved + j.Held }
-
-// onlyBackfillsAhead reports whether all executions that occupy a job, or wait for their turn, belong to backfills.
-func onlyBackfillsAhead(j *txn.Job) bool { return j.Open == BeforeOverlap(j)+j.Backfills }
-
-// mayStartAnother reports whether another execution in a lane may start now.
-func mayStartAnother(tx *txn.Tx, j *txn.Job, lane string) bool {
-	return txn.OverlapAllows(j.JobState, j.Def, defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)), lane) || tx.Knob("no-overlap-check")
-}
-
-// start lets an execution run on the chosen members, or once some are found.
-func start(tx *txn.Tx, x *txn.Execution, members []*orrerypb.Place) bool {
-	followEach(x)
-	chains.FindHomes(tx, x)
-	if len(x.Members) > 0 {
-		pinSlots(tx, x)
-		return false
-	}
-	x.Ready = true
-	if x.UnderQuota {
-		members = nil // it must wait in line for its quota
-	}
-	if len(members) > 0 && attempts.EndsUnstarted(tx, x) {
-		// A later Assign ends it, so that its consequences do not interrupt this decision.
-		members = nil
-	}
-	if tx.Job(x.Uid).NoMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
-		x.Reason = string(orrery.ReasonUnplaced) // it waits for the same reason as the previous one
-	}
-	if len(members) > 0 {
-		attempts.CreateSlots(tx, x, members)
-	}
-	tx.Save(x)
-	if len(members) == 0 {
-		tx.EmitReady(x)
-	}
-	return len(members) > 0
-}
-
-// Skip closes a new or waiting execution in favour of another.
-func Skip(tx *txn.Tx, x *txn.Execution, reason orrery.Reason, blocker uint64) {
-	x.Blocker = blocker
-	Close(tx, x, orrery.OutcomeSkipped, reason)
-}
-
-// enqueue makes an execution wait for its turn, if the queue has room or it displaces the oldest there.
-func enqueue(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	for oldest := headOfFullQueue(tx, j, x); oldest != 0; oldest = headOfFullQueue(tx, j, x) {
-		isOldest := x.Id < oldest && tx.Has(feature.Rechecks) // it was held, or has waited for other jobs
-		if j.Def.Job.QueueKeep == orrery.QueueKeepFirst || isOldest {
-			skipForQueue(tx, j, x, oldestOpen(tx, j))
-			return
-		}
-		if other := tx.Execution(oldest); owed.AreRivals(tx, x, other) {
-			Skip(tx, other, orrery.ReasonQueueFull, x.Id)
-		} else {
-			skipForQueue(tx, j, other, x.Id)
-		}
-	}
-	tx.Save(x)
-}
-
-// headOfFullQueue returns the oldest execution in the queue that x is to join, or 0 if that has room. The limit only
-// counts the current lane: catch-ups and backfills are limited where they are requested. The default limit assumes that
-// one waiting run does the work of all, so it only counts rivals.
-func headOfFullQueue(tx *txn.Tx, j *txn.Job, x *txn.Execution) uint64 {
-	if j.Waiting-j.SerialWaiting-j.BackfillsWaiting-BeforeOverlap(j) < uint64(max(1, j.Def.Job.QueueLimit)) {
-		return 0
-	}
-	lane := records.Queued.Of(j.Uid, index.LaneCurrent)
-	if j.Def.Record.Job.QueueLimit > 0 {
-		oldest, _ := records.FirstID(tx.KV, lane)
-		return oldest
-	}
-	if rivals := owed.RivalsIn(tx, lane, x); len(rivals) > 0 {
-		return rivals[0]
-	}
-	return 0
-}
-
-// skipForQueue skips an execution that a full queue has no room for. It is missed if that leaves owed work undone.
-func skipForQueue(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
-	if owed.KeepsTurn(tx, x) && owed.OpenDuplicate(tx, j, x) == 0 {
-		alerts.ReportMissed(tx, j, x, orrery.ReasonQueueFull)
-	}
-	Skip(tx, x, orrery.ReasonQueueFull, blocker)
-}
-
-// replace cancels the rivals that occupy the job, and makes the new one wait for them to end.
-// Waiting rivals are skipped. Waiting catch-ups keep their turn, and backfills finish.
-func replace(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
+// replaceRivals applies the overlap policy replace: it skips the queued rivals of x, and cancels the rivals that occupy
+// the job. x starts once they have closed. Queued catch-ups keep their place, and running backfills finish. It reports
+// whether x has started on members.
+func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
 	for _, id := range owed.RivalsIn(tx, records.Queued.Of(j.Uid, index.LaneCurrent), x) {
 		Skip(tx, tx.Execution(id), orrery.ReasonReplaced, x.Id)
 	}
-	// While blocked, the end of one execution does not start the next, which would be cancelled too.
+	// Block the job, or each rival that closes would start a queued execution, which this loop would cancel too.
 	j.Blocked = tx.Has(feature.KeptWaiters)
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
-		if other := tx.Execution(id); !facts.WaitsInLane(other.ExecutionRecord) && other.Backfill == 0 && owed.AreRivals(tx, x, other) {
+		other := tx.Execution(id)
+		if !facts.WaitsInLane(other.ExecutionRecord) && other.Backfill == 0 && owed.AreRivals(tx, x, other) {
 			StopAttempts(tx, other, orrery.ReasonReplaced)
 		}
 	}
 	if j.Blocked {
 		j.Blocked = false
-		if next := nextWaiting(tx, j); next == nil || next.Backfill == 0 || !tx.Has(feature.ReplacerFirst) {
-			StartQueued(tx, j) // not for a backfill, which would pass its turn to a booking
+		// Do not offer the turn to a backfill: a due booking would take it, ahead of x.
+		if next := nextQueued(tx, j); next == nil || next.Backfill == 0 || !tx.Has(feature.ReplacerFirst) {
+			StartQueued(tx, j)
 		}
 	}
-	makeWay(tx, j, index.LaneCurrent) // a backfill may have taken the place
+	makeWay(tx, j, index.LaneCurrent) // a backfill may have taken the free turn
 	if mayStartAnother(tx, j, index.LaneCurrent) {
 		return start(tx, x, members)
 	}
@@ -204,56 +126,51 @@ func replace(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place
 	return false
 }
 
-// StartQueued starts waiting executions, oldest first, as far as the current policy permits.
-func StartQueued(tx *txn.Tx, j *txn.Job) {
-	for !j.Deleted && !j.Blocked && j.Waiting > 0 {
-		x := nextWaiting(tx, j)
-		if x == nil {
-			return
+// ReclaimTurn restores the limits of parallel and of the overlap policy after a lost attempt of x was resumed. The loss
+// may have given other slots or executions their turn. Those that have no member yet wait again, newest first; those
+// that have started continue.
+func ReclaimTurn(tx *txn.Tx, x *txn.Execution) {
+	if x.Progress != nil {
+		attempts.DeferSurplus(tx, x)
+		tx.Save(x)
+	}
+	j := tx.Job(x.Uid)
+	for _, id := range slices.Backward(load.OpenIDs(tx.KV, j.Uid)) {
+		if other := tx.Execution(id); other.Ready && !bypassesOverlap(j, other) && exceedsOverlap(tx, j, other) {
+			tx.EmitExecution(other, &orrerypb.Event{Kind: event.LeftLine, Reason: string(orrery.ReasonOverlap)})
+			other.Ready = false // keeps returnToLane from emitting LeftLine a second time
+			returnToLane(tx, other)
 		}
-		if x.Backfill != 0 {
-			if startBookingFirst(tx, j) {
-				continue
-			}
-			MarkReleased(tx, x)
-		}
-		start(tx, x, nil)
 	}
 }
 
-// nextWaiting returns the oldest waiting execution that may start, or nil. Each lane is served in
-// order, and does not block the others; the lane of backfills comes last.
-func nextWaiting(tx *txn.Tx, j *txn.Job) *txn.Execution {
-	var next uint64
-	for _, lane := range []string{index.LaneCurrent, index.LaneSerial} {
-		id, ok := records.FirstID(tx.KV, records.Queued.Of(j.Uid, lane))
-		if ok && (next == 0 || id < next) && mayStartAnother(tx, j, lane) {
-			next = id
-		}
+// exceedsOverlap reports whether an execution that has its turn would be refused that turn now, given the other
+// executions that occupy its job.
+func exceedsOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+	lane := index.LaneOf(x.ExecutionRecord)
+	others := &orrerypb.JobState{Open: j.Open - 1, Waiting: j.Waiting, Serial: j.Serial, SerialWaiting: j.SerialWaiting}
+	if lane == index.LaneSerial {
+		others.Serial--
 	}
-	if next != 0 {
-		return tx.Execution(next)
-	}
-	if j.BackfillsWaiting == 0 || !mayStartAnother(tx, j, index.LaneBackfill) {
-		return nil
-	}
-	next, _ = records.FirstID(tx.KV, records.Queued.Of(j.Uid, index.LaneBackfill))
-	if tx.Knob("backfill-any-order") {
-		next, _ = records.LastID(tx.KV, records.Queued.Of(j.Uid, index.LaneBackfill))
-	}
-	x := tx.Execution(next)
-	if x.Backfill == tx.Stopping ||
-		(j.Backfills-j.BackfillsWaiting >= uint64(x.Parallel) && !tx.Knob("backfill-all-at-once")) {
-		return nil
-	}
-	return x
+	return !txn.OverlapAllows(others, j.Def, defs.OverlapOf(j.Def, tx.Has(feature.JobEnds)), lane) ||
+		(lane == index.LaneBackfill && j.Backfills-j.BackfillsWaiting > uint64(x.Parallel))
 }
 
-// oldestOpen returns the execution to report as the blocker, or 0.
+// countBeforeOverlap returns how many executions of a job have not reached the overlap policy, because they wait for
+// other jobs or an approval, or are held.
+func countBeforeOverlap(j *txn.Job) uint64 { return j.Awaiting + j.Unapproved + j.Held }
+
+// onlyBackfillsAhead reports whether all executions that occupy a job or are queued for it belong to backfills. The
+// policy skip then queues a new execution, so that a backfill does not cost the job its regular run.
+func onlyBackfillsAhead(j *txn.Job) bool { return j.Open == countBeforeOverlap(j)+j.Backfills }
+
+// oldestOpen returns the id of the execution to name as the cause of a skip or a wait: the job's first open execution
+// that can block others. If all of them wait aside (see [facts.WaitsAside]), it returns the last. It returns 0 if the
+// job has no open execution.
 func oldestOpen(tx *txn.Tx, j *txn.Job) (id uint64) {
 	tx.KV.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
 		id = records.LastNumber(key)
-		return BeforeOverlap(j)+j.BackfillsWaiting > 0 && facts.WaitsAside(tx.Execution(id).ExecutionRecord)
+		return countBeforeOverlap(j)+j.BackfillsWaiting > 0 && facts.WaitsAside(tx.Execution(id).ExecutionRecord)
 	})
 	return id
 }

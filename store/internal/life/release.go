@@ -4,34 +4,20 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/answers"
-	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A person releases a run from what holds it at that moment. Whatever comes later holds it like any other run.
-
-// ApplyRelease lets an execution that waits for other jobs, or is held, continue.
-func ApplyRelease(tx *txn.Tx, command *orrerypb.Release) *orrerypb.Answer {
-	x := tx.Execution(command.Execution)
-	if x == nil {
-		return apply.Refusal(answers.NoExecution(command.Execution))
-	}
-	if gate.AwaitsApproval(x.ExecutionRecord) {
-		return apply.Refuse(orrery.Conflict,
-			"execution %d waits for an approval, which no release waives: run orrery execution approve %[1]d", x.Id)
-	}
-	if wait := gate.WaitOf(x.ExecutionRecord); wait != gate.ForJobs && !wait.Held() && !attempts.SlotsHeld(x.ExecutionRecord) {
-		return apply.Refuse(orrery.Conflict, "execution %d does not wait for other jobs, a pause or its job to be enabled; only those waits can be released", x.Id)
-	}
-	j := tx.Job(x.Uid)
+// Release lets an execution continue at a person's request. The execution must be waiting for other jobs, be held, or
+// have held slots.
+//
+// A release only covers what is in the way at this moment, which the execution records as its waiver. For example, an
+// execution that is released from one pause is still held by a pause that begins later.
+func Release(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	x.Forced = true
 	waive(tx, j, x)
 	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Forced})
@@ -39,14 +25,13 @@ func ApplyRelease(tx *txn.Tx, command *orrerypb.Release) *orrerypb.Answer {
 	case facts.AwaitsJobs(x.ExecutionRecord):
 		endWait(tx, j, x)
 	case attempts.SlotsHeld(x.ExecutionRecord):
-		HoldSlots(tx, j, x)
+		ReviewSlotHold(tx, j, x)
 	default:
 		endHold(tx, j, x)
 	}
-	return txn.CreatedExecution(j, x)
 }
 
-// waive frees an execution from the jobs that it waits for, and from the holds of its job that are in force.
+// waive records in an execution's waiver the jobs that it waits for now, and the holds that are in force for its job.
 func waive(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if !tx.Has(feature.Rechecks) || tx.Knob("release-for-good") {
 		return
@@ -60,12 +45,13 @@ func waive(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	x.Waiver.SchedulePaused = tx.Meta.Paused
 }
 
-// waivesAll reports whether an execution was released before version 8, so that nothing holds it again.
+// waivesAll reports whether an execution was released before version 8 of the state. Such a release has no waiver, and
+// exempts the execution from all later holds too.
 func waivesAll(x *txn.Execution) bool { return x.Forced && x.Waiver == nil }
 
-// holdingPauses returns the names of the pauses in force that hold the runs of a job.
+// holdingPauses returns the names of the pauses in force that hold a job's executions, and not only its due times.
 func holdingPauses(tx *txn.Tx, j *txn.Job) (names []string) {
-	for _, h := range holds(tx.State, tx.KV) {
+	for _, h := range pausesInForce(tx.State, tx.KV) {
 		if !h.DueOnly && covers(h, j) {
 			names = append(names, h.Pause)
 		}
@@ -73,7 +59,8 @@ func holdingPauses(tx *txn.Tx, j *txn.Job) (names []string) {
 	return names
 }
 
-// expireWaiver forgets the holds that have ended, so that they apply when they begin again.
+// expireWaiver removes the holds that have ended from an execution's waiver. So a release from tonight's pause does not
+// cover the same pause tomorrow night.
 func expireWaiver(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	w := x.Waiver
 	if w == nil {

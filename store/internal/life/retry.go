@@ -2,18 +2,22 @@ package life
 
 import (
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// AfterAttempt decides what follows an attempt: a retry, or the end of its slot.
-func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, how orrery.Outcome) {
+// AfterAttempt decides what follows the last attempt of slot i, whose end the caller has recorded. The slot either
+// waits for a retry or closes, and the execution closes with its last slot.
+func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
 	slot := tx.Slot(x, i)
-	again := shouldRetry(tx, x, slot, how)
+	again := shouldRetry(tx, x, slot, outcome)
 	if x.Progress != nil {
+		// Bound may drop results that do not fit into the execution's record, so read them first.
 		results := facts.LastAttempt(slot).Result.GetResults()
 		chains.Bound(x.Progress, slot, !again)
 		if slot.ResultsCut {
@@ -23,22 +27,25 @@ func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, how orrery.Outcome) {
 	if again {
 		attempts.BackOff(tx, x, i)
 		tx.Save(x)
-		tx.CheckSoon(tx.Job(x.Uid), x.Date)
+		tx.CheckSoon(tx.Job(x.Uid), x.Date) // the delay may put a finish_by at risk
 		return
 	}
-	if how != orrery.OutcomeSucceeded && (x.Cancelling != "" || slot.Cancelling) {
-		how = facts.StoppedOutcome(x.Cancelling)
+	if outcome != orrery.OutcomeSucceeded && (x.Cancelling != "" || slot.Cancelling) {
+		outcome = facts.StoppedOutcome(x.Cancelling)
 	}
-	attempts.CloseSlot(tx, x, i, how)
+	attempts.CloseSlot(tx, x, i, outcome)
 	if x.Progress != nil && tx.State.Knobs != nil {
 		plantSlotBugs(tx, x, i)
 	}
 	CloseIfDone(tx, x)
 }
 
-// shouldRetry reports whether a slot gets another attempt.
-func shouldRetry(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, how orrery.Outcome) bool {
-	if how == orrery.OutcomeSucceeded || slot.Final || facts.LastAttempt(slot).GetReason() == string(orrery.ReasonParameters) {
+// shouldRetry reports whether a slot gets another attempt after one with the given outcome. The job's retry policy
+// decides, unless a retry is pointless (invalid parameters), unwanted (a cancellation, a deleted job, a later boot) or
+// forbidden by on_lost.
+func shouldRetry(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, outcome orrery.Outcome) bool {
+	if outcome == orrery.OutcomeSucceeded || slot.Final ||
+		facts.LastAttempt(slot).GetReason() == string(orrery.ReasonParameters) {
 		return false
 	}
 	if tx.Knob("retry-for-ever") {
@@ -48,11 +55,82 @@ func shouldRetry(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, how or
 	if stopped || tx.Job(x.Uid).Deleted || bootedSince(tx, x) {
 		return false
 	}
-	if how == orrery.OutcomeLost && x.Def.Job.OnLost == orrery.OnLostFail {
+	if outcome == orrery.OutcomeLost && x.Def.Job.OnLost == orrery.OnLostFail {
 		return false
 	}
 	if x.Def.Job.OnLost == orrery.OnLostWait && tx.IsAbandoned(facts.LastAttempt(slot)) {
-		return false // such an attempt has no lease, so a person decides
+		return false // no lease has stopped the process, which may still run, so a person must decide
 	}
-	return x.Def.Job.Retry.Again(int(slot.N), how)
+	return x.Def.Job.Retry.Again(int(slot.N), outcome)
+}
+
+// WithdrawAttempt takes back the newest attempt of slot i, which is known never to have started. The slot is placed
+// again without using up a retry, unless the execution was stopped or its job deleted meanwhile. If the execution has
+// no attempt left, does not fan out and is not bound to its members, it starts over without slots.
+func WithdrawAttempt(tx *txn.Tx, x *txn.Execution, i int, reason string) {
+	since := attempts.Withdraw(tx, x, i, reason)
+	switch {
+	case x.Progress != nil:
+		CloseIfDone(tx, x)
+	case x.Cancelling != "":
+		attempts.CloseWaiting(tx, x, facts.StoppedOutcome(x.Cancelling))
+		CloseIfDone(tx, x)
+	case tx.Job(x.Uid).Deleted:
+		tx.Save(x)
+		abandon(tx, x)
+	case !facts.HasStarted(x.ExecutionRecord) && orrery.CauseKind(x.Cause) != orrery.CauseBoot && len(x.Members) == 0:
+		requeue(tx, x, since)
+	default:
+		tx.Save(x)
+	}
+}
+
+// requeue removes the slots of an execution whose attempts were all withdrawn, and makes it wait for members again.
+// Edits and pauses that came while it had slots now apply to it. since is when it began to lack a member, in Unix
+// nanoseconds: a due time that has lacked one for too long follows the misfire policy.
+func requeue(tx *txn.Tx, x *txn.Execution, since int64) {
+	j := tx.Job(x.Uid)
+	x.Slots = nil
+	if tx.Has(feature.Holds) {
+		moveToCurrentVersion(tx, j, x)
+	}
+	x.Ready = true
+	if attempts.TooLate(tx, x, attempts.WhenQueued) {
+		SkipLate(tx, x)
+		return
+	}
+	if recheckApproval(tx, j, x) {
+		return
+	}
+	if holdIfNeeded(tx, j, x) {
+		StartQueued(tx, j)
+		return
+	}
+	tx.Save(x)
+	if txn.HasDueTime(x) && x.Def.Job.StartDeadline == 0 && tx.At-since >= int64(tx.State.Config().MisfireAfter) {
+		applyMisfire(tx, j, x, 0)
+		return
+	}
+	tx.EmitReady(x)
+}
+
+// plantSlotBugs mishandles the end of a fan-out's slot on purpose, if a knob asks for that. The simulator uses knobs to
+// prove that its checkers notice such bugs.
+func plantSlotBugs(tx *txn.Tx, x *txn.Execution, i int) {
+	switch slot := tx.Slot(x, i); {
+	case tx.Knob("item-twice") && slot.N == 1 && slot.Outcome == uint32(orrery.OutcomeSucceeded) && x.Cancelling == "":
+		slot.Outcome = 0
+		attempts.BackOff(tx, x, i)
+	case tx.Knob("close-before-items") && x.Progress.Running == 0:
+		attempts.CloseWaiting(tx, x, orrery.OutcomeSkipped)
+	case tx.Knob("chain-per-item") && facts.HasOpenSlots(x.Progress) && x.Root == x.Id:
+		early := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: slot.Outcome}
+		for _, uid := range load.ChildIDs(tx.KV, x.JobName) {
+			child := tx.NewExecution(tx.Job(uid), orrery.CauseChain)
+			child.Parents = []*orrerypb.Parent{early}
+			child.Parent = x.Id
+			child.Date = x.Date
+			Admit(tx, tx.Job(uid), child, nil)
+		}
+	}
 }

@@ -13,12 +13,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// If the leader finds no member in time, a due time counts as missed and follows the misfire
-// policy; all other executions keep waiting. The record's reason says why an execution waits.
+// A ready execution is unplaced if the leader has found no member for it in time. An unplaced due time counts as missed
+// and follows the job's misfire policy, unless the job has a start_deadline, which then ends the wait. All other
+// executions keep waiting, with the reason unplaced in their record.
 
-// HandleUnplaced handles the leader's report that no member could take an execution that may start.
-// Its start deadline applies separately, whatever the misfire policy.
-func HandleUnplaced(tx *txn.Tx, x *txn.Execution) bool {
+// handleUnplaced applies the leader's report that no member could take a ready execution, and reports whether the
+// execution has changed. A repeated report only matters once a due time has become too old to catch up.
+func handleUnplaced(tx *txn.Tx, x *txn.Execution) bool {
 	if !tx.Has(feature.Unplaced) || !x.Ready || facts.HasSlots(x.ExecutionRecord) {
 		return false
 	}
@@ -27,7 +28,7 @@ func HandleUnplaced(tx *txn.Tx, x *txn.Execution) bool {
 		if reported && !tooOld(tx, x, unplacedPolicy(tx, j)) {
 			return false
 		}
-		miss(tx, j, x, 0)
+		applyMisfire(tx, j, x, 0)
 		return true
 	}
 	if !reported {
@@ -38,8 +39,8 @@ func HandleUnplaced(tx *txn.Tx, x *txn.Execution) bool {
 	return !reported
 }
 
-// unplacedPolicy returns a job's policy for due times without a member. Before version 6, the job's
-// start deadline and executor do not affect that policy.
+// unplacedPolicy returns the misfire policy for a job's due times that find no member. Before version 6 of the state,
+// the job's start_deadline and executor did not affect the policy.
 func unplacedPolicy(tx *txn.Tx, j *txn.Job) orrery.MisfirePolicy {
 	job := j.Def.Job
 	if !tx.State.Has(feature.Ungated) {
@@ -49,46 +50,47 @@ func unplacedPolicy(tx *txn.Tx, j *txn.Job) orrery.MisfirePolicy {
 	return job.UnplacedPolicy(tx.State.Config())
 }
 
-// isUnplaced reports whether an open execution has not found a member in time.
+// isUnplaced reports whether an open execution without slots is marked as having found no member in time.
 func isUnplaced(x *txn.Execution) bool {
 	return !facts.HasSlots(x.ExecutionRecord) && x.Reason == string(orrery.ReasonUnplaced)
 }
 
-// tooOld reports whether a missed due time is too old to catch up.
+// tooOld reports whether the due time of an execution lies further back than a misfire policy catches up.
 func tooOld(tx *txn.Tx, x *txn.Execution, p orrery.MisfirePolicy) bool {
 	return tx.At-x.DueNs > int64(p.Window)
 }
 
-// miss applies the current misfire policy to a due time without a member: it is skipped, or waits as a catch-up. Only
-// the latest catch-ups stay, as many as the policy allows. Catch-ups start
-// one at a time, so a returning member is not flooded.
-func miss(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
+// applyMisfire applies the job's current misfire policy to a due time that has found no member: x is skipped, or waits
+// as a catch-up. Only the newest catch-ups stay, as many as the policy allows. They start one at a time, so a returning
+// member is not flooded. blocker is the id of the unplaced execution that x was stuck behind, or 0.
+func applyMisfire(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
 	alerts.ReportMissed(tx, j, x, orrery.ReasonUnplaced)
 	p := unplacedPolicy(tx, j)
-	leave, stay := splitMissed(tx, pendingCatchUps(tx, j, x), p)
-	j.Blocked = true // until it is known which ones stay
-	for _, other := range slices.Backward(leave) {
+	skipped, kept := splitMissed(tx, pendingCatchUps(tx, j, x), p)
+	j.Blocked = true // skipping one catch-up must not start another that is about to be skipped
+	for _, other := range slices.Backward(skipped) {
 		switch {
-		case other == x && len(stay) == 0:
+		case other == x && len(kept) == 0:
 			Skip(tx, x, orrery.ReasonUnplaced, blocker)
-		case len(stay) == 0 || tooOld(tx, other, p):
+		case len(kept) == 0 || tooOld(tx, other, p):
 			Skip(tx, other, orrery.ReasonUnplaced, 0)
 		default:
-			Skip(tx, other, orrery.ReasonUnplaced, stay[len(stay)-1].Id)
+			Skip(tx, other, orrery.ReasonUnplaced, kept[len(kept)-1].Id)
 		}
 	}
-	if slices.Contains(stay, x) {
+	if slices.Contains(kept, x) {
 		x.Cause = uint32(orrery.CauseCatchUp)
-		holdBack(tx, x)
+		returnToLane(tx, x)
 	}
 	j.Blocked = false
-	j.NoMember = true
+	j.NoMember = true // a catch-up that gets its turn now is marked as unplaced at once
 	StartQueued(tx, j)
 	j.NoMember = false
 }
 
-// splitMissed splits missed due times, oldest first, into those to skip and those to keep.
-func splitMissed(tx *txn.Tx, missed []*txn.Execution, p orrery.MisfirePolicy) (leave, stay []*txn.Execution) {
+// splitMissed divides missed due times, given oldest first, by a misfire policy. It keeps the newest that are within
+// the policy's window, up to the policy's limit.
+func splitMissed(tx *txn.Tx, missed []*txn.Execution, p orrery.MisfirePolicy) (skipped, kept []*txn.Execution) {
 	first := max(0, len(missed)-p.Waiting())
 	for first < len(missed) && tooOld(tx, missed[first], p) {
 		first++
@@ -96,7 +98,8 @@ func splitMissed(tx *txn.Tx, missed []*txn.Execution, p orrery.MisfirePolicy) (l
 	return missed[:first], missed[first:]
 }
 
-// pendingCatchUps returns x, which is about to become a catch-up, and the job's catch-ups that have not started, by id.
+// pendingCatchUps returns the executions that compete to stay as a job's catch-ups, sorted by id: x, the queued
+// catch-ups, and the catch-up that has its turn if it is unplaced.
 func pendingCatchUps(tx *txn.Tx, j *txn.Job, x *txn.Execution) []*txn.Execution {
 	all := []*txn.Execution{x}
 	for _, id := range records.AllIDs(tx.KV, records.Queued.Of(j.Uid, index.LaneSerial)) {
@@ -112,7 +115,8 @@ func pendingCatchUps(tx *txn.Tx, j *txn.Job, x *txn.Execution) []*txn.Execution 
 	return all
 }
 
-// activeSerial returns the job's active catch-up or backfill, or nil.
+// activeSerial returns the execution of a job's serial lane that has its turn, or nil. That lane runs catch-ups and
+// repairs, one at a time.
 func activeSerial(tx *txn.Tx, j *txn.Job) (found *txn.Execution) {
 	if j.Serial == j.SerialWaiting {
 		return nil
@@ -127,17 +131,17 @@ func activeSerial(tx *txn.Tx, j *txn.Job) (found *txn.Execution) {
 	return found
 }
 
-// UnplacedBlocker returns the oldest execution that blocks a new one, if none of the blocking
-// executions has found a member in time; otherwise nil. It also returns nil with overlap: replace,
-// which needs no member to make way. Its cost does not depend on the number of waiting executions.
+// UnplacedBlocker returns the oldest execution that keeps a new due time from starting, provided that all executions
+// that occupy the job are unplaced. The new due time then follows the misfire policy too. Otherwise the overlap policy
+// would skip it in favor of an execution that does not even run.
 //
-// A due time behind such an execution is missed as well: otherwise the overlap policy would skip
-// it because of something that does not even run.
+// In all other cases it returns nil, and also with overlap: replace, which cancels the blockers.
 func UnplacedBlocker(tx *txn.Tx, j *txn.Job, due *txn.Execution) (oldest *txn.Execution) {
 	if !tx.Has(feature.Unplaced) || !txn.HasDueTime(due) || j.Def.Job.Overlap == orrery.OverlapReplace ||
 		mayStartAnother(tx, j, index.LaneOf(due.ExecutionRecord)) {
 		return nil
 	}
+	// The scan stops at the last execution that occupies the job, so a long queue behind it costs nothing.
 	left := j.Open - j.Waiting
 	tx.KV.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
 		x := tx.Execution(records.LastNumber(key))

@@ -102,7 +102,7 @@ func refuseAwaiting(tx *txn.Tx, x *txn.Execution) *orrerypb.Answer {
 // markItems closes a repair that settles some items without running any.
 func markItems(tx *txn.Tx, x, old *txn.Execution, rows []*orrerypb.ItemRow, command *orrerypb.Repair) {
 	markRows(x, old.ExecutionRecord, rows, command)
-	attempts.Adopt(x, chains.PlanRows(x, x.Others), x.OfMembers)
+	attempts.AdoptPlan(x, chains.PlanRows(x, x.Others), x.OfMembers)
 	x.Progress.Stopped = old.Progress.GetStopped() && x.Progress.Left > 0
 	tx.EmitCreated(x)
 	life.CloseWithoutSlots(tx, x)

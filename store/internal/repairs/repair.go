@@ -54,7 +54,7 @@ var repairCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Repair]{
 		}
 		x := tx.Executions[command.Execution] // it may have left the history already
 		action := pick.If(command.Done, action.MarkDone, action.RetryExecution)
-		about := runs.AboutItems(command.Items) + pick.If(command.Skip, ", skipped", "")
+		about := runs.DescribeItems(command.Items) + pick.If(command.Skip, ", skipped", "")
 		return &orrerypb.AuditRecord{Action: action, Job: x.JobName, Execution: x.Id, About: about}
 	},
 })

@@ -48,7 +48,7 @@ func deleteExpired(tx *txn.Tx, planned *orrerypb.ExpiredJob) bool {
 		!mayExpire(tx.KV, j.JobState, index.ExpiryOf(j.JobState, j.Def, tx.KeepsExpired()), tx.At) {
 		return false
 	}
-	life.Remove(tx, j, orrery.ReasonDeleted)
+	life.RemoveJob(tx, j, orrery.ReasonDeleted)
 	return true
 }
 

@@ -3,11 +3,15 @@ package runs
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -27,17 +31,17 @@ var cancelCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Cancel]{
 	},
 	Apply: cancel,
 	Audit: func(tx *txn.Tx, command *orrerypb.Cancel, _ *orrerypb.Answer) *orrerypb.AuditRecord {
-		x := tx.Executions[command.Execution] // it may have left the history already
+		x := tx.Executions[command.Execution] // tx.Execution would miss an execution that has just left the history
 		if x.Gone && !tx.State.Has(feature.Ungated) {
 			return &orrerypb.AuditRecord{Action: action.CancelExecution, Execution: x.Id}
 		}
-		about := AboutItems(command.Items)
+		about := DescribeItems(command.Items)
 		return &orrerypb.AuditRecord{Action: action.CancelExecution, Job: x.JobName, Execution: x.Id, About: about}
 	},
 })
 
-// cancel prevents further attempts of an execution, on request or because one of its deadlines
-// has passed by the leader's clock.
+// cancel stops an execution, or some of its items. A user sends the command, or the leader when one of the execution's
+// deadlines has passed. A user may even cancel a closed execution, if one of its lost attempts may still be running.
 func cancel(tx *txn.Tx, command *orrerypb.Cancel) *orrerypb.Answer {
 	x := tx.Execution(command.Execution)
 	if x == nil {
@@ -55,7 +59,7 @@ func cancel(tx *txn.Tx, command *orrerypb.Cancel) *orrerypb.Answer {
 		return apply.Refuse(orrery.Conflict, "execution %d is closed", x.Id)
 	}
 	if reason != orrery.ReasonUser && command.Revision != x.Revision {
-		return apply.Unchanged() // it has other timers now
+		return apply.Unchanged() // an edit or a hold has changed the deadlines since the leader set its timer
 	}
 	switch reason {
 	case orrery.ReasonUser:
@@ -65,7 +69,7 @@ func cancel(tx *txn.Tx, command *orrerypb.Cancel) *orrerypb.Answer {
 		}
 	case orrery.ReasonStartDeadline:
 		if facts.HasSlots(x.ExecutionRecord) {
-			return apply.Unchanged() // it started in time
+			return apply.Unchanged() // the execution has started in time
 		}
 		if tx.Has(feature.StartDeadline) {
 			life.SkipLate(tx, x)
@@ -86,8 +90,49 @@ func cancel(tx *txn.Tx, command *orrerypb.Cancel) *orrerypb.Answer {
 	return answer
 }
 
-// deadlineRestarted reports whether an execution was released under this leader less than its deadline ago. A timer
-// that has expired was then read before that.
+// deadlineRestarted reports whether an execution's deadline began anew under the current leader, and has not passed
+// since. A timer that has expired nevertheless was set before the restart, and must be ignored.
 func deadlineRestarted(tx *txn.Tx, x *txn.Execution) bool {
-	return tx.Has(feature.Rechecks) && x.ReleasedTerm == tx.State.Term && tx.At < facts.AddCapped(x.ReleasedNs, int64(x.Def.Job.Deadline))
+	return tx.Has(feature.Rechecks) && x.ReleasedTerm == tx.State.Term &&
+		tx.At < facts.AddCapped(x.ReleasedNs, int64(x.Def.Job.Deadline))
+}
+
+// cancelLost cancels a closed execution whose lost attempts may still be running. The attempts can no longer be
+// resumed, so the leader stops them if their members return. The execution's outcome and its consequences stay.
+func cancelLost(tx *txn.Tx, x *txn.Execution) {
+	x.Cancelling = string(orrery.ReasonUser)
+	tx.Save(x)
+	history.Archive(tx, x)
+	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Cancelling, Reason: x.Cancelling, Outcome: x.Outcome})
+}
+
+// cancelItems cancels the named items or members of an open fan-out. The other slots continue, and the execution is
+// incomplete without the cancelled items. If any name is unknown or its item has ended, nothing is cancelled.
+func cancelItems(tx *txn.Tx, x *txn.Execution, names []string) *orrerypb.Answer {
+	if x.Closed() {
+		return apply.Refuse(orrery.Conflict, "execution %d has ended; retry the item, or mark it as done", x.Id)
+	}
+	if x.Progress == nil {
+		return RefuseWithoutItems(x)
+	}
+	var all []*orrerypb.ItemRow
+	for i, slot := range tx.Slots(x) {
+		all = append(all, items.RowOf(x.ExecutionRecord, i, slot))
+	}
+	rows, err := items.FindAll(all, names)
+	if err != nil {
+		return apply.Refuse(orrery.CodeOf(err), "execution %d: %v", x.Id, err)
+	}
+	for _, row := range rows {
+		if items.StateOf(row) != items.Open {
+			return apply.Refuse(orrery.Conflict,
+				"item %.100q of execution %d has ended (%s)", row.Text, x.Id, row.State)
+		}
+	}
+	for _, row := range rows {
+		attempts.CancelSlot(tx, x, int(row.Slot))
+	}
+	tx.EmitExecution(x, &orrerypb.Event{Kind: event.SlotsStopped, Reason: string(orrery.ReasonUser)})
+	life.CloseIfDone(tx, x)
+	return txn.ChangedExecution(x)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/stats"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
 var finishCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Finish]{
@@ -25,21 +26,24 @@ var finishCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Finish]{
 	NoAudit:   apply.Internal,
 })
 
-// finish records the results of attempts, and decides what follows.
+// finish records the results of attempts. Retries, the end of executions, child jobs and notifications follow from
+// [life.AfterAttempt]. A repeated result changes nothing.
 func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 	answer := apply.Unchanged()
-	resumeForResults(tx, command.Items) // all first, so that an execution ends once for all its slots
+	// Resume all lost attempts before ending any. Otherwise an execution with several late results would reopen and
+	// close once for each result.
+	resumeForResults(tx, command.Items)
 	for _, item := range command.Items {
 		x, i, attempt := findAttempt(tx, item.Attempt)
 		if attempt == nil || !isOwnResult(tx, item, attempt) {
-			continue // no longer kept, never existed, or forged
+			continue // the attempt is no longer kept or never existed, or the result is forged
 		}
 		switch {
 		case attempt.Outcome == uint32(orrery.OutcomeNone):
 			endAttempt(tx, x, i, attempt, item.Result)
 			answer.Changed = true
 		case attempt.Outcome == uint32(orrery.OutcomeLost) && attempt.Result == nil:
-			attachLate(tx, x, i, attempt, item.Result)
+			attachLateResult(tx, x, i, attempt, item.Result)
 			if item.Result.GetSucceeded() && attempt == facts.LastAttempt(tx.Slot(x, i)) {
 				leaveOutOfRepair(tx, x, tx.Slot(x, i), item.Result)
 			}
@@ -49,8 +53,8 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 	return answer
 }
 
-// findAttempt looks up an attempt by identity and fence, or returns nil. Only the newest attempt of
-// a slot can be without an outcome.
+// findAttempt returns the execution, the slot index and the attempt that a reference names. The attempt is nil unless
+// both its number and its fencing token match. An attempt without an outcome is always the newest of its slot.
 func findAttempt(tx *txn.Tx, ref *orrerypb.AttemptRef) (*txn.Execution, int, *orrerypb.AttemptRecord) {
 	x := tx.Execution(ref.GetExecution())
 	if x == nil || int(ref.Slot) >= facts.CountSlots(x.ExecutionRecord) {
@@ -64,41 +68,52 @@ func findAttempt(tx *txn.Tx, ref *orrerypb.AttemptRef) (*txn.Execution, int, *or
 	return nil, 0, nil
 }
 
-// endAttempt ends the running attempt with the result of its member.
+// isOwnResult reports whether a result comes from the member that the attempt was assigned to. The fencing token does
+// not prove that: tokens are consecutive, so any member can guess one. A result that names no sender is accepted.
+func isOwnResult(tx *txn.Tx, item *orrerypb.FinishItem, a *orrerypb.AttemptRecord) bool {
+	if item.Member == "" || !tx.Has(feature.Workers) || tx.Knob("result-of-any-member") {
+		return true
+	}
+	return item.Member == a.Member && item.Admission == a.Admission
+}
+
+// endAttempt ends the running attempt of slot i with its member's result. It records the attempt's cost, its duration
+// and its output for child jobs, and then has the slot retried or closed.
 func endAttempt(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
-	how := OutcomeOf(result)
+	outcome := OutcomeOf(result)
 	if attempts.MissedStart(tx, result) {
-		how = orrery.OutcomeSkipped
+		outcome = orrery.OutcomeSkipped
 		alerts.ReportMissed(tx, tx.Job(x.Uid), x, orrery.ReasonStartDeadline)
 	}
 	a.EndedNs = tx.At
-	a.Outcome = uint32(how)
+	a.Outcome = uint32(outcome)
 	a.Reason = result.GetReason()
-	a.Result = WithTail(result)
+	a.Result = TrimResult(result)
 	if i == 0 && a.N == 1 && result.GetStartedNs() != 0 && x.Progress == nil {
-		x.StartedNs = result.StartedNs
+		x.StartedNs = result.StartedNs // the real start of the process replaces the time of the assignment
 	}
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptEnded})
 	stats.CountCost(tx, x, i, result)
 	chains.KeepResults(tx, x, tx.Slot(x, i))
 	chains.KeepHanded(x, tx.Slot(x, i), result)
 	if result.GetReason() != string(orrery.ReasonParameters) && x.Progress == nil {
-		stats.RecordRunTime(tx, x, how, result)
+		stats.RecordRunTime(tx, x, outcome, result)
 	}
-	life.AfterAttempt(tx, x, i, how)
+	life.AfterAttempt(tx, x, i, outcome)
 }
 
-// attachLate records the result of an attempt that stays lost. Only its cost counts: it changes no outcome or chain.
-func attachLate(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
-	a.Result = WithTail(result)
+// attachLateResult stores the result of a lost attempt that was not resumed. Users can read the result, and its cost is
+// counted, but the attempt stays lost and no child job starts.
+func attachLateResult(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord, result *orrerypb.Result) {
+	a.Result = TrimResult(result)
 	a.Late = true
 	if a.Result == nil {
-		a.Result = &orrerypb.Result{}
+		a.Result = &orrerypb.Result{} // marks the attempt as reported, so that a repeat is ignored
 	}
 	stats.CountCost(tx, x, i, result)
 	plantLateCount(tx, x)
 	if x.Progress != nil {
-		boundLate(x.Progress, a)
+		boundLateResult(x.Progress, a)
 	}
 	tx.SaveSlot(x, i)
 	tx.Save(x)
@@ -106,7 +121,21 @@ func attachLate(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord, 
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptEnded, Late: true})
 }
 
-// plantLateCount counts the result of a lost attempt as one more success, if the knob says so.
+// boundLateResult keeps the late result of a lost attempt from overfilling a fan-out's record. If the result exceeds
+// one attempt's share of the record, it loses its named results, and keeps only as much of the end of its output as
+// fits.
+func boundLateResult(p *orrerypb.Progress, a *orrerypb.AttemptRecord) {
+	if share := txn.MaxSlotsBytes / int(p.Slots) / attempts.AttemptsKept; proto.Size(a.Result) > share {
+		a.Result = values.WithResults(a.Result, nil)
+		if cut := len(a.Result.Output) - share; cut > 0 {
+			a.Result.Output = a.Result.Output[cut:]
+			a.Result.Truncated = true
+		}
+	}
+}
+
+// plantLateCount is a deliberate bug for the simulator's checkers to find: with the knob late-counts, the result of a
+// lost attempt counts as an extra success of the job.
 func plantLateCount(tx *txn.Tx, x *txn.Execution) {
 	if tx.Knob("late-counts") {
 		tx.Job(x.Uid).SuccessCount++
@@ -114,8 +143,8 @@ func plantLateCount(tx *txn.Tx, x *txn.Execution) {
 	}
 }
 
-// OutcomeOf returns the outcome for a result. A process ended by its machine, lease or agent did
-// not fail: it is lost.
+// OutcomeOf returns the outcome of an attempt with the given result. A process that was ended by a restart, an expired
+// lease or a shutdown is lost instead of failed, so that on_lost decides what follows. A nil result is a failure.
 func OutcomeOf(result *orrerypb.Result) orrery.Outcome {
 	if result.GetSucceeded() {
 		return orrery.OutcomeSucceeded
@@ -127,65 +156,19 @@ func OutcomeOf(result *orrerypb.Result) orrery.Outcome {
 	return orrery.OutcomeFailed
 }
 
-// WithTail returns a result as a record keeps it: with only the end of its output.
-func WithTail(result *orrerypb.Result) *orrerypb.Result {
+// TrimResult returns a result as an attempt's record stores it: with only the last [orrery.MaxOutputTail] bytes of
+// output, and without the data for child jobs. The argument, which may be nil, is never modified, and is returned
+// itself if there is nothing to trim.
+func TrimResult(result *orrerypb.Result) *orrerypb.Result {
 	surplus := len(result.GetOutput()) - orrery.MaxOutputTail
 	if surplus <= 0 && result.GetHanded() == nil {
 		return result
 	}
-	short := proto.CloneOf(result) // the entry must not be modified
+	short := proto.CloneOf(result) // the result belongs to the log entry
 	short.Handed = nil
 	if surplus > 0 {
 		short.Output = result.Output[surplus:]
 		short.Truncated = true
 	}
 	return short
-}
-
-var lostCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Lost]{
-	Since:     feature.Basics,
-	AdminOnly: true,
-	Apply:     applyLost,
-	NoAudit:   apply.Internal,
-})
-
-// applyLost gives up attempts whose member is silent, or will never finish them.
-func applyLost(tx *txn.Tx, command *orrerypb.Lost) *orrerypb.Answer {
-	answer := apply.Unchanged()
-	for _, item := range command.Items {
-		x, i, attempt := findAttempt(tx, item.Attempt)
-		if attempt == nil || attempt.Outcome != uint32(orrery.OutcomeNone) {
-			continue
-		}
-		if neverStarted(tx, item, attempt) {
-			withdraw(tx, x, i, item.Reason)
-			answer.Changed = true
-			continue
-		}
-		if item.Reason == string(orrery.ReasonSilent) && x.Def.Job.OnLost == orrery.OnLostWait {
-			continue // the job waits for its member, however long it takes
-		}
-		lose(tx, x, i, item.Reason)
-		answer.Changed = true
-	}
-	return answer
-}
-
-// lose declares the running attempt of a slot lost.
-func lose(tx *txn.Tx, x *txn.Execution, i int, reason string) {
-	a := facts.LastAttempt(tx.Slot(x, i))
-	a.EndedNs = tx.At
-	a.Outcome = uint32(orrery.OutcomeLost)
-	a.Reason = reason
-	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptLost, Incarnation: tx.Slot(x, i).Incarnation})
-	life.AfterAttempt(tx, x, i, orrery.OutcomeLost)
-}
-
-// isOwnResult reports whether a result comes from the member that its attempt was assigned to. The fence does not
-// show that: fences are consecutive, so any member can guess one.
-func isOwnResult(tx *txn.Tx, item *orrerypb.FinishItem, a *orrerypb.AttemptRecord) bool {
-	if item.Member == "" || !tx.Has(feature.Workers) || tx.Knob("result-of-any-member") {
-		return true
-	}
-	return item.Member == a.Member && item.Admission == a.Admission
 }

@@ -8,16 +8,19 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
+	"github.com/orrery-scheduler/orrery/store/internal/bookings"
+	"github.com/orrery-scheduler/orrery/store/internal/cache"
+	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
-	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/stats"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The loss of an attempt is provisional until its slot has another. If its member comes back with it, the attempt is
-// resumed: it is running again, and its result ends it like any other. A slot that had ended gets no further attempt,
-// since other executions may have its turn by now. A repair that has no member yet gives way: see repair_withdraw.go.
+// The loss of an attempt is provisional until its slot gets another attempt. If the member returns before then, with
+// the attempt still running or with its result, the attempt is resumed: it counts as running again, and ends like any
+// other attempt. If the loss had closed the execution, the execution is reopened.
 
 var resumeCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Resume]{
 	Since:     feature.Resume,
@@ -26,8 +29,9 @@ var resumeCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Resume]{
 	NoAudit:   apply.Internal,
 })
 
-// resumeRunning resumes an attempt that still runs. Only silence can have hidden that: a member that has reported a
-// loss itself must not reopen an execution at will.
+// resumeRunning resumes a lost attempt that its member turns out to be still running. The attempt must have been lost
+// without a word from the member. A member that has reported the loss itself must not be able to reopen the execution
+// at will.
 func resumeRunning(tx *txn.Tx, command *orrerypb.Resume) *orrerypb.Answer {
 	x, i, a := findAttempt(tx, command.Attempt)
 	if a == nil || a.Member != command.Place.GetMember() || a.Admission != command.Place.GetAdmission() ||
@@ -40,8 +44,9 @@ func resumeRunning(tx *txn.Tx, command *orrerypb.Resume) *orrerypb.Answer {
 	return apply.Changed()
 }
 
-// resumeForResults resumes the lost attempts whose results say how they have ended. The caller must end them. Successes
-// come first: once one has withdrawn a repair, the failures beside it count too.
+// resumeForResults resumes the lost attempts whose results have now arrived. The caller must then end these attempts.
+// Successes go first: only a success can withdraw a waiting repair, and once the repair is gone, the failures of the
+// same execution can be resumed too.
 func resumeForResults(tx *txn.Tx, items []*orrerypb.FinishItem) {
 	for _, succeeded := range []bool{true, false} {
 		for _, item := range items {
@@ -52,12 +57,15 @@ func resumeForResults(tx *txn.Tx, items []*orrerypb.FinishItem) {
 	}
 }
 
+// resumeForResult resumes the attempt that a result belongs to, if the attempt's loss is provisional and the result is
+// a real success or failure. If the execution has a repair, only a success that makes the repair needless is resumed.
 func resumeForResult(tx *txn.Tx, item *orrerypb.FinishItem) {
-	if !tx.Has(feature.Resume) || OutcomeOf(item.Result) == orrery.OutcomeLost || attempts.MissedStart(tx, item.Result) {
+	if !tx.Has(feature.Resume) || OutcomeOf(item.Result) == orrery.OutcomeLost ||
+		attempts.MissedStart(tx, item.Result) {
 		return
 	}
 	if item.Result.GetReason() == string(orrery.ReasonSilent) {
-		return // the leader has stopped it because of its loss
+		return // the leader had the process stopped because the attempt was lost
 	}
 	x, i, a := findAttempt(tx, item.Attempt)
 	if a == nil || !isOwnResult(tx, item, a) || !isProvisional(tx, x, i, a) {
@@ -69,8 +77,9 @@ func resumeForResult(tx *txn.Tx, item *orrerypb.FinishItem) {
 	}
 }
 
-// isProvisional reports whether an attempt is lost, and nothing has made that final: another attempt, a
-// cancellation, or the end of its job or its version. The caller must consider a repair.
+// isProvisional reports whether an attempt is lost, and the loss can still be taken back. A stored result, a newer
+// attempt, a cancellation, or the removal of the job or its version makes a loss final. The caller must also check
+// whether the execution has a repair.
 func isProvisional(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord) bool {
 	if a.Outcome != uint32(orrery.OutcomeLost) || a.Result != nil || a != facts.LastAttempt(tx.Slot(x, i)) {
 		return false
@@ -79,7 +88,8 @@ func isProvisional(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecor
 		!x.Elsewhere && x.Def != nil && !tx.Job(x.Uid).Deleted && !tx.Knob("lost-is-final")
 }
 
-// mayStillRun reports whether a closed execution has an attempt that was lost in silence, and that nothing has stopped.
+// mayStillRun reports whether a process of a closed execution may still be running: an attempt was lost without a word
+// from its member, and neither a cancellation nor the job's deletion has followed.
 func mayStillRun(tx *txn.Tx, x *txn.Execution) bool {
 	return tx.Has(feature.Resume) && x.Cancelling == "" && !tx.Job(x.Uid).Deleted &&
 		slices.ContainsFunc(x.Slots, func(slot *orrerypb.SlotRecord) bool {
@@ -87,21 +97,14 @@ func mayStillRun(tx *txn.Tx, x *txn.Execution) bool {
 		})
 }
 
-// isLostUnheard reports whether an attempt, which may be nil, was lost without a word from its member.
+// isLostUnheard reports whether an attempt, which may be nil, was declared lost without a result because its member
+// fell silent, left or was deleted.
 func isLostUnheard(tx *txn.Tx, a *orrerypb.AttemptRecord) bool {
 	return (a.GetReason() == string(orrery.ReasonSilent) && a.Result == nil) || tx.IsAbandoned(a)
 }
 
-// cancelLost makes the losses of a closed execution final, so that the leader stops what still runs. The outcome stays,
-// like all that has followed from it.
-func cancelLost(tx *txn.Tx, x *txn.Execution) {
-	x.Cancelling = string(orrery.ReasonUser)
-	tx.Save(x)
-	history.Archive(tx, x)
-	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Cancelling, Reason: x.Cancelling, Outcome: x.Outcome})
-}
-
-// resume takes back the loss of a slot's last attempt, and withdraws the repair of its execution.
+// resume makes the lost last attempt of slot i run again. It reopens the execution if necessary, and withdraws the
+// execution's repair, which must not have started.
 func resume(tx *txn.Tx, x *txn.Execution, i int) {
 	repair := tx.Execution(x.RepairedBy)
 	x.RepairedBy = 0
@@ -109,6 +112,7 @@ func resume(tx *txn.Tx, x *txn.Execution, i int) {
 		Reopen(tx, x)
 	}
 	slot := tx.Slot(x, i)
+	// A slot that had closed gets no retry after this attempt, because other work may have its turn by now.
 	slot.Final = slot.State == uint32(orrery.StateClosed)
 	slot.State = uint32(orrery.StateRunning)
 	slot.Outcome = 0
@@ -123,9 +127,38 @@ func resume(tx *txn.Tx, x *txn.Execution, i int) {
 	tx.Save(x)
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptResumed, Incarnation: slot.Incarnation})
 	if x.Progress != nil {
-		life.HoldSlots(tx, tx.Job(x.Uid), x)
+		life.ReviewSlotHold(tx, tx.Job(x.Uid), x) // a pause may have begun or ended while the execution was closed
 	}
 	if repair != nil {
 		withdrawRepair(tx, repair, x)
+	}
+}
+
+// Reopen takes back the end of an execution that has failed or was lost. The end no longer counts in the statistics,
+// and the execution's backfill, chain and booking are open again. Notifications and child jobs that [life.Close] has
+// caused are not taken back. The caller must make a slot run and save the execution, or close it again.
+func Reopen(tx *txn.Tx, x *txn.Execution) {
+	// The counters are corrected first, while the execution still has its outcome and the time of its end.
+	stats.UncountEnd(tx, tx.Job(x.Uid), x)
+	stats.UncountDay(tx, x.ClosedNs)
+	tx.State.EndCounts.TakeBack(x.ClosedNs, cache.EndKind{Scope: x.Scope, Outcome: orrery.Outcome(x.Outcome)})
+	bookings.ReopenBackfill(tx, x)
+	chains.ReopenTree(tx, x)
+	if key, b := bookings.OfRun(tx, x); b != nil {
+		bookings.Reopen(tx, key, b, x)
+	}
+	tx.Meta.HistoryBytes -= x.Counted
+	tx.State.Unsuccessful.Delete(x.Id)
+	x.Counted = 0
+	x.FormerOutcome = x.Outcome
+	x.Outcome = 0
+	x.ClosedNs = 0
+	x.ClosedIndex = 0
+	x.TookNs = 0
+	x.Aside = false
+	x.UnderQuota = tx.IsUnderQuota(x)
+	x.HandOver = chains.HandOver(tx, x)
+	if x.Progress != nil {
+		tx.Scatter(x)
 	}
 }

@@ -171,7 +171,7 @@ func cancelBackfill(tx *txn.Tx, command *orrerypb.CancelBackfill) *orrerypb.Answ
 	case b.Open == 0:
 		return apply.Refuse(orrery.Conflict, "backfill %d has ended", command.Id)
 	case tx.Knob("cancel-reaches-all"):
-		return life.CancelWithin(tx, b, nil, command.Running)
+		return life.CancelBackfill(tx, b, nil, command.Running)
 	}
-	return life.CancelWithin(tx, b, tx.WritableScopes(), command.Running)
+	return life.CancelBackfill(tx, b, tx.WritableScopes(), command.Running)
 }

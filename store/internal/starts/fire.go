@@ -128,7 +128,7 @@ func Decides(d *orrerypb.Decision) bool { return d.GetDueNs() != 0 }
 func Decide(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orrerypb.Place) {
 	dues.BeginDecision(tx, j)
 	previous := max(j.LastDecidedNs, d.SkippedToNs)
-	defer life.Admitting(tx, j)()
+	defer life.KeepDatesOpen(tx, j)()
 	j.ReviewAfter = true // others may wait for a due time that is skipped now
 	j.LastDecidedNs = max(j.LastDecidedNs, lastOf(d))
 	catalog.SetNextDue(tx, j, d.NextNs)

@@ -77,7 +77,7 @@ func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 		x = nil
 	}
 	if x == nil && !p.GetLog() {
-		if early && (p.GetStart() || life.Expected(tx, j) == nil) { // the end of a long run is near the next due time too
+		if early && (p.GetStart() || life.AwaitingPing(tx, j) == nil) { // the end of a long run is near the next due time too
 			decideForPing(tx, j, command.Decision)
 		}
 		x = startElsewhere(tx, j, command)
@@ -103,7 +103,7 @@ func repeatsPing(tx *txn.Tx, j *txn.Job, p *orrerypb.PingRequest) bool {
 	hash := fnv.New64a()
 	hash.Write([]byte(records.Encode(p)))
 	digest := hash.Sum64()
-	equal := j.PingDigest == digest && time.Duration(tx.At-j.PingNs).Abs() < samePingWithin && life.Expected(tx, j) == nil
+	equal := j.PingDigest == digest && time.Duration(tx.At-j.PingNs).Abs() < samePingWithin && life.AwaitingPing(tx, j) == nil
 	if (equal || knowsRun(tx, j, p)) && !tx.Knob("count-repeated-pings") {
 		return true
 	}
@@ -140,7 +140,7 @@ func runningElsewhere(tx *txn.Tx, j *txn.Job, runID string) *txn.Execution {
 // startElsewhere starts the expected execution of a job, or else one without a due time. It returns nil
 // if the job takes no new runs.
 func startElsewhere(tx *txn.Tx, j *txn.Job, command *orrerypb.Ping) *txn.Execution {
-	x := life.Expected(tx, j)
+	x := life.AwaitingPing(tx, j)
 	if x == nil || tx.Knob("ping-claims-nothing") {
 		if !j.Def.Job.Elsewhere() {
 			j.StrayPingNs = tx.At
@@ -171,7 +171,7 @@ func startElsewhere(tx *txn.Tx, j *txn.Job, command *orrerypb.Ping) *txn.Executi
 // recordPing adds the output of a ping to a running execution, and ends it if the ping says so.
 func recordPing(tx *txn.Tx, x *txn.Execution, p *orrerypb.PingRequest) {
 	a := facts.LastAttempt(x.Slots[0])
-	a.Result = runs.WithTail(&orrerypb.Result{
+	a.Result = runs.TrimResult(&orrerypb.Result{
 		StartedNs: a.Result.StartedNs,
 		Output:    slices.Concat(a.Result.Output, p.Output),
 		Truncated: a.Result.Truncated || p.Truncated,

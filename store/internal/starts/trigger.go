@@ -44,7 +44,7 @@ var triggerCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Trigger]{
 		case *orrerypb.Trigger_Manual:
 			row.Action = action.RunJob
 			row.Job = cause.Manual.Job
-			row.About = runs.AboutItems(cause.Manual.Items)
+			row.About = runs.DescribeItems(cause.Manual.Items)
 		case *orrerypb.Trigger_Backfill:
 			row.Action = action.BackfillJob
 			row.Job = cause.Backfill.Job

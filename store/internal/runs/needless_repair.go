@@ -19,12 +19,14 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// A repair that has no member yet is withdrawn if the lost execution turns out to have succeeded, or to be running. It
-// ends as skipped, and gives its place in the tree and in the booking back. If it has other items to run, it only
-// leaves out the one that has succeeded.
+// A user may request the repair of a lost execution, which then turns out to have succeeded or to be still running. If
+// the repair has not started, the work need not run twice. The repair is withdrawn: it closes as skipped, and the
+// original takes its place in the chain and the booking again. A repair that has other items to run stays, and only
+// leaves out the item that has succeeded.
 
-// repairGivesWay reports whether an execution has no repair, or one that the member of a lost attempt makes needless:
-// it still waits, has the same values, and only repeats what was lost on that member.
+// repairGivesWay reports whether the lost attempt a can be resumed as far as repairs are concerned. Either x has no
+// repair, or the return of the attempt's member makes the repair needless: the repair has not started, has the same
+// values as x, and only repeats work that was lost on that member.
 func repairGivesWay(tx *txn.Tx, x *txn.Execution, a *orrerypb.AttemptRecord) bool {
 	if x.RepairedBy == 0 {
 		return true
@@ -44,15 +46,17 @@ func repairGivesWay(tx *txn.Tx, x *txn.Execution, a *orrerypb.AttemptRecord) boo
 	})
 }
 
-// repeatsOthers reports whether the slots or items of a repair include some that its original has not run itself.
+// repeatsOthers reports whether a repair would run an item that the original execution did not run itself. slots and
+// rerun are the repair's items, and others lists the items for which the original had no slot.
 func repeatsOthers(slots []*orrerypb.SlotRecord, rerun []*orrerypb.Item, others []*orrerypb.ItemRow) bool {
 	isOther := func(item *orrerypb.Item) bool { return chains.RowAt(others, item.GetIndex()) != nil }
 	return slices.ContainsFunc(rerun, isOther) ||
 		slices.ContainsFunc(slots, func(slot *orrerypb.SlotRecord) bool { return isOther(slot.Item) })
 }
 
-// withdrawRepair ends a repair that has not started. Its original must be open again, so that no other execution gets
-// its turn, and its tree stays open.
+// withdrawRepair skips a repair that has not started, and gives its booking back to the original execution. The
+// original must have been reopened first. Otherwise the end of the repair would pass the job's turn to another
+// execution, and could close the chain.
 func withdrawRepair(tx *txn.Tx, repair, original *txn.Execution) {
 	if key, b := bookings.OfRun(tx, repair); b != nil {
 		bookings.Reopen(tx, key, b, original)
@@ -64,8 +68,9 @@ func withdrawRepair(tx *txn.Tx, repair, original *txn.Execution) {
 	life.Skip(tx, repair, orrery.ReasonResumed, original.Id)
 }
 
-// leaveOutOfRepair takes an item that has succeeded late out of the repair that waits to run it again, which hands on
-// its results. A repair that has no other item succeeds.
+// leaveOutOfRepair removes an item from the waiting repair of x, after a late result has shown that the item's lost
+// attempt succeeded. The repair takes over the item's results for child jobs. If the repair has no other item to run,
+// it closes at once.
 func leaveOutOfRepair(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
 	if !tx.Has(feature.Resume) || !x.Progress.GetItems() {
 		return
@@ -85,31 +90,33 @@ func leaveOutOfRepair(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, r
 	if row != nil {
 		row.State = string(items.Succeeded)
 	}
-	carry(repair, values.ResultKey(x.ExecutionRecord, slot), result)
+	carryResults(repair, values.ResultKey(x.ExecutionRecord, slot), result)
 	plan := chains.PlanRows(repair, repair.Others)
 	if len(plan.Items) > 0 {
 		tx.Save(repair)
 		return
 	}
-	attempts.Adopt(repair, plan, false)
+	attempts.AdoptPlan(repair, plan, false)
 	life.CloseWithoutSlots(tx, repair)
 }
 
-// waitingRepair returns the repair that is to run an execution again with the same values and has no member yet, or
-// nil. Repairs that have ended without running may lie between the two.
+// waitingRepair returns the repair that will run x again with the same values and has no slots yet, or nil. It looks
+// past repairs that closed without running and were repaired in turn.
 func waitingRepair(tx *txn.Tx, x *txn.Execution) *txn.Execution {
 	repair := tx.Execution(x.RepairedBy)
 	for repair != nil && repair.Closed() && !facts.HasSlots(repair.ExecutionRecord) {
 		repair = tx.Execution(repair.RepairedBy)
 	}
-	if repair == nil || repair.Root != x.Root || facts.HasSlots(repair.ExecutionRecord) || !proto.Equal(repair.Given, x.Given) {
+	if repair == nil || repair.Root != x.Root || facts.HasSlots(repair.ExecutionRecord) ||
+		!proto.Equal(repair.Given, x.Given) {
 		return nil
 	}
 	return repair
 }
 
-// carry adds the results of an item to those that a repair hands on. Like a slot's, they are cut if there is no room.
-func carry(repair *txn.Execution, key string, result *orrerypb.Result) {
+// carryResults adds an item's results, under the item's key, to the results that a repair hands to child jobs. If the
+// total would exceed [values.MaxResultBytes], the item gets an empty entry instead.
+func carryResults(repair *txn.Execution, key string, result *orrerypb.Result) {
 	if len(result.Results) == 0 {
 		return
 	}

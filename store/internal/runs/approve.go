@@ -18,19 +18,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// This file has who may answer a question, and the audit rows of answers and of whatever gets around one.
-
 var approveCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Approve]{
 	Since: feature.Approvals,
 	Permit: func(tx *txn.Tx, command *orrerypb.Approve) error {
 		if x := tx.Execution(command.Execution); x != nil {
-			return tx.CheckRole(gate.ApproverRole(x.Approval.GetRule()), catalog.OwningScope(tx, x), answers.NoExecution(x.Id))
+			role := gate.ApproverRole(x.Approval.GetRule())
+			return tx.CheckRole(role, catalog.OwningScope(tx, x), answers.NoExecution(x.Id))
 		}
 		return nil
 	},
 	Apply: approve,
 	Audit: func(tx *txn.Tx, command *orrerypb.Approve, _ *orrerypb.Answer) *orrerypb.AuditRecord {
-		x := tx.Executions[command.Execution] // it may have left the history already
+		x := tx.Executions[command.Execution] // tx.Execution would miss an execution that has just left the history
 		return &orrerypb.AuditRecord{
 			Action:    pick.If(command.Reject, gate.ActionReject, gate.ActionApprove),
 			Job:       x.JobName,
@@ -41,7 +40,8 @@ var approveCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Approve]{
 	},
 })
 
-// approve lets an execution that waits for an approval continue, or ends it.
+// approve records a person's answer to an approval request. An approved execution continues, and a rejected execution
+// is cancelled.
 func approve(tx *txn.Tx, command *orrerypb.Approve) *orrerypb.Answer {
 	x := tx.Execution(command.Execution)
 	if x == nil {
@@ -59,12 +59,13 @@ func approve(tx *txn.Tx, command *orrerypb.Approve) *orrerypb.Answer {
 		life.StopAttempts(tx, x, orrery.ReasonRejected)
 	} else {
 		tx.EmitExecution(x, &orrerypb.Event{Kind: gate.EventApproved})
-		life.EndQuestion(tx, j, x)
+		life.EndApprovalWait(tx, j, x)
 	}
 	return txn.CreatedExecution(j, x)
 }
 
-// checkAnswer rejects an answer to a question that is not open, or that its author may not approve.
+// checkAnswer returns an error if an execution has no open approval request, if the request has changed since the
+// person saw it, or if the rule demands that someone else approves. A rejection needs no second person.
 func checkAnswer(tx *txn.Tx, x *txn.Execution, command *orrerypb.Approve) error {
 	a := x.Approval
 	switch state := gate.ApprovalStateOf(x.ExecutionRecord); {
@@ -74,7 +75,8 @@ func checkAnswer(tx *txn.Tx, x *txn.Execution, command *orrerypb.Approve) error 
 	case state == gate.Expired:
 		return orrery.Errorf(orrery.Conflict, "execution %d was not approved in time; retry it to ask again", x.Id)
 	case facts.AwaitsJobs(x.ExecutionRecord):
-		return orrery.Errorf(orrery.Conflict, "execution %d waits for other jobs, and has not asked for an approval", x.Id)
+		return orrery.Errorf(orrery.Conflict,
+			"execution %d waits for other jobs, and has not asked for an approval", x.Id)
 	case state != gate.Unanswered:
 		return orrery.Errorf(orrery.Conflict, "execution %d does not wait for an approval", x.Id)
 	case command.Digest != "" && command.Digest != a.Digest:

@@ -1,0 +1,103 @@
+package attempts
+
+import (
+	"cmp"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// BackOff makes a slot whose attempt has ended wait for a retry. The slot stores the length of the wait instead of its
+// end, so a new leader with a different clock at most doubles the wait.
+func BackOff(tx *txn.Tx, x *txn.Execution, i int) {
+	slot := tx.Slot(x, i)
+	slot.State = uint32(orrery.StateBackoff)
+	last := facts.LastAttempt(slot)
+	// A resumed attempt was declared lost earlier. The back-off that began with that loss continues.
+	if !last.Resumed {
+		slot.BackoffForNs = BackoffFor(x.Def, x.Id, i, slot.N)
+		slot.BackoffSetNs = tx.At
+		slot.BackoffTerm = tx.State.Term
+	}
+	if tx.Knob("no-backoff") {
+		slot.BackoffForNs = 0
+	}
+	tx.SaveSlot(x, i)
+	tx.EmitAttempt(x, i, last, &orrerypb.Event{Kind: event.BackoffSet, ForNs: slot.BackoffForNs})
+}
+
+// BackoffFor returns the delay after the n-th attempt of a slot, in nanoseconds. The jitter is derived from the
+// execution's id and the slot's index, so every server computes the same delay.
+func BackoffFor(def *defs.Definition, execution uint64, slot int, n uint32) int64 {
+	return int64(def.Job.Retry.Delay(int(n), execution<<16|uint64(slot)))
+}
+
+// CloseSlot gives a slot its outcome. The caller must then call [life.CloseIfDone], because the slot may have been the
+// execution's last open slot.
+func CloseSlot(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
+	slot := tx.Slot(x, i)
+	slot.State = uint32(orrery.StateClosed)
+	slot.Outcome = uint32(outcome)
+	tx.SaveSlot(x, i)
+}
+
+// CloseWaiting closes all slots that wait for a first attempt or a retry, with the given outcome. Running slots stay
+// open.
+func CloseWaiting(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome) {
+	for i, slot := range tx.Slots(x) {
+		if slot.State == uint32(orrery.StateBackoff) || slot.State == uint32(orrery.StateQueued) {
+			CloseSlot(tx, x, i, outcome)
+		}
+	}
+}
+
+// CancelSlot cancels one open slot at a user's request. A waiting slot closes at once. For a running slot, an event
+// asks the leader to stop the attempt, and the slot closes when the attempt ends.
+func CancelSlot(tx *txn.Tx, x *txn.Execution, i int) {
+	slot := tx.Slot(x, i)
+	slot.Cancelling = true
+	if slot.State != uint32(orrery.StateRunning) {
+		CloseSlot(tx, x, i, orrery.OutcomeCancelled)
+		return
+	}
+	tx.SaveSlot(x, i)
+	attempt := &orrerypb.AttemptRecord{
+		N: slot.N, Fence: slot.Fence, Member: slot.Member, Reason: string(orrery.ReasonUser),
+	}
+	tx.EmitAttempt(x, i, attempt, &orrerypb.Event{Kind: event.Cancelling})
+}
+
+// GiveUpWaiting closes the slots in back-off of an execution that does not fan out. Each slot gets the outcome of its
+// last attempt, or counts as lost if it had no attempt.
+func GiveUpWaiting(tx *txn.Tx, x *txn.Execution) {
+	for i, slot := range x.Slots {
+		if slot.State == uint32(orrery.StateBackoff) {
+			giveUpSlot(tx, x, i)
+		}
+	}
+}
+
+// GiveUpAbsent closes the slots of a roll whose members have been absent for too long, so that the roll can continue.
+// The leader reports such slots by assignments without a member. GiveUpAbsent reports whether it has closed any slot,
+// and does nothing unless x is a roll.
+func GiveUpAbsent(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) (changed bool) {
+	if x.Progress == nil || x.Progress.Items {
+		return false
+	}
+	for _, s := range slots {
+		if s.Place.GetMember() == "" && awaitsAttempt(tx, x, s) {
+			giveUpSlot(tx, x, int(s.Slot))
+			changed = true
+		}
+	}
+	return changed
+}
+
+// giveUpSlot closes a waiting slot with the outcome of its last attempt, or as lost if it had no attempt.
+func giveUpSlot(tx *txn.Tx, x *txn.Execution, i int) {
+	CloseSlot(tx, x, i, cmp.Or(orrery.Outcome(facts.LastAttempt(tx.Slot(x, i)).GetOutcome()), orrery.OutcomeLost))
+}

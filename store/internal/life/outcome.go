@@ -1,0 +1,109 @@
+package life
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// CloseIfDone must follow the closing of any slot. While slots remain open, it advances a fan-out and saves the
+// execution. Otherwise it closes the execution with the worst outcome of its slots, in this order: cancelled, failed,
+// lost, succeeded, skipped.
+func CloseIfDone(tx *txn.Tx, x *txn.Execution) {
+	attempts.AdvanceSlots(tx, x)
+	if x.Progress != nil {
+		if facts.HasOpenSlots(x.Progress) {
+			tx.Save(x)
+			return
+		}
+		attempts.FinishFanOut(tx, x)
+	}
+	var worst *orrerypb.SlotRecord // stays nil if every slot was cancelled individually
+	for _, slot := range x.Slots {
+		if slot.State != uint32(orrery.StateClosed) {
+			tx.Save(x)
+			return
+		}
+		if !isCancelledAlone(x, slot) && (worst == nil || severity(slot) > severity(worst)) {
+			worst = slot
+		}
+	}
+	switch {
+	case worst != nil && worst.Outcome != uint32(orrery.OutcomeSucceeded):
+		Close(tx, x, orrery.Outcome(worst.Outcome), closeReason(tx, x, worst))
+	case x.Progress.GetStopped() && tx.Has(feature.Resume):
+		// Lost attempts triggered stop_after, and then turned out to have succeeded. The slots that stop_after
+		// has skipped still need a repair, so the execution must not succeed.
+		Close(tx, x, orrery.OutcomeLost, orrery.ReasonSilent)
+	default:
+		closeUnfailed(tx, x)
+	}
+}
+
+// CloseWithoutSlots closes an execution that has no item to run, after [attempts.AdoptPlan]. The execution succeeds,
+// unless other items of its list remain to be done.
+func CloseWithoutSlots(tx *txn.Tx, x *txn.Execution) {
+	x.StartedNs = tx.At
+	closeUnfailed(tx, x)
+}
+
+// closeUnfailed closes an execution in which no slot has failed. The execution succeeds only if its whole list is done.
+// It fails as incomplete if an item still needs a repair, waits for the parent job, or was cancelled individually.
+func closeUnfailed(tx *txn.Tx, x *txn.Execution) {
+	p := x.Progress
+	if p.GetLeft()+p.GetAwaited()+countCancelledAlone(x) > 0 && !tx.Knob("ignore-other-items") {
+		Close(tx, x, orrery.OutcomeFailed, orrery.ReasonIncomplete)
+		return
+	}
+	Close(tx, x, orrery.OutcomeSucceeded, orrery.ReasonNone)
+}
+
+// severity ranks the outcome of a slot; the execution gets the outcome with the highest rank. Skipped ranks below
+// succeeded, so an execution only counts as skipped if no slot ran.
+func severity(slot *orrerypb.SlotRecord) int {
+	switch orrery.Outcome(slot.Outcome) {
+	case orrery.OutcomeCancelled:
+		return 3
+	case orrery.OutcomeFailed:
+		return 2
+	case orrery.OutcomeLost:
+		return 1
+	case orrery.OutcomeSkipped:
+		return -1
+	}
+	return 0
+}
+
+// closeReason returns the reason to record for an execution, given the slot that decides its outcome: why the execution
+// was stopped, or else why the slot's last attempt ended.
+func closeReason(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) orrery.Reason {
+	last := facts.LastAttempt(slot)
+	switch {
+	case x.Cancelling != "" && slot.Outcome == uint32(facts.StoppedOutcome(x.Cancelling)):
+		return orrery.Reason(x.Cancelling)
+	case slot.Outcome == uint32(orrery.OutcomeCancelled):
+		return orrery.ReasonDeleted // only the deletion of the job cancels slots without recording a reason
+	case last == nil:
+		return orrery.ReasonUnplaced
+	}
+	return orrery.Reason(last.Reason)
+}
+
+// isCancelledAlone reports whether a user has cancelled a slot individually, and not as part of its whole execution.
+func isCancelledAlone(x *txn.Execution, slot *orrerypb.SlotRecord) bool {
+	wholly := x.Cancelling != "" && facts.StoppedOutcome(x.Cancelling) == orrery.OutcomeCancelled
+	return slot.Cancelling && slot.Outcome == uint32(orrery.OutcomeCancelled) && !wholly
+}
+
+// countCancelledAlone returns how many slots of a closing execution were cancelled individually.
+func countCancelledAlone(x *txn.Execution) (n uint32) {
+	for _, slot := range x.Slots {
+		if isCancelledAlone(x, slot) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,161 @@
+package life
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/bookings"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/index"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// Each execution is for a date, which the leader computes and a chain inherits. A job's wait_for names other jobs that
+// must have ended on the same date. Until they have, the execution is a waiter: it stays in a lane that the overlap
+// policy ignores.
+
+// awaitJobs makes a new execution wait if its wait_for is not met, and reports whether it waits. Outside backfills, it
+// replaces the rivals that wait for the same date, so the executions of a frequent schedule do not pile up.
+func awaitJobs(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+	names := unmetWaits(tx, j, x)
+	if len(names) == 0 {
+		return false
+	}
+	if x.Backfill == 0 {
+		for _, id := range owed.RivalsIn(tx, records.Queued.OfDate(j.Uid, index.LaneAwaiting, x.Date), x) {
+			if other := tx.Execution(id); other.Backfill == 0 {
+				Skip(tx, other, orrery.ReasonReplaced, x.Id)
+			}
+		}
+	}
+	x.WaitsFor = names
+	tx.Save(x)
+	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Waiting, DueNs: x.DueNs, Date: x.Date})
+	return true
+}
+
+// recheckWaitFor makes an execution wait for other jobs again, if an edit or a newer outcome has left its wait_for
+// unmet. It reports whether the execution waits. The execution gives up its turn, but unlike a new execution it
+// replaces no rival.
+func recheckWaitFor(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+	if !tx.Has(feature.Rechecks) || tx.Knob("ask-wait-for-once") {
+		return false
+	}
+	x.WaitsFor = unmetWaits(tx, j, x)
+	if len(x.WaitsFor) == 0 {
+		return false
+	}
+	revokeTurn(tx, x)
+	tx.EmitExecution(x, &orrerypb.Event{
+		Kind: event.Waiting, Reason: string(orrery.ReasonUnmet), DueNs: x.DueNs, Date: x.Date,
+	})
+	StartQueued(tx, j)
+	ReviewBackfill(tx, x.Backfill)
+	return true
+}
+
+// unmetWaits returns the names of the jobs that an execution must wait for, by its job's current wait_for. These jobs
+// lack the required outcome on the execution's date, or will run again for that date. Within a backfill, only the
+// backfill's own jobs and outcomes count.
+func unmetWaits(tx *txn.Tx, j *txn.Job, x *txn.Execution) (names []string) {
+	if len(j.Def.Job.WaitFor) == 0 || x.Date == 0 || (waivesAll(x) && tx.Has(feature.Rechecks)) ||
+		gate.Of(owed.SourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || tx.Knob("ignore-wait-for") {
+		return nil
+	}
+	backfill := load.Backfill(tx.KV, x.Backfill)
+	for _, need := range j.Def.Job.WaitFor {
+		awaited := tx.JobNamed(need.Job)
+		if awaited == nil { // a list of jobs is being written, and the awaited job comes later in the list
+			names = append(names, need.Job)
+			continue
+		}
+		if slices.Contains(x.Waiver.GetJobs(), awaited.Uid) {
+			continue
+		}
+		ends := awaited.Ends
+		if backfill != nil {
+			part := bookings.BackfillPart(backfill, awaited.Uid)
+			if part == nil {
+				continue
+			}
+			ends = part.Ends
+		}
+		end := facts.EndOn(ends, orrery.Date(x.Date))
+		if tx.Knob("wait-for-any-date") {
+			end = orrery.Outcome(awaited.LastOutcome)
+		}
+		if end == orrery.OutcomeNone || !need.On.Matches(end) || isDateOpen(tx, awaited, x) {
+			names = append(names, need.Job)
+		}
+	}
+	return names
+}
+
+// ReviewWaitersOf rechecks the executions that wait for a job, and lets those continue whose wait_for is now met. It
+// includes the waiters of all jobs further down the chain, whose dates the job may have kept open. Only waiters for the
+// given date are checked, or all if date is 0.
+func ReviewWaitersOf(tx *txn.Tx, j *txn.Job, date int32) {
+	if tx.Meta.Awaiting == 0 || !tx.Has(feature.Holds) || j.Deleted || tx.Knob("never-release") {
+		return
+	}
+	for _, uid := range tx.Descendants(j, load.EdgeNeeds) {
+		if awaited := tx.Job(uid); awaited != nil {
+			for _, waiter := range load.LinkedIDs(tx.KV, awaited.Name, load.EdgeWaits) {
+				reviewWaits(tx, waiter, pick.If(
+					date == 0,
+					records.Queued.Of(waiter, index.LaneAwaiting),
+					records.Queued.OfDate(waiter, index.LaneAwaiting, date),
+				))
+			}
+		}
+	}
+}
+
+// ReviewWaitsAfterEdit rechecks the waits that an edit of a job may end: those of the job's own executions, and those
+// of executions that wait for the job.
+func ReviewWaitsAfterEdit(tx *txn.Tx, j *txn.Job) {
+	if j.Awaiting > 0 {
+		reviewWaits(tx, j.Uid, records.Queued.Of(j.Uid, index.LaneAwaiting))
+	}
+	ReviewWaitersOf(tx, j, 0)
+}
+
+// reviewWaits rechecks the waiters of the job uid whose index keys have the given prefix. Each waiter continues if its
+// wait_for is met, and otherwise records which jobs are still missing.
+func reviewWaits(tx *txn.Tx, uid uint64, prefix string) {
+	ids := records.AllIDs(tx.KV, prefix)
+	if tx.Has(feature.Holds) {
+		slices.Sort(ids) // oldest first; the index is ordered by date
+	}
+	for _, id := range ids {
+		x := tx.Execution(id)
+		if x == nil || !facts.AwaitsJobs(x.ExecutionRecord) {
+			continue // releasing an earlier waiter has closed or released this one
+		}
+		j := tx.Job(uid)
+		switch names := unmetWaits(tx, j, x); {
+		case tx.Has(feature.Holds) && (j.Deleted || j.Over || (x.Backfill != 0 && x.Backfill == tx.Stopping)):
+			// The waiter must not start: a caller is ending its job or its backfill.
+		case len(names) == 0:
+			endWait(tx, j, x)
+		case !slices.Equal(names, x.WaitsFor):
+			x.WaitsFor = names
+			tx.Save(x)
+		}
+	}
+}
+
+// endWait ends an execution's wait for other jobs, and takes it through the remaining conditions.
+func endWait(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+	x.WaitsFor = nil
+	MarkReleased(tx, x)
+	admitAfterWaitFor(tx, j, x, nil)
+}
