@@ -251,7 +251,7 @@ func (c backupTransaction) learnFromRetries() {
 	for _, row := range restore.RetriesIn(c.evidence) {
 		x := c.Execution(row.Execution)
 		if x == nil && row.About != "" { // its booking may outlive it
-			x, _ = repairs.LastRun(c.Tx, &orrerypb.Repair{Job: row.Job, Booking: row.About})
+			x, _ = repairs.LastRunOfBooking(c.Tx, &orrerypb.Repair{Job: row.Job, Booking: row.About})
 		}
 		if x == nil || x.Id != row.Execution || !facts.IsFailure(x.Outcome) || x.RepairedBy != 0 || c.Job(x.Uid).Deleted {
 			continue

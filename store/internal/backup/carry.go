@@ -223,9 +223,9 @@ func (c backupTransaction) recordStopped(run openRun, j *txn.Job) {
 	x.DueNs = run.DueNs
 	x.Date = run.Date
 	owed.InheritWork(x, run)
-	x.Given = chains.FromScope(c.Tx, j, run.Given, run.Scope) // the backup may have the job in another scope
+	x.Given = chains.ValuesFromScope(c.Tx, j, run.Given, run.Scope) // the backup may have the job in another scope
 	x.Inherited = chains.Inherit(c.Tx, j, run.Inherited)
-	x.Parents = chains.Receive(c.Tx, j, run.Parents)
+	x.Parents = chains.ParentsFor(c.Tx, j, run.Parents)
 	x.Author = run.Author
 	c.carryChoice(run, x)
 	life.StopAttempts(c.Tx, x, orrery.ReasonRestored)
@@ -240,7 +240,7 @@ func (c backupTransaction) carryChoice(run openRun, x *txn.Execution) {
 	x.Chosen = from.Chosen
 	x.FollowUp = from.FollowUp
 	x.Completes = from.Completes
-	x.SharedGiven = chains.FromScope(c.Tx, j, from.SharedGiven, from.Scope)
+	x.SharedGiven = chains.ValuesFromScope(c.Tx, j, from.SharedGiven, from.Scope)
 	x.Members = from.Members
 	x.Rerun = from.Rerun
 	x.Others = from.Others
@@ -250,6 +250,6 @@ func (c backupTransaction) carryChoice(run openRun, x *txn.Execution) {
 	x.ByMember = from.ByMember
 	x.Carried = from.Carried
 	for key, results := range x.Carried {
-		x.Carried[key] = chains.FromScope(c.Tx, j, results, from.Scope)
+		x.Carried[key] = chains.ValuesFromScope(c.Tx, j, results, from.Scope)
 	}
 }

@@ -66,7 +66,7 @@ func (c backupTransaction) isUnfinished(ends []*orrerypb.ExecutionRecord) bool {
 	for _, parent := range ended {
 		for _, uid := range load.ChildIDs(c.KV, parent.Job) {
 			child := c.Job(uid).Def.Job
-			if _, follows := chains.Joined(child, ended); follows && last[uid] == nil && child.History != orrery.NoHistory {
+			if _, follows := chains.MatchNeeds(child, ended); follows && last[uid] == nil && child.History != orrery.NoHistory {
 				return true
 			}
 		}
@@ -87,7 +87,7 @@ func (c backupTransaction) readmit(run openRun) bool {
 	x.CarriedOver = true
 	x.CreatedNs = run.CreatedNs
 	x.FirstCreatedNs = run.FirstCreatedNs
-	x.Given = chains.FromScope(c.Tx, c.Job(x.Uid), run.Given, run.Scope)
+	x.Given = chains.ValuesFromScope(c.Tx, c.Job(x.Uid), run.Given, run.Scope)
 	x.Author = run.Author
 	x.Forced = run.Forced
 	x.Waiver = run.Waiver

@@ -297,8 +297,8 @@ func (c backupTransaction) settleDue(uid uint64) {
 	if c.as.SkipMissed {
 		ran = all
 	}
-	if d := wire.FromDecision(ran); starts.Decides(d) {
-		starts.Decide(c.Tx, j, d, nil)
+	if d := wire.FromDecision(ran); starts.HasDueTimes(d) {
+		starts.ApplyDecision(c.Tx, j, d, nil)
 	}
 }
 

@@ -16,42 +16,93 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// A job can follow the items of its parent. It runs those that have succeeded there, and awaits the others, so it ends
-// as incomplete. When a repair of the parent brings more, the state itself repairs it for those: that is a follow-up.
-// So a job has at most one open execution in a tree, and everything that knows repairs knows follow-ups.
+// A child can follow the items of its parent: it runs each item that has succeeded in the parent. The remaining items
+// are called awaited, and make the child's execution end as incomplete. When a repair of the parent succeeds for
+// awaited items, the store repairs the child for those items automatically. Such a repair is a follow-up.
 //
 //	extract  a ✓  b ✗ ────────── a person's retry: b ✓
 //	load          a ✓, b awaited ───────────────────── follow-up: b ✓
 //	report                                                            runs once
+//
+// Because a follow-up is an ordinary repair, a job has at most one open execution in a tree, and all code that handles
+// repairs handles follow-ups too.
 
-// meets reports whether the ends of the jobs that a job needs meet one of those needs. For a job that follows items, it
-// is enough that one has succeeded.
-func meets(job *orrery.Job, need orrery.Need, parents []*orrerypb.Parent) bool {
-	followed := values.FollowedParent(job, parents)
-	return slices.ContainsFunc(parents, func(p *orrerypb.Parent) bool {
-		bringsItems := p == followed && facts.IsFailure(p.Outcome) && p.RowsDone > 0
-		return p.Job == need.Job && (need.On.Matches(orrery.Outcome(p.Outcome)) || bringsItems)
-	})
-}
-
-// latestTable returns the table of the latest end of a parent's job in a tree, or nil.
-func latestTable(tx *txn.Tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *orrerypb.ItemTable {
-	return tableOf(tx.KV, tree, cmp.Or(facts.ParentNamed(tree.GetEnded(), parent.Job), parent))
-}
-
-// sourceIn returns the row of an item in a table, or nil. table may be nil.
-func sourceIn(table *orrerypb.ItemTable, index uint32, text string) *orrerypb.ItemRow {
-	if row := RowAt(table.GetRows(), index); row.GetText() == text {
-		return row
+// NextToFollowUp returns a closed execution in the tree that needs a follow-up now that the execution ended has closed,
+// or nil if there is none. tree may be nil. During a restore the result is always nil, because a restore only replays
+// the follow-ups that are known to have happened.
+func NextToFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, ended *txn.Execution) *txn.Execution {
+	j := tx.Job(ended.Uid)
+	if len(tree.GetTables()) == 0 || !items.HasRows(ended.ExecutionRecord) {
+		return nil
+	}
+	if j == nil || j.Deleted || tx.Restoring || tx.Knob("forget-follow-up") {
+		return nil
+	}
+	broken := history.BrokenIn(tx, tree)
+	// The job of ended is a candidate itself: more items may have succeeded in its parent while ended was running.
+	for _, uid := range append([]uint64{j.Uid}, owed.FollowersOf(tx, j)...) {
+		for _, x := range broken {
+			if x.Uid == uid && needsFollowUp(tx, tree, x) {
+				return x
+			}
+		}
 	}
 	return nil
 }
 
-// planFollowed is [PlanItems] for an execution that follows a parent.
+// needsFollowUp reports whether the parent has settled some of the items that the closed execution x awaits. An
+// execution that a user has cancelled, or that stop_after has stopped, gets no follow-up: a user must retry it.
+func needsFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) bool {
+	if x.Progress.GetAwaited() == 0 || x.Progress.Stopped || !facts.IsFailure(x.Outcome) {
+		return false
+	}
+	awaited, parent := StillAwaited(tx, tree, x, x.Others)
+	return parent != nil && len(awaited) < int(x.Progress.Awaited)
+}
+
+// StillAwaited filters rows, which are item rows of the closed execution x, down to the awaited items that the parent
+// job has still not settled (by a success, a mark as done or a skip). It also returns the parent job's latest end. Both
+// results are nil if the job of x does not follow a parent's items now. tree may be nil.
+func StillAwaited(
+	tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, rows []*orrerypb.ItemRow,
+) ([]*orrerypb.ItemRow, *orrerypb.Parent) {
+	j := tx.Job(x.Uid)
+	parent := values.FollowedParent(&j.Def.Job, ParentsByCurrentName(tx, j, x.Parents))
+	if parent == nil {
+		return nil, nil
+	}
+	table := latestTable(tx, tree, parent)
+	awaited := slices.DeleteFunc(items.Filter(rows, items.Awaited.Is), func(row *orrerypb.ItemRow) bool {
+		return items.StateOf(findRow(table, row.Index, row.Text)).Settled()
+	})
+	return awaited, cmp.Or(facts.ParentNamed(tree.GetEnded(), parent.Job), parent)
+}
+
+// AbandonFollowUp handles a follow-up x that closes, for the given reason, before it has started. The items that x
+// would have run change from awaited to not started, so they need a manual retry. Otherwise the next follow-up would
+// run items that a user has just cancelled or rejected.
+//
+// It does nothing for other executions, for a follow-up that is withdrawn because the original execution has resumed,
+// or during a restore.
+func AbandonFollowUp(tx *txn.Tx, x *txn.Execution, reason orrery.Reason) {
+	if !x.FollowUp || x.Progress != nil || reason == orrery.ReasonResumed || tx.Restoring {
+		return
+	}
+	plan, _ := PlanItems(tx, x) // if planning fails, x had no items to run
+	for _, item := range plan.Items {
+		if row := RowAt(x.Others, item.Index); row != nil {
+			row.State = string(items.NotStarted)
+		}
+	}
+}
+
+// planFollowed returns the plan for an execution that follows the items of parent. An item that has succeeded or was
+// marked as done in the parent gets a slot. An item that was skipped in the parent is skipped here too, and the
+// parent's other items are awaited. It fails if the parent's item table is gone.
 func planFollowed(tx *txn.Tx, x *txn.Execution, parent *orrerypb.Parent) (ItemPlan, error) {
 	table := latestTable(tx, load.Tree(tx.KV, x.Root), parent)
 	if table == nil {
-		return ItemPlan{}, tableGone(parent)
+		return ItemPlan{}, errTableGone(parent)
 	}
 	plan := PlanRows(x, items.Rows(x.ExecutionRecord))
 	if !HasList(x) {
@@ -60,10 +111,11 @@ func planFollowed(tx *txn.Tx, x *txn.Execution, parent *orrerypb.Parent) (ItemPl
 	wanted := plan.Items
 	plan.Items = nil
 	for _, item := range wanted {
-		source := sourceIn(table, item.Index, item.Text)
+		source := findRow(table, item.Index, item.Text)
 		if state := items.StateOf(source); source != nil && !state.GoesOn() {
 			state = pick.If(state == items.Skipped, items.Skipped, items.Awaited)
-			plan.Others = append(plan.Others, &orrerypb.ItemRow{Index: item.Index, Text: item.Text, State: string(state)})
+			row := &orrerypb.ItemRow{Index: item.Index, Text: item.Text, State: string(state)}
+			plan.Others = append(plan.Others, row)
 			continue
 		}
 		item.Source = receiveRow(tx, x, source, table.Scope)
@@ -76,7 +128,8 @@ func planFollowed(tx *txn.Tx, x *txn.Execution, parent *orrerypb.Parent) (ItemPl
 	return plan, nil
 }
 
-// planTable returns a plan with all items of a table. No job runs after the members that were away.
+// planTable returns a plan that runs every item of a parent's table, except for the members that were away when the
+// parent's roll started.
 func planTable(table *orrerypb.ItemTable) ItemPlan {
 	plan := ItemPlan{Total: int(table.Total), ByIndex: table.ByIndex}
 	for _, row := range table.Rows {
@@ -88,74 +141,22 @@ func planTable(table *orrerypb.ItemTable) ItemPlan {
 	return plan
 }
 
-// receiveRow returns what an execution gets of an item's row from a scope. row is nil if an edit has changed the list.
-func receiveRow(tx *txn.Tx, x *txn.Execution, row *orrerypb.ItemRow, scope string) *orrerypb.ItemRow {
-	source := &orrerypb.ItemRow{Execution: row.GetExecution(), ExitCode: row.GetExitCode()}
-	if len(x.Def.Job.Params) > 0 {
-		source.Results = FromScope(tx, asJob(x), row.GetResults(), scope)
-		source.ResultsCut = row.GetResultsCut()
-	}
-	return source
-}
-
-// StillAwaited returns those among some rows of a closed execution that cannot run yet, and the end that they await.
-// That is nil if its job follows no items now.
-func StillAwaited(
-	tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, rows []*orrerypb.ItemRow,
-) ([]*orrerypb.ItemRow, *orrerypb.Parent) {
-	j := tx.Job(x.Uid)
-	parent := values.FollowedParent(&j.Def.Job, ParentsByCurrentName(tx, j, x.Parents))
-	if parent == nil {
-		return nil, nil
-	}
-	table := latestTable(tx, tree, parent)
-	awaited := slices.DeleteFunc(items.Filter(rows, items.Awaited.Is), func(row *orrerypb.ItemRow) bool {
-		return items.StateOf(sourceIn(table, row.Index, row.Text)).Settled()
-	})
-	return awaited, cmp.Or(facts.ParentNamed(tree.GetEnded(), parent.Job), parent)
-}
-
-// NextToFollowUp returns an execution in a tree that needs a follow-up after the end of another, or nil. A restore
-// makes none: it repeats those that it knows of.
-func NextToFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, ended *txn.Execution) *txn.Execution {
-	j := tx.Job(ended.Uid)
-	if len(tree.GetTables()) == 0 || !items.HasRows(ended.ExecutionRecord) {
-		return nil
-	}
-	if j == nil || j.Deleted || tx.Restoring || tx.Knob("forget-follow-up") {
-		return nil
-	}
-	broken := history.BrokenIn(tx, tree)
-	for _, uid := range append([]uint64{j.Uid}, owed.FollowersOf(tx, j)...) {
-		for _, x := range broken {
-			if x.Uid == uid && needsFollowUp(tx, tree, x) {
-				return x
-			}
-		}
+// findRow returns the row of table that has both the given index and the given text, or nil. table may be nil.
+func findRow(table *orrerypb.ItemTable, index uint32, text string) *orrerypb.ItemRow {
+	if row := RowAt(table.GetRows(), index); row.GetText() == text {
+		return row
 	}
 	return nil
 }
 
-// needsFollowUp reports whether items have arrived for a closed execution. What a person or stop_after has stopped
-// stays so until a person retries it.
-func needsFollowUp(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) bool {
-	if x.Progress.GetAwaited() == 0 || x.Progress.Stopped || !facts.IsFailure(x.Outcome) {
-		return false
+// receiveRow returns what one item of x receives from the same item's row in the parent: the execution id, the exit
+// code and, if the job of x has parameters, the results. scope is the parent's scope, which decides whether secret
+// results pass. row is nil if the parent has no such item, because an edit has changed the list.
+func receiveRow(tx *txn.Tx, x *txn.Execution, row *orrerypb.ItemRow, scope string) *orrerypb.ItemRow {
+	source := &orrerypb.ItemRow{Execution: row.GetExecution(), ExitCode: row.GetExitCode()}
+	if len(x.Def.Job.Params) > 0 {
+		source.Results = ValuesFromScope(tx, jobAsSeenBy(x), row.GetResults(), scope)
+		source.ResultsCut = row.GetResultsCut()
 	}
-	awaited, parent := StillAwaited(tx, tree, x, x.Others)
-	return parent != nil && len(awaited) < int(x.Progress.Awaited)
-}
-
-// LeaveArrivals notes the items of a follow-up that ends before its start as not started. They then need a retry, so no
-// other follow-up runs what a person has cancelled or rejected.
-func LeaveArrivals(tx *txn.Tx, x *txn.Execution, reason orrery.Reason) {
-	if !x.FollowUp || x.Progress != nil || reason == orrery.ReasonResumed || tx.Restoring {
-		return
-	}
-	plan, _ := PlanItems(tx, x) // with an error, it had none
-	for _, item := range plan.Items {
-		if row := RowAt(x.Others, item.Index); row != nil {
-			row.State = string(items.NotStarted)
-		}
-	}
+	return source
 }

@@ -2,7 +2,6 @@ package chains
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -16,16 +15,21 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
-	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// The jobs after an execution get more of it than its record shows: a longer end of its output, and its secret results,
-// sealed. RunAttempt says which results are secret, and each slot keeps its Handed until the execution closes.
+// Children receive more from an execution than the history keeps: a longer tail of the output, and the secret results
+// in sealed form. This is the hand-over. It has three steps:
+//
+//   - When the execution gets its slots, [HandOver] computes what the children ask for. The request travels to the
+//     member with each attempt.
+//   - When an attempt ends, [StoreHanded] stores the member's answer in the slot's field Handed.
+//   - When the execution closes, [TakeHandedOutput] removes the output from the slots, for use in the execution's end.
 
-// HandOver returns what the jobs after an execution need from its attempts, or nil if there are none.
+// HandOver returns what the children of x ask of its attempts: which results must be sealed, and whether a result may
+// be a long list of items. It returns nil if the job has no children, or the state lacks [feature.HandOver].
 func HandOver(tx *txn.Tx, x *txn.Execution) *orrerypb.HandOver {
 	if !tx.Has(feature.HandOver) {
 		return nil
@@ -37,7 +41,7 @@ func HandOver(tx *txn.Tx, x *txn.Execution) *orrerypb.HandOver {
 	return handOverTo(tx.State, children, x)
 }
 
-// handOverTo is HandOver for given jobs.
+// handOverTo returns what the given children ask of the attempts of x, or nil if children is empty. See [HandOver].
 func handOverTo(s *txn.State, children []*txn.Job, x *txn.Execution) (h *orrerypb.HandOver) {
 	for _, child := range children {
 		h = cmp.Or(h, &orrerypb.HandOver{})
@@ -53,10 +57,15 @@ func handOverTo(s *txn.State, children []*txn.Job, x *txn.Execution) (h *orreryp
 	return h
 }
 
-// ChainNeeds returns what the jobs before and after an open execution need of its members. Until it has slots, the
-// current dependents count.
-func ChainNeeds(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord, def *defs.Definition) orrery.Features {
-	needs := wire.ParentFeatures(x, &def.Job) | featuresOf(x.HandOver, def)
+// workOfDefinition is the approximate cost of parsing a job's definition and examining its parameters, in the units of
+// [kv.Tx.Spend].
+const workOfDefinition = 50
+
+// RequiredFeatures returns the features that a member must support to run the open execution x as part of a chain: to
+// receive the parents' values, and to hand results to the children. def is the definition of x. While x waits for
+// members its hand-over is not fixed yet, so the job's current children are examined.
+func RequiredFeatures(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord, def *defs.Definition) orrery.Features {
+	needs := wire.ParentFeatures(x, &def.Job) | handOverFeatures(x.HandOver, def)
 	if !x.Ready || !s.Has(feature.HandOver) || s.KV.Count(records.Edges.Prefix) == 0 {
 		return needs
 	}
@@ -64,16 +73,26 @@ func ChainNeeds(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord, def *defs.D
 		state := load.Job(t, uid)
 		child := &txn.Job{JobState: state, Def: s.Definition(t, uid, state.Version)}
 		t.Spend(workOfDefinition)
-		needs |= featuresOf(handOverTo(s, []*txn.Job{child}, &txn.Execution{ExecutionRecord: x, Def: def}), def)
+		needs |= handOverFeatures(handOverTo(s, []*txn.Job{child}, &txn.Execution{ExecutionRecord: x, Def: def}), def)
 	}
 	return needs
 }
 
-// workOfDefinition is about what it costs a query to parse a definition, and to look at its parameters.
-const workOfDefinition = 50
+// RequiredFeaturesOfJob returns the features that a member must support to hand the results of the job's next execution
+// to the job's current children.
+func RequiredFeaturesOfJob(s *txn.State, t *kv.Tx, j *orrerypb.JobState) orrery.Features {
+	if s.KV.Count(records.Edges.Prefix) == 0 {
+		return 0
+	}
+	return RequiredFeatures(s, t,
+		&orrerypb.ExecutionRecord{JobName: j.Name, Scope: j.Scope, Ready: true},
+		s.Definition(t, j.Uid, j.Version),
+	)
+}
 
-// featuresOf returns what a member needs to hand on the results of a job. h may be nil.
-func featuresOf(h *orrerypb.HandOver, def *defs.Definition) (needs orrery.Features) {
+// handOverFeatures returns the features that a member must support to carry out the hand-over h for a job with the
+// definition def. A nil h requires none.
+func handOverFeatures(h *orrerypb.HandOver, def *defs.Definition) (needs orrery.Features) {
 	if h != nil {
 		needs |= placement.WholeHandOver
 	}
@@ -81,87 +100,37 @@ func featuresOf(h *orrerypb.HandOver, def *defs.Definition) (needs orrery.Featur
 		needs |= placement.ListResults
 	}
 	for _, path := range h.GetSecret() {
-		if _, passesOn := def.Job.Params[path]; !passesOn { // then the value comes from the chain's first run
+		// If the job has a parameter of this name, the child inherits the secret from the chain's root, and the member
+		// need not seal a result.
+		if _, passesOn := def.Job.Params[path]; !passesOn {
 			needs |= placement.SecretResults
 		}
 	}
 	return needs
 }
 
-// NextNeeds is ChainNeeds for the next execution of a job.
-func NextNeeds(s *txn.State, t *kv.Tx, j *orrerypb.JobState) orrery.Features {
-	if s.KV.Count(records.Edges.Prefix) == 0 {
-		return 0
-	}
-	return ChainNeeds(s, t,
-		&orrerypb.ExecutionRecord{JobName: j.Name, Scope: j.Scope, Ready: true},
-		s.Definition(t, j.Uid, j.Version),
-	)
-}
-
-// KeepHanded keeps what the result of a slot's attempt has for the jobs after it.
-func KeepHanded(x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
+// StoreHanded stores in slot.Handed the output and the sealed results that an attempt has reported for the children of
+// x. It does nothing if x has no hand-over, or if the result has nothing beyond what the attempt's record keeps anyway.
+func StoreHanded(x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
 	if x.HandOver == nil || (result.GetHanded() == nil && len(result.GetOutput()) <= orrery.MaxOutputTail) {
 		return
 	}
-	// An earlier release sends none.
+	// A member of an earlier release sends no Handed, only its output.
 	slot.Handed = cmp.Or(proto.CloneOf(result.Handed), &orrerypb.Handed{Cut: result.Truncated})
 	if len(slot.Handed.Output) == 0 && len(result.Output) > orrery.MaxOutputTail {
 		slot.Handed.Output = result.Output
 	}
 }
 
-// HandedOutput is the output of a closed execution for the jobs after it.
-type HandedOutput struct {
-	*orrerypb.Handed // of all slots, one after another
-	stdout           handedStdout
-}
-
-// TakeHanded removes the output that the slots of a closing execution hold, and returns it.
-func TakeHanded(tx *txn.Tx, x *txn.Execution) (all HandedOutput) {
-	_, isNeeded := records.FirstID(tx.KV, records.Edges.Of(x.JobName))
-	if isNeeded && tx.Has(feature.CurrentValues) {
-		all.stdout = collectStdout(x)
-	}
-	var output, stdout []byte
-	cut := false
-	for _, slot := range x.Slots {
-		result, h := facts.LastAttempt(slot).GetResult(), slot.Handed
-		own := firstOf(h.GetOutput(), result.GetOutput())
-		output, stdout = append(output, own...), append(stdout, firstOf(h.GetStdout(), own)...)
-		cut = cut || h.GetCut() || (h == nil && result.GetTruncated())
-		slot.Handed = nil
-		if len(h.GetSealed()) > 0 {
-			slot.Handed = &orrerypb.Handed{Sealed: h.Sealed, Cut: tx.Has(feature.CurrentValues)} // for a repair
-		}
-	}
-	x.HandOver = nil
-	if slices.Equal(stdout, output) {
-		stdout = nil
-	}
-	const most = orrery.MaxChainOutput
-	all.Handed = &orrerypb.Handed{
-		Output: output[:min(len(output), most)],
-		Stdout: stdout[:min(len(stdout), most)],
-		Cut:    cut,
-	}
-	return all
-}
-
-func firstOf(text, otherwise []byte) []byte {
-	if len(text) > 0 {
-		return text
-	}
-	return otherwise
-}
-
-// asParent returns the part of an execution that its children see.
-func asParent(tx *txn.Tx, x *txn.Execution, handed HandedOutput) *orrerypb.Parent {
+// newEnd returns the end of the closed execution x: the outcome, exit code, results and output that its children see.
+// Fields that the state's version does not have yet stay empty.
+func newEnd(tx *txn.Tx, x *txn.Execution, handed HandedOutput) *orrerypb.Parent {
 	p := &orrerypb.Parent{Job: x.JobName, Execution: x.Id, Outcome: x.Outcome, Output: handed.Output}
 	if !tx.Has(feature.Values) {
 		return p
 	}
-	for _, slot := range x.Slots { // the first that is not 0
+	// The exit code of the execution is the first nonzero exit code among its slots.
+	for _, slot := range x.Slots {
 		p.ExitCode = cmp.Or(p.ExitCode, facts.LastAttempt(slot).GetResult().GetExitCode())
 	}
 	p.Results, p.LeftOut = values.ResultsOf(x.ExecutionRecord)
@@ -182,41 +151,24 @@ func asParent(tx *txn.Tx, x *txn.Execution, handed HandedOutput) *orrerypb.Paren
 	return p
 }
 
-// SealedResults returns the sealed values for the results of [values.ResultsOf], by path.
-func SealedResults(x *orrerypb.ExecutionRecord, leftOut []string) map[string][]byte {
-	switch {
-	case x.Marked:
-		return x.SealedResults
-	case !x.ByMember:
-		return pick.First(x.Slots).GetHanded().GetSealed()
+// makeExact marks in the end p which results of x are incomplete, and whether its stdout is. A child whose parameter
+// takes an incomplete value then fails, instead of running with a part of the value.
+func makeExact(p *orrerypb.Parent, x *orrerypb.ExecutionRecord, stdout handedStdout) {
+	p.Exact = true
+	p.Partial = partialResults(x, p.Results, p.LeftOut)
+	p.Several = stdout.several
+	p.Cut = !stdout.whole
+	p.Stdout = nil
+	// To save space, stdout is stored only if it differs from the combined output.
+	if !slices.Equal(stdout.text, p.Output) {
+		p.Stdout = stdout.text
+		p.NoStdout = len(stdout.text) == 0
 	}
-	all, byMember := map[string][]byte{}, values.ResultsByKey(x)
-	for _, member := range slices.Sorted(maps.Keys(byMember)) {
-		own := byMember[member]
-		if !slices.Contains(leftOut, member) {
-			for path, sealed := range own.Sealed {
-				name, rest := orrery.Parent{Results: own.Plain}.ResultPath(path)
-				all[name+"."+member+rest] = sealed
-			}
-		}
-	}
-	return all
 }
 
-// getsSecretsOf reports whether secret values from a scope reach a job. They do not enter another defined scope, whose
-// writers could have their job print them.
-func getsSecretsOf(s *txn.State, j *txn.Job, scope string) bool {
-	return j.Scope == scope || s.Catalog.Scope(j.Scope) == nil
-}
-
-// Receive returns what a job gets of its parents.
-func Receive(tx *txn.Tx, j *txn.Job, parents []*orrerypb.Parent) []*orrerypb.Parent {
-	parents = ParentsByCurrentName(tx, j, parents)
-	for i, p := range parents {
-		if p.Sealed != nil && !getsSecretsOf(tx.State, j, p.Sealed.Scope) {
-			parents[i] = proto.CloneOf(p)
-			parents[i].Sealed = nil
-		}
-	}
-	return parents
+// runsOnSeveral reports whether x is treated as having several slots: it has more than one, it fans out, or its job
+// asks for several or all matching members. The last case holds even if only one member matches, so that the shape of
+// the results does not depend on the size of the cluster.
+func runsOnSeveral(def *defs.Definition, x *orrerypb.ExecutionRecord) bool {
+	return len(x.Slots) > 1 || x.Progress != nil || def.Job.Placement(orrery.ClusterConfig{}).Count() != 1
 }

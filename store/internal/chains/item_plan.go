@@ -1,6 +1,9 @@
 package chains
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -8,16 +11,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// ItemPlan is what an execution without slots would run if it started now.
+// ItemPlan says which items an execution would run if it started now. Until the execution has slots, edits of the job
+// and repairs of its parents can change the plan.
 type ItemPlan struct {
-	Items   []*orrerypb.Item    // that get a slot, by index
-	Others  []*orrerypb.ItemRow // the rest of its run
-	Total   int                 // the length of the list in the first run
-	ByIndex bool
+	Items   []*orrerypb.Item    // the items that get a slot, ordered by index
+	Others  []*orrerypb.ItemRow // the run's other items, such as those that have succeeded already
+	Total   int                 // the length of the list in the run's first execution
+	ByIndex bool                // results are keyed by index, because the items' texts are unfit as keys
 }
 
-// PlanItems returns the plan for an execution of a job with each. The error says what is wrong with its values or its
-// list.
+// PlanItems returns the plan for x, whose job has the key each. The items come from the first source that applies: the
+// parent whose items the job follows, the list that x carries (see [HasList]), or the job's each. PlanItems does not
+// change x. The error tells the user what is wrong with the parameters or with the list.
 func PlanItems(tx *txn.Tx, x *txn.Execution) (ItemPlan, error) {
 	job := &x.Def.Job
 	resolved, err := values.Of(job, x.ExecutionRecord)
@@ -38,11 +43,13 @@ func PlanItems(tx *txn.Tx, x *txn.Execution) (ItemPlan, error) {
 	return plan, err
 }
 
-// HasList reports whether an execution without slots has its items from an earlier one, or from a person.
+// HasList reports whether x, which has no slots yet, already carries its list of items or members: either it has taken
+// the list over from an earlier execution, or a user has chosen the items.
 func HasList(x *txn.Execution) bool { return len(x.Rerun)+len(x.Others) > 0 }
 
-// PlanRows returns the plan for the items that an execution was asked to run, among the rows of its run. Items that are
-// awaited join them, unless a person has chosen others.
+// PlanRows divides rows, the item rows of the run of x, into the items that x runs and the others. x runs the items in
+// x.Rerun and, unless a user has chosen those, also the items that were waiting for a success in the parent job. If
+// rows is empty, the plan has exactly the items in x.Rerun.
 func PlanRows(x *txn.Execution, rows []*orrerypb.ItemRow) ItemPlan {
 	plan := ItemPlan{Total: int(x.Total), ByIndex: x.ByIndex}
 	asked := map[uint32]bool{}
@@ -60,4 +67,15 @@ func PlanRows(x *txn.Execution, rows []*orrerypb.ItemRow) ItemPlan {
 		}
 	}
 	return plan
+}
+
+// RowAt returns the row of the item with the given index, or nil if there is none. rows must be sorted by index.
+func RowAt(rows []*orrerypb.ItemRow, index uint32) *orrerypb.ItemRow {
+	i, found := slices.BinarySearchFunc(rows, index, func(row *orrerypb.ItemRow, index uint32) int {
+		return cmp.Compare(row.Index, index)
+	})
+	if !found {
+		return nil
+	}
+	return rows[i]
 }

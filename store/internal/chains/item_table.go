@@ -1,6 +1,7 @@
 package chains
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -19,74 +20,24 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// A run that has fanned out hands on a table, with a row and the results of each item. A table may be large, so only
-// the tree keeps it. The jobs after the run read it there when they start.
+// A fan-out hands its children an item table, which has the state and the results of each item. A table can be large,
+// so it is stored once, in the tree, instead of being copied to each child. Children read the table when they start.
 
-// maxTablesBytes bounds the tables of one attempt, which must fit a message.
+// maxTablesBytes limits the total size of the item tables that are sent with one attempt. The tables and the rest of
+// the attempt must fit into one message.
 const maxTablesBytes = wire.MaxMessage / 2
 
-// handOnItems notes in the end of an execution where it ran, and keeps its table in its tree.
-func handOnItems(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, end *orrerypb.Parent) {
-	if !tx.Has(feature.ItemRows) {
-		return
-	}
-	end.RanOn = RanOn(x.ExecutionRecord)
-	end.FannedOut = items.HasRows(x.ExecutionRecord)
-	rows := items.Rows(x.ExecutionRecord)
-	end.Rows = uint32(len(rows))
-	end.RowsDone = items.Count(rows, items.State.GoesOn)
-	if table := newTable(x.ExecutionRecord, rows); table != nil {
-		tree.Tables = append(tree.Tables, table)
-	}
-}
-
-// dropEnds removes the ends of a job from a tree, with their tables.
-func dropEnds(tree *orrerypb.TreeRecord, name string) {
-	tree.Ended = slices.DeleteFunc(tree.Ended, func(p *orrerypb.Parent) bool { return p.Job == name })
-	tree.Tables = slices.DeleteFunc(tree.Tables, func(table *orrerypb.ItemTable) bool {
-		return !slices.ContainsFunc(tree.Ended, func(p *orrerypb.Parent) bool { return p.Execution == table.Execution })
-	})
-}
-
-// newTable adds the results to the rows of a closed execution, and returns them as its table. It returns nil if the
-// execution has not fanned out, or lacks the rows that a repair under release 1.1.0 has dropped.
-func newTable(x *orrerypb.ExecutionRecord, rows []*orrerypb.ItemRow) *orrerypb.ItemTable {
-	if !items.HasRows(x) || (len(rows) < int(x.Total) && !x.PartOfList) {
-		return nil
-	}
-	results := values.ResultsByKey(x)
-	for _, row := range rows {
-		row.Results = results[items.Key(x, row)]
-		row.ResultsCut = row.Results != nil && len(row.Results.Plain) == 0
-	}
-	return &orrerypb.ItemTable{Execution: x.Id, Rows: rows, Total: x.Total, ByIndex: x.ByIndex, Scope: x.Scope}
-}
-
-// tableOf returns the table of a parent, or nil if it is gone. The history stands in if a repair has replaced that end,
-// or a restore has lost the tree. tree may be nil.
-func tableOf(t *kv.Tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *orrerypb.ItemTable {
-	for _, table := range tree.GetTables() {
-		if table.Execution == parent.Execution {
-			return table
-		}
-	}
-	x := load.Execution(t, parent.Execution)
-	if x.GetJobName() != parent.Job || x.Outcome != parent.Outcome {
-		return nil
-	}
-	return newTable(x, items.Rows(x))
-}
-
-func tableGone(parent *orrerypb.Parent) error {
-	return orrery.Invalidf("the items of %s %d are no longer kept; run the chain again", parent.Job, parent.Execution)
-}
-
-// AddTables gives the parents in a fresh copy of a running execution what its members need for the file of items.
+// AddTables attaches to each parent of x that has fanned out either its item table or the reason why the table cannot
+// be sent. The member writes the tables to a file that the job's command can read. AddTables does nothing unless x is
+// running and its job can read files. x is modified, so it must be a private copy of the record.
 func AddTables(t *kv.Tx, x *orrerypb.ExecutionRecord, job *orrery.Job) {
-	if !slices.ContainsFunc(x.Parents, (*orrerypb.Parent).GetFannedOut) || !facts.IsRunning(x) || !jobs.ReadsFiles(job) {
+	hasTables := slices.ContainsFunc(x.Parents, (*orrerypb.Parent).GetFannedOut)
+	if !hasTables || !facts.IsRunning(x) || !jobs.ReadsFiles(job) {
 		return
 	}
-	wanted := !job.FansOut() || jobs.NamesItemsFile(job.ExecutorConfig) // each item would get the rows of all
+	// If the child fans out too, each of its attempts would carry the rows of all items. Such a job gets the tables
+	// only if its options mention the file.
+	wanted := !job.FansOut() || jobs.NamesItemsFile(job.ExecutorConfig)
 	var tree *orrerypb.TreeRecord
 	if wanted {
 		tree = load.Tree(t, x.Root)
@@ -104,10 +55,12 @@ func AddTables(t *kv.Tx, x *orrerypb.ExecutionRecord, job *orrery.Job) {
 	}
 }
 
-// tableForMember removes the sealed values from a table, or says why it cannot be sent whole. table may be nil.
+// tableForMember prepares the item table of the parent p for sending to a member, by removing the sealed values in
+// place. It returns nil and an explanation for the user if table is nil, lacks some results, or is larger than room
+// bytes.
 func tableForMember(p *orrerypb.Parent, table *orrerypb.ItemTable, room int) (_ *orrerypb.ItemTable, problem string) {
 	if table == nil {
-		return nil, tableGone(p).Error()
+		return nil, errTableGone(p).Error()
 	}
 	for _, row := range table.Rows {
 		if row.ResultsCut {
@@ -121,4 +74,62 @@ func tableForMember(p *orrerypb.Parent, table *orrerypb.ItemTable, room int) (_ 
 		return nil, fmt.Sprintf("the items of all jobs in needs may total at most %d bytes", maxTablesBytes)
 	}
 	return table, ""
+}
+
+// handOnItems adds to end the members on which x ran and the counts of its items, and stores the item table of x in the
+// tree.
+func handOnItems(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, end *orrerypb.Parent) {
+	if !tx.Has(feature.ItemRows) {
+		return
+	}
+	end.RanOn = RanOn(x.ExecutionRecord)
+	end.FannedOut = items.HasRows(x.ExecutionRecord)
+	rows := items.Rows(x.ExecutionRecord)
+	end.Rows = uint32(len(rows))
+	end.RowsDone = items.Count(rows, items.State.GoesOn)
+	if table := newTable(x.ExecutionRecord, rows); table != nil {
+		tree.Tables = append(tree.Tables, table)
+	}
+}
+
+// newTable returns the item table of the closed execution x. rows are the item rows of x, to which newTable adds the
+// results in place. It returns nil if x has not fanned out, or if rows are missing because a repair under release 1.1.0
+// did not keep them.
+func newTable(x *orrerypb.ExecutionRecord, rows []*orrerypb.ItemRow) *orrerypb.ItemTable {
+	if !items.HasRows(x) || (len(rows) < int(x.Total) && !x.PartOfList) {
+		return nil
+	}
+	results := values.ResultsByKey(x)
+	for _, row := range rows {
+		row.Results = results[items.Key(x, row)]
+		row.ResultsCut = row.Results != nil && len(row.Results.Plain) == 0
+	}
+	return &orrerypb.ItemTable{Execution: x.Id, Rows: rows, Total: x.Total, ByIndex: x.ByIndex, Scope: x.Scope}
+}
+
+// tableOf returns the item table that belongs to the end parent, or nil if the table is gone. If the tree lacks the
+// table, because a repair has replaced the end or a restore has lost the tree, the table is rebuilt from the parent's
+// execution in the history. tree may be nil.
+func tableOf(t *kv.Tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *orrerypb.ItemTable {
+	for _, table := range tree.GetTables() {
+		if table.Execution == parent.Execution {
+			return table
+		}
+	}
+	x := load.Execution(t, parent.Execution)
+	if x.GetJobName() != parent.Job || x.Outcome != parent.Outcome {
+		return nil
+	}
+	return newTable(x, items.Rows(x))
+}
+
+// latestTable is like [tableOf], but prefers the tree's current end of the parent's job. That end is newer than parent
+// if the job was repaired since.
+func latestTable(tx *txn.Tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *orrerypb.ItemTable {
+	return tableOf(tx.KV, tree, cmp.Or(facts.ParentNamed(tree.GetEnded(), parent.Job), parent))
+}
+
+// errTableGone returns the error for a child that needs the item table of parent when the table is no longer kept.
+func errTableGone(parent *orrerypb.Parent) error {
+	return orrery.Invalidf("the items of %s %d are no longer kept; run the chain again", parent.Job, parent.Execution)
 }

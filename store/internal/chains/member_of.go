@@ -12,9 +12,41 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// A run with member_of is placed like the run for a file: its SeenBy has the only members that may take it.
+// A job with the key member_of runs on the member on which the named parent ran, usually to read files that the parent
+// has left there. That member is called the home. An execution stores its homes in SeenBy, the field that also
+// restricts the execution of a file trigger to the members that have seen the file.
 
-// RanOn returns the members on which the run of a closed execution has left its files. Two stand for several.
+// UpdateHomes sets x.SeenBy to the members on which member_of lets x run, and reports whether the field has changed. x
+// must not have slots yet. An execution without parents is left unchanged. The caller saves x.
+func UpdateHomes(tx *txn.Tx, x *txn.Execution) (changed bool) {
+	if len(x.Parents) == 0 {
+		return false
+	}
+	var homes []string
+	switch host, byItem := HostOf(x); {
+	case byItem:
+		plan, _ := PlanItems(tx, x) // if planning fails, x will fail on any member
+		for _, item := range plan.Items {
+			homes = append(homes, item.Home)
+		}
+		homes = owed.DistinctNames(homes)
+	case len(host.GetRanOn()) == 1:
+		homes = host.RanOn
+	}
+	changed = !slices.Equal(homes, x.SeenBy)
+	x.SeenBy = homes
+	return changed
+}
+
+// HostOf returns the end of the parent that the job of x names in member_of, or nil if there is none. byItem reports
+// that x also follows the items of that parent, so each item runs on the member that ran the same item in the parent.
+func HostOf(x *txn.Execution) (host *orrerypb.Parent, byItem bool) {
+	host = facts.ParentNamed(x.Parents, x.Def.Job.MemberOf)
+	return host, host != nil && host == values.FollowedParent(&x.Def.Job, x.Parents)
+}
+
+// RanOn returns the sorted names of the members on which the run of the closed execution x did its work. It returns at
+// most two names, because member_of only has to tell one member from several.
 func RanOn(x *orrerypb.ExecutionRecord) []string {
 	members := slices.Clone(x.RanOn)
 	for _, slot := range x.Slots {
@@ -31,41 +63,16 @@ func RanOn(x *orrerypb.ExecutionRecord) []string {
 	return members[:min(len(members), 2)]
 }
 
-// HostOf returns the parent whose member an execution asks for, or nil. byItem says that each item asks for its own.
-func HostOf(x *txn.Execution) (host *orrerypb.Parent, byItem bool) {
-	host = facts.ParentNamed(x.Parents, x.Def.Job.MemberOf)
-	return host, host != nil && host == values.FollowedParent(&x.Def.Job, x.Parents)
-}
-
-// FindHomes sets the members that a chained execution without slots may go to, and reports whether they have changed.
-func FindHomes(tx *txn.Tx, x *txn.Execution) (changed bool) {
-	if len(x.Parents) == 0 {
-		return false
-	}
-	var homes []string
-	switch host, byItem := HostOf(x); {
-	case byItem:
-		plan, _ := PlanItems(tx, x) // with an error it ends, wherever it is placed
-		for _, item := range plan.Items {
-			homes = append(homes, item.Home)
-		}
-		homes = owed.DistinctNames(homes)
-	case len(host.GetRanOn()) == 1:
-		homes = host.RanOn
-	}
-	changed = !slices.Equal(homes, x.SeenBy)
-	x.SeenBy = homes
-	return changed
-}
-
-// PlaceAgain has the leader choose again for an execution that waits for members.
+// PlaceAgain asks the leader to choose members again for x, which is waiting for members. It takes x out of its waiting
+// line, saves x, and announces x as ready once more.
 func PlaceAgain(tx *txn.Tx, x *txn.Execution) {
 	tx.LeaveLine(x)
 	tx.Save(x)
 	tx.EmitReady(x)
 }
 
-// reviewHomes updates the executions that wait for the member of a job, after its repair has ended in their tree.
+// reviewHomes updates the homes of the executions in the tree of repair that wait for members and name the repaired job
+// in member_of. The repair may have run on another member than the execution that it replaces.
 func reviewHomes(tx *txn.Tx, repair *txn.Execution) {
 	for _, uid := range load.ChildIDs(tx.KV, repair.JobName) {
 		if tx.Job(uid).Def.Job.MemberOf != repair.JobName {
@@ -76,7 +83,7 @@ func reviewHomes(tx *txn.Tx, repair *txn.Execution) {
 			if x.Root != repair.Root || !x.Ready {
 				continue
 			}
-			if FindHomes(tx, x) {
+			if UpdateHomes(tx, x) {
 				PlaceAgain(tx, x)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
@@ -18,8 +19,12 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// NewRepair returns an execution in the place of another, and reopens its tree. Executions of
-// earlier releases, and executions without dependents, get a new tree.
+// NewRepair returns a new execution that takes the place of the closed execution old. The repair runs the job's current
+// version for the same date and with the same given values. If old had several items or members, the repair runs only
+// the unsuccessful ones.
+//
+// NewRepair also marks old as repaired, and reopens its tree. The caller must have checked that old can be repaired,
+// and must admit or close the repair.
 func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	RecallRows(tx, old)
 	x := tx.NewExecution(tx.Job(old.Uid), orrery.CauseRepair)
@@ -34,10 +39,12 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	owed.Mark(tx, tx.Job(old.Uid), x)
 	x.Parent = old.Parent
 	x.Given = old.Given
+	// Values that were given only for some chosen items do not pass to the next repair.
 	if old.SharedGiven != nil {
 		x.Given = pick.If(proto.Size(old.SharedGiven) > 0, old.SharedGiven, nil)
 	}
-	x.Completes = old.Completes || (old.Outcome == uint32(orrery.OutcomeSucceeded) && owed.MissesMembers(old.ExecutionRecord))
+	x.Completes = old.Completes ||
+		(old.Outcome == uint32(orrery.OutcomeSucceeded) && owed.MissesMembers(old.ExecutionRecord))
 	x.Inherited = old.Inherited
 	x.Members = old.Members
 	x.ByMember = old.ByMember
@@ -53,6 +60,7 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 		x.Prefers = old.Prefers
 		x.SeenBy = old.SeenBy
 	}
+	// The work of a pinned execution belongs to particular members or items. Any other repair is placed afresh.
 	pinned := len(old.Members) > 0 || runsOnSeveral(x.Def, old.ExecutionRecord) ||
 		orrery.CauseKind(old.Cause) == orrery.CauseBoot
 	if ((pinned && len(old.Slots) > 0) || len(old.Others) > 0) && !tx.Knob("repair-reruns-all") {
@@ -66,20 +74,23 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	}
 	ReopenTree(tx, old)
 	if tx.Has(feature.CurrentValues) {
-		x.Parents = Receive(tx, tx.Job(x.Uid), x.Parents) // the job may have moved
+		// The job may have moved to another scope since old ran, so the secrets are filtered again.
+		x.Parents = ParentsFor(tx, tx.Job(x.Uid), x.Parents)
 		x.Inherited = Inherit(tx, tx.Job(x.Uid), x.Inherited)
 		refreshValues(tx, tx.TreeOf(x.Root), x)
 	}
 	return x
 }
 
-// ReopenTree makes the tree of an unsuccessful execution wait for another end in its place.
+// ReopenTree makes the tree of old wait for one more end, which will come from a repair or from old itself if it
+// resumes. old no longer counts among the tree's executions that need a repair. If the tree has no record, for example
+// because the job has no children, ReopenTree creates one.
 func ReopenTree(tx *txn.Tx, old *txn.Execution) {
 	tree := load.Tree(tx.KV, old.Root)
 	if tree == nil || (tx.Knob("repair-forgets-tree") && tree.Open == 0) {
 		tree = &orrerypb.TreeRecord{Root: old.Root}
 	}
-	tree.Open = tree.Open + 1
+	tree.Open++
 	tree.Repaired = true
 	noteStarter(tx, tree, old)
 	tree.Broken = slices.DeleteFunc(tree.Broken, func(id uint64) bool { return id == old.Id })
@@ -87,13 +98,44 @@ func ReopenTree(tx *txn.Tx, old *txn.Execution) {
 	tx.SaveTree(tree)
 }
 
-// rerunFailed limits a repair to the members or items that have not succeeded, and carries the results of
-// the others over.
+// ContinueInterrupted lets x, the new execution of the booking b, take the place of the booking's earlier execution,
+// which a restore has interrupted. x then leaves out the items or members that have succeeded already. If there is no
+// interrupted execution, or it has left the history, x runs in full. It clears b.Continues; the caller saves the
+// booking.
+func ContinueInterrupted(tx *txn.Tx, x *txn.Execution, b *orrerypb.Booking) {
+	if b.Continues == 0 {
+		return
+	}
+	old := tx.Execution(b.Continues)
+	b.Continues = 0
+	if old == nil || !old.Closed() || old.Uid != x.Uid {
+		return
+	}
+	bookings.Supersede(tx, old, x.Id)
+	switch {
+	case bookings.HasDoneParts(old.ExecutionRecord), len(old.Others) > 0:
+		rerunFailed(tx, x, old.ExecutionRecord)
+	case !facts.HasSlots(old.ExecutionRecord) && len(old.Rerun) > 0: // old is a repair that never started
+		x.Members = old.Members
+		x.Rerun = old.Rerun
+		x.Carried = old.Carried
+		x.Total = old.Total
+	default:
+		return
+	}
+	x.Outputs = old.Outputs
+	x.ByMember = old.ByMember
+	x.ByIndex = old.ByIndex
+}
+
+// rerunFailed limits the repair x to the members or items that have not succeeded in old, and copies the results of the
+// successful ones to x.
 func rerunFailed(tx *txn.Tx, x *txn.Execution, old *orrerypb.ExecutionRecord) {
 	if items.HasRows(old) && tx.Has(feature.ItemRows) {
 		RerunRows(x, old, RowsToRetry(x, old))
 		return
 	}
+	// Without item rows, the slots of old tell what is left to run.
 	x.Carried = values.ResultsByKey(old)
 	x.Members = nil
 	x.Rerun = nil
@@ -108,9 +150,59 @@ func rerunFailed(tx *txn.Tx, x *txn.Execution, old *orrerypb.ExecutionRecord) {
 		if !old.Progress.GetItems() {
 			x.Members = append(x.Members, slot.Member)
 		}
-		if index, total := values.PositionOf(old, i, slot.Item); tx.Has(feature.FanOut) && (total > 1 || slot.Item != nil) {
+		index, total := values.PositionOf(old, i, slot.Item)
+		if tx.Has(feature.FanOut) && (total > 1 || slot.Item != nil) {
 			x.Rerun = append(x.Rerun, &orrerypb.Item{Index: index, Text: slot.Item.GetText()})
 			x.Total = total
 		}
 	}
+}
+
+// RowsToRetry returns the item rows of old that its repair runs unless a user chooses items: the rows that failed, were
+// lost or cancelled, or never started. A repair that completes a successful roll also gets the members that were away.
+func RowsToRetry(repair *txn.Execution, old *orrerypb.ExecutionRecord) []*orrerypb.ItemRow {
+	return items.Filter(items.Rows(old), func(s items.State) bool {
+		return s.Left() || (s == items.Away && repair.Completes)
+	})
+}
+
+// RerunRows copies all item rows of old to the repair x, and selects the rows in again to be run. x takes over the
+// results of all other rows. again may be empty.
+func RerunRows(x *txn.Execution, old *orrerypb.ExecutionRecord, again []*orrerypb.ItemRow) {
+	x.Others = items.Rows(old)
+	x.OfMembers = items.IsRoll(old)
+	x.Total = old.Total
+	x.Carried = values.ResultsByKey(old)
+	x.Members = nil
+	x.Rerun = nil
+	for _, row := range again {
+		item := &orrerypb.Item{Index: row.Index, Text: row.Text}
+		if x.OfMembers {
+			x.Members = append(x.Members, row.Text)
+			item.Text = ""
+		}
+		x.Rerun = append(x.Rerun, item)
+		x.Total = max(x.Total, row.Index+1) // members that were away have indices beyond old.Total
+		delete(x.Carried, items.Key(old, row))
+	}
+}
+
+// RecallRows reconstructs the missing item rows of a repair that began under release 1.1.0, whose repairs recorded only
+// the items that they ran themselves. It collects the successful items from the run's earlier executions, as far as the
+// history still has them. All slots of x must have ended. Any other execution is left unchanged.
+func RecallRows(tx *txn.Tx, x *txn.Execution) {
+	lacksRows := func() bool { return len(x.Slots)+len(x.Others) < int(x.Total) }
+	if x.Progress == nil || x.PartOfList || len(x.Others) > 0 || !lacksRows() || !tx.Has(feature.ItemRows) {
+		return
+	}
+	for repair := x; lacksRows(); {
+		earlier := tx.Execution(repair.Repairs)
+		if earlier == nil || earlier.RepairedBy != repair.Id {
+			break
+		}
+		x.Others = append(x.Others, items.Filter(items.Rows(earlier.ExecutionRecord), items.Succeeded.Is)...)
+		repair = earlier
+	}
+	items.Sort(x.Others)
+	items.CountOthers(x.Progress, x.Others)
 }

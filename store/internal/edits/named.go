@@ -83,7 +83,7 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	case command.Delete:
 		return catalog.DeleteNamed(tx, former, orrery.ReasonNone)
 	case command.Resume:
-		return catalog.PutVersion(tx, starts.Resumed(former.Named, tx.At, command.Named.Pause.GetMissed()), former, nil, former.Rules)
+		return catalog.PutVersion(tx, starts.WithResumption(former.Named, tx.At, command.Named.Pause.GetMissed()), former, nil, former.Rules)
 	case former == nil && len(defs.Refs(tx.State.Catalog, kind)) >= limits.MaxNamed[kind]:
 		return apply.Refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first",
 			kind, name, limits.MaxNamed[kind])
@@ -100,7 +100,7 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	}
 	// A window that was resumed stays resumed, unless the pause has only that window and is edited.
 	was := former.GetNamed().GetPause()
-	named := starts.Resumed(command.Named, was.GetResumedNs(), was.GetResumedMissed())
+	named := starts.WithResumption(command.Named, was.GetResumedNs(), was.GetResumedMissed())
 	if proto.Equal(named, former.GetNamed()) || proto.Equal(named, asWritten(former)) {
 		return &orrerypb.Answer{Version: former.Version}
 	}

@@ -49,7 +49,7 @@ func dueJob(s *txn.State, t *kv.Tx, uid uint64) DueJob {
 		Head:       d.Head,
 		Open:       int(j.Open),
 		State:      d.State,
-		Needs:      chains.NextNeeds(s, t, j),
+		Needs:      chains.RequiredFeaturesOfJob(s, t, j),
 	}
 }
 
@@ -208,7 +208,7 @@ func jobExecution(s *txn.State, t *kv.Tx, x *orrerypb.ExecutionRecord) JobExecut
 		return JobExecution{Execution: x}
 	}
 	chains.AddTables(t, x, &def.Job)
-	return JobExecution{Execution: x, Job: def.Record, Definition: def, Needs: chains.ChainNeeds(s, t, x, def)}
+	return JobExecution{Execution: x, Job: def.Record, Definition: def, Needs: chains.RequiredFeatures(s, t, x, def)}
 }
 
 // Outbox returns up to limit chain decisions that are due, by parent.

@@ -32,7 +32,7 @@ func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (started bool) {
 		x.Author = b.Author
 		owed.Mark(tx, j, x)
 		bookings.PlaceRun(tx, j, x, b)
-		chains.ContinueRun(tx, x, b)
+		chains.ContinueInterrupted(tx, x, b)
 		b.Execution = x.Id
 		b.Values = nil
 		started = true

@@ -44,7 +44,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	owed.MigrateJob(tx, j)
 
 	// 2. Write the end into the execution. Almost every later step reads the outcome from there.
-	chains.LeaveArrivals(tx, x, reason)
+	chains.AbandonFollowUp(tx, x, reason)
 	x.Outcome = uint32(outcome)
 	x.Reason = string(reason)
 	x.ClosedNs = tx.At
@@ -69,7 +69,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	}
 	catalog.ApplyPauseAfter(tx, j, x)
 	bookings.End(tx, j, x)
-	handed := chains.TakeHanded(tx, x)
+	handed := chains.TakeHandedOutput(tx, x)
 
 	// 4. Move the execution from the indices of open executions to the history. From here on it neither occupies its
 	// job nor keeps its date open, which phases 7 to 9 rely on.

@@ -62,9 +62,9 @@ func moveToCurrentVersion(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	x.Def = j.Def
 	x.JobVersion = j.Version
 	x.Scope = j.Scope
-	x.Parents, x.UnderQuota = chains.Receive(tx, j, x.Parents), tx.IsUnderQuota(x)
+	x.Parents, x.UnderQuota = chains.ParentsFor(tx, j, x.Parents), tx.IsUnderQuota(x)
 	dropOutdatedItems(x)
-	chains.FindHomes(tx, x)
+	chains.UpdateHomes(tx, x)
 	x.Revision++
 	if x.Backfill == 0 {
 		x.Rank = index.RankOf(j.Def.Job.Priority)

@@ -19,7 +19,7 @@ func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
 	if x.Progress != nil {
 		// Bound may drop results that do not fit into the execution's record, so read them first.
 		results := facts.LastAttempt(slot).Result.GetResults()
-		chains.Bound(x.Progress, slot, !again)
+		chains.TrimSlot(x.Progress, slot, !again)
 		if slot.ResultsCut {
 			chains.NoteCutResults(tx, x, results)
 		}

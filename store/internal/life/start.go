@@ -16,7 +16,7 @@ import (
 // has chosen some in advance; otherwise it waits for [Assign]. start reports whether it has used members.
 func start(tx *txn.Tx, x *txn.Execution, members []*orrerypb.Place) bool {
 	dropOutdatedItems(x)
-	chains.FindHomes(tx, x)
+	chains.UpdateHomes(tx, x)
 	if len(x.Members) > 0 {
 		startPinned(tx, x)
 		return false
@@ -92,7 +92,7 @@ func assignFirst(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment)
 	if recheckApproval(tx, tx.Job(x.Uid), x) {
 		return true
 	}
-	moved := chains.FindHomes(tx, x)
+	moved := chains.UpdateHomes(tx, x)
 	switch {
 	case attempts.TooLate(tx, x, attempts.WhenAssigned):
 		SkipLate(tx, x)

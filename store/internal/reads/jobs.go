@@ -77,7 +77,7 @@ func getJob(q txn.Query, req *orrerypb.GetJobRequest, r *orrerypb.Response) erro
 		}
 	}
 	if req.GetFormer() { // as explanations ask
-		view.Needs = uint64(chains.NextNeeds(q.State, q.KV, view.State))
+		view.Needs = uint64(chains.RequiredFeaturesOfJob(q.State, q.KV, view.State))
 	}
 	r.Jobs = []*orrerypb.JobView{view}
 	return nil

@@ -20,9 +20,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A person can let undone work go. Unlike a run that is marked as done, it has not succeeded: no job follows it, and
-// it can still be retried.
-
 var dismissCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Dismiss]{
 	Since: feature.Owed,
 	Permit: func(tx *txn.Tx, command *orrerypb.Dismiss) error {
@@ -44,15 +41,16 @@ var dismissCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Dismiss]{
 	},
 })
 
-// dismissal is what a command lets go.
+// dismissal is the undone work of one job that a Dismiss command selects.
 type dismissal struct {
-	undone   []*orrerypb.Undone
-	bookings []string // the keys of failed ones
-	late     bool
-	dropped  bool // the work that was only counted
+	undone   []*orrerypb.Undone // the selected records of undone work
+	bookings []string           // the keys of the selected failed bookings
+	late     bool               // the report that the job is late for its finish_by is dismissed
+	dropped  bool               // the work that had no room for records, and was only counted, is dismissed
 }
 
-// dismiss ends the undone work of a job that a command selects.
+// dismiss declares undone work of a job as no longer needed: the work of one execution, the work of one date, or all
+// work. It refuses if nothing matches, or if an open repair is doing some of the work.
 func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
@@ -69,11 +67,14 @@ func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 	}
 	if repair := openRepairOf(tx, j, d.undone); repair != nil {
 		return apply.Refuse(orrery.Conflict,
-			"execution %d is retrying the work of execution %d; wait for it, or cancel it first", repair.Id, repair.Repairs)
+			"execution %d is retrying the work of execution %d; wait for it, or cancel it first",
+			repair.Id, repair.Repairs)
 	}
+	// Undone work from an older version of the state has no records yet. They are written only after the checks above,
+	// because a refused command must change nothing.
 	owed.MigrateJob(tx, j)
 	for _, u := range d.undone {
-		letGo(tx, j, u)
+		dismissUndone(tx, j, u)
 	}
 	for _, key := range d.bookings {
 		b := load.Booking(tx.KV, j.Uid, key)
@@ -98,7 +99,8 @@ func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 	return txn.ChangedJob(j)
 }
 
-// dismissalOf returns what a command selects. It changes nothing.
+// dismissalOf returns the undone work of j that matches the command's execution and date. A zero execution or date in
+// the command matches all work. dismissalOf does not change the state.
 func dismissalOf(tx *txn.Tx, j *txn.Job, command *orrerypb.Dismiss) (d dismissal) {
 	selects := func(execution uint64, date int32) bool {
 		return cmp.Or(command.Execution, execution) == execution && cmp.Or(command.Date, date) == date
@@ -107,7 +109,8 @@ func dismissalOf(tx *txn.Tx, j *txn.Job, command *orrerypb.Dismiss) (d dismissal
 	d.late = j.Late != nil && selects(0, j.Late.Date)
 	all := owed.AllUndone(tx.KV, j.JobState)
 	if !j.UndoneKnown {
-		all = owed.InferUndone(tx.KV, j.JobState, func(id uint64) *orrerypb.ExecutionRecord { return owed.ExecutionRecord(tx, id) })
+		recordOf := func(id uint64) *orrerypb.ExecutionRecord { return owed.ExecutionRecord(tx, id) }
+		all = owed.InferUndone(tx.KV, j.JobState, recordOf)
 	}
 	for _, u := range all {
 		if selects(cmp.Or(u.Execution, u.Behind), u.Date) {
@@ -125,8 +128,9 @@ func dismissalOf(tx *txn.Tx, j *txn.Job, command *orrerypb.Dismiss) (d dismissal
 	return d
 }
 
-// openRepairOf returns a repair that would still do some of this work after its dismissal, or nil.
-// The execution that it repairs may have left the history.
+// openRepairOf returns an open repair that is retrying some of the work in undone, or nil. Such a repair would do the
+// work in spite of the dismissal. The job's open executions are searched too, because the repaired execution, which
+// links to its repair, may have left the history.
 func openRepairOf(tx *txn.Tx, j *txn.Job, undone []*orrerypb.Undone) *txn.Execution {
 	repairs := map[uint64]*txn.Execution{}
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
@@ -143,9 +147,10 @@ func openRepairOf(tx *txn.Tx, j *txn.Job, undone []*orrerypb.Undone) *txn.Execut
 	return nil
 }
 
-// letGo removes a record, and with it the jobs that are stranded behind its execution. Those in which the author lacks
-// the role get records of their own, if the work is owed.
-func letGo(tx *txn.Tx, j *txn.Job, u *orrerypb.Undone) {
+// dismissUndone removes the record u of undone work, and marks its execution as dismissed. This also dismisses the
+// stranded jobs: the jobs further down the chain, which never ran because of the failure. If the work is owed, a
+// stranded job for which the author lacks the role run is not dismissed, and gets its own record of undone work.
+func dismissUndone(tx *txn.Tx, j *txn.Job, u *orrerypb.Undone) {
 	owed.RemoveUndone(tx, j, owed.WorkKeyOf(u))
 	owed.HandOn(tx, j, u, func(s owed.StrandedJob) bool { return !tx.Rights.May(orrery.RoleRun, s.Job.Scope) })
 	if x := tx.Execution(u.Execution); x != nil {

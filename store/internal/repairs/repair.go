@@ -8,7 +8,9 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
+	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
@@ -20,9 +22,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A repair is a new execution in the place of one that did not succeed. It joins the old one's tree,
-// where its end replaces the old end, so the jobs that waited for a success follow. A closed tree
-// is kept for that as long as the history has one of its unsuccessful executions, or one that they followed.
+// Commands lists the commands that this package applies: Repair and Dismiss.
+var Commands = []txn.Command{repairCommand, dismissCommand}
 
 var repairCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Repair]{
 	Since: feature.Values,
@@ -52,20 +53,37 @@ var repairCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Repair]{
 				About:     command.Booking,
 			}
 		}
-		x := tx.Executions[command.Execution] // it may have left the history already
-		action := pick.If(command.Done, action.MarkDone, action.RetryExecution)
+		x := tx.Executions[command.Execution] // tx.Execution would return nil if the repair has trimmed x away
+		verb := pick.If(command.Done, action.MarkDone, action.RetryExecution)
 		about := runs.DescribeItems(command.Items) + pick.If(command.Skip, ", skipped", "")
-		return &orrerypb.AuditRecord{Action: action, Job: x.JobName, Execution: x.Id, About: about}
+		return &orrerypb.AuditRecord{Action: verb, Job: x.JobName, Execution: x.Id, About: about}
 	},
 })
 
-// repair runs an execution again, or marks it as done. If the execution succeeded, repair runs its
-// unsuccessful descendants instead.
+// permitRepair checks that the author has the role run in two scopes: the scope that owns the execution, whose values
+// the repair takes over, and the job's current scope, in which the repair runs. A missing execution passes the check,
+// and is reported when the command is applied.
+func permitRepair(tx *txn.Tx, command *orrerypb.Repair) error {
+	if command.Booking != "" {
+		return cmp.Or(tx.CheckRoleOnJob(orrery.RoleRun, command.Job), checkRoleOnLastRun(tx, command))
+	}
+	x := tx.Execution(command.Execution)
+	if x == nil {
+		return nil
+	}
+	then := tx.CheckRole(orrery.RoleRun, catalog.OwningScope(tx, x), answers.NoExecution(x.Id))
+	now := tx.CheckRole(orrery.RoleRun, tx.ScopeOf(x.Uid), nil)
+	return cmp.Or(then, now)
+}
+
+// repair retries an execution, or marks it as done. The command names the execution by its id or by the key of its
+// booking. If the execution has succeeded, the unsuccessful executions further down its chain are retried instead. The
+// answer names the first repair that was created.
 func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 	x := tx.Execution(command.Execution)
 	if command.Booking != "" {
 		var refused *orrerypb.Answer
-		if x, refused = LastRun(tx, command); refused != nil {
+		if x, refused = LastRunOfBooking(tx, command); refused != nil {
 			return refused
 		}
 	}
@@ -78,12 +96,14 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 	if len(command.Items) > 0 {
 		return repairItems(tx, x, command)
 	}
-	broken, refused := toRepair(tx, x, command)
+	broken, refused := selectTargets(tx, x, command)
 	if refused != nil {
 		return refused
 	}
 	var repairs []*txn.Execution
-	for _, old := range broken { // all join the tree first, so that it stays open until the last has ended
+	// Create all repairs before admitting any. A repair can close at once, and the tree must stay open until the last
+	// repair has ended.
+	for _, old := range broken {
 		repairs = append(repairs, chains.NewRepair(tx, old))
 	}
 	for i, repair := range repairs {
@@ -101,7 +121,8 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 	return txn.ChangedExecution(repairs[0])
 }
 
-// refuseRepair returns why a command cannot repair an execution, or nil. x is nil if there is none.
+// refuseRepair returns a refusal if the command cannot be applied to the execution x, and nil otherwise. x is nil if
+// the execution does not exist.
 func refuseRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrerypb.Answer {
 	switch {
 	case x == nil:
@@ -117,13 +138,15 @@ func refuseRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrer
 		return apply.Refuse(orrery.Conflict,
 			"execution %d stands for a span of skipped due times; backfill them instead", x.Id)
 	case facts.IsWithdrawn(x.ExecutionRecord) && command.Booking == "":
-		return apply.Refuse(orrery.Conflict, "execution %d was withdrawn, because execution %d has continued; use that one",
+		return apply.Refuse(orrery.Conflict,
+			"execution %d was withdrawn, because execution %d has continued; use that one",
 			x.Id, x.Repairs)
 	case x.RepairedBy != 0:
 		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
-	case !command.Done && succeededUnseen(tx, x):
+	case !command.Done && succeededBeforeRestore(tx, x):
 		return apply.Refuse(orrery.Conflict,
-			"the booking of execution %d has succeeded, although a restore has lost that end; mark it as done instead", x.Id)
+			"the booking of execution %d has succeeded, although a restore has lost that end; mark it as done instead",
+			x.Id)
 	case command.Skip && (!command.Done || len(command.Items) == 0):
 		return apply.Refuse(orrery.Invalid, "only items that are marked as done can be skipped; name them")
 	case !command.Done && len(command.Items) == 0:
@@ -132,13 +155,16 @@ func refuseRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrer
 	return nil
 }
 
-// toRepair returns the executions that a command for x repairs: itself or, if it has succeeded, those after it. If
-// there are none, a roll is completed on the members that were away.
-func toRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*txn.Execution, *orrerypb.Answer) {
+// selectTargets returns the executions that a command for x repairs, or a refusal if there are none. If x has not
+// succeeded, the target is x itself. Otherwise the targets are the unsuccessful executions further down the chain.
+//
+// A successful x can be the target too, if it went through a list of members of which some were away. The repair then
+// covers the missed members. This applies if nothing further down needs a repair, or if the command marks x as done.
+func selectTargets(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*txn.Execution, *orrerypb.Answer) {
 	if x.Outcome != uint32(orrery.OutcomeSucceeded) {
 		return []*txn.Execution{x}, nil
 	}
-	broken := brokenAfter(tx, x)
+	broken := brokenDownstream(tx, x)
 	canComplete := owed.MissesMembers(x.ExecutionRecord) && tx.Job(x.Uid).Def.Job.Each.IsZero()
 	switch {
 	case canComplete && (command.Done || len(broken) == 0):
@@ -155,9 +181,10 @@ func toRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*txn.Ex
 	return broken, nil
 }
 
-// brokenAfter returns the unsuccessful executions of a tree whose jobs run after that of x. A disabled job
-// only runs if it is asked for.
-func brokenAfter(tx *txn.Tx, x *txn.Execution) (broken []*txn.Execution) {
+// brokenDownstream returns the unsuccessful executions in the tree of x whose jobs run after the job of x, directly or
+// indirectly. It leaves out executions that the author may not retry, executions that only wait for items of their
+// parent, and executions of disabled jobs, which are retried only if a user names them.
+func brokenDownstream(tx *txn.Tx, x *txn.Execution) (broken []*txn.Execution) {
 	tree := load.Tree(tx.KV, x.Root)
 	if tree == nil {
 		return nil
@@ -176,25 +203,4 @@ func brokenAfter(tx *txn.Tx, x *txn.Execution) (broken []*txn.Execution) {
 		slices.SortFunc(broken, func(a, b *txn.Execution) int { return cmp.Compare(a.Id, b.Id) })
 	}
 	return broken
-}
-
-// markDone closes a repair as succeeded.
-func markDone(tx *txn.Tx, x, old *txn.Execution, command *orrerypb.Repair) {
-	x.Marked = true
-	x.Members = nil
-	x.Rerun = nil
-	x.Carried = nil
-	x.Results, x.SealedResults = MarkedResults(old.ExecutionRecord, command)
-	if tx.Has(feature.CurrentValues) {
-		x.Outputs = nil
-		chains.MarkPartial(x, old.ExecutionRecord, command.Results)
-	}
-	if tx.Has(feature.ItemRows) {
-		x.RanOn = chains.RanOn(old.ExecutionRecord)
-	}
-	if len(x.Others) > 0 {
-		markAllRows(x, old.ExecutionRecord, command)
-	}
-	tx.EmitCreated(x)
-	life.Close(tx, x, orrery.OutcomeSucceeded, orrery.ReasonNone)
 }

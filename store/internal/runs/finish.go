@@ -94,8 +94,8 @@ func endAttempt(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord, 
 	}
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptEnded})
 	stats.CountCost(tx, x, i, result)
-	chains.KeepResults(tx, x, tx.Slot(x, i))
-	chains.KeepHanded(x, tx.Slot(x, i), result)
+	chains.KeepLatestResults(tx, x, tx.Slot(x, i))
+	chains.StoreHanded(x, tx.Slot(x, i), result)
 	if result.GetReason() != string(orrery.ReasonParameters) && x.Progress == nil {
 		stats.RecordRunTime(tx, x, outcome, result)
 	}

@@ -24,10 +24,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A backfill runs past due times of some jobs, and the chains after them. Its executions have a
-// lane of their own, which is served last, and the lowest rank, so they only use capacity that
-// today's runs leave free. The backfill's record counts its executions, as they soon leave the
-// history.
+// A backfill runs past due times of some jobs, and the jobs that depend on them. Its executions wait in a separate
+// queue that is served last, and have the lowest priority for members, so they only use capacity that current work
+// leaves free. The backfill's record has its own counts of the executions, because the history may drop them before the
+// backfill ends.
+
+// maxBackfillDues is how many due times one backfill may run. It equals the number that one decision may fire.
+const maxBackfillDues = orrery.MaxFires
 
 var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartBackfill]{
 	Since: feature.Dates,
@@ -35,8 +38,9 @@ var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartB
 		return pick.If(len(command.GetRequest().GetRepairs()) > 0, feature.ItemRows, 0)
 	},
 	Permit: func(tx *txn.Tx, command *orrerypb.StartBackfill) error {
-		err := repairs.PermitBackfillRepairs(tx, command.Request.GetRepairs())
-		for _, part := range slices.Backward(command.Jobs) { // the audit row names the first
+		err := repairs.PermitForBackfill(tx, command.Request.GetRepairs())
+		// Each check records its scope for the audit row. The row names the first job, so that job is checked last.
+		for _, part := range slices.Backward(command.Jobs) {
 			err = cmp.Or(err, tx.CheckRoleOnJob(orrery.RoleRun, part.Job))
 		}
 		return err
@@ -56,8 +60,10 @@ var startBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.StartB
 	},
 })
 
-// startBackfill creates all executions of a backfill. Before version 6 there is no record, and they
-// share the lane of catch-ups.
+// startBackfill creates and admits all executions of a backfill: first the requested repairs, then one execution for
+// each job and due time. The backfill's id is the id of its first execution, and is returned in the answer's field
+// Execution. In a state without [feature.Dates], a backfill has no record, and its executions share the queue of
+// catch-ups.
 func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer {
 	if len(command.Jobs) == 0 {
 		return apply.Refuse(orrery.Invalid, "a backfill without jobs; at least one is expected")
@@ -69,16 +75,16 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 		if j == nil {
 			return apply.Refuse(orrery.NotFound, "no job %q", part.Job)
 		}
-		if n := len(part.DueNs); n+len(failed) == 0 || n > repairs.BackfillMax {
+		if n := len(part.DueNs); n+len(failed) == 0 || n > maxBackfillDues {
 			return apply.Refuse(orrery.Invalid, "a backfill of %q with %d due times; between 1 and %d are accepted",
-				j.Name, n, repairs.BackfillMax)
+				j.Name, n, maxBackfillDues)
 		}
 		jobs = append(jobs, j)
 	}
 	if refused := txn.RefuseElsewhere(jobs...); refused != nil {
 		return refused
 	}
-	if refused := repairs.RefuseBackfillRepairs(tx, failed); refused != nil {
+	if refused := repairs.RefuseForBackfill(tx, failed); refused != nil {
 		return refused
 	}
 	answer, id := txn.ChangedJob(jobs[0]), uint64(0)
@@ -89,7 +95,7 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 		}
 		id = answer.Execution
 		openBackfill(tx, id, command, jobs)
-		repairs.RepairInBackfill(tx, id, command.Request)
+		repairs.StartInBackfill(tx, id, command.Request)
 	}
 	for i, part := range command.Jobs {
 		for n, due := range part.DueNs {
@@ -109,11 +115,12 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 	return answer
 }
 
-// makeRoomForBackfill makes room for a scope's record by dropping the oldest one that has ended, of the team
-// that has most.
+// makeRoomForBackfill returns a refusal if the cluster or the given scope has too many backfills in progress. Otherwise
+// it makes sure that another record fits, and returns nil. At the limit, the team with the most ended backfills loses
+// the record of its oldest.
 func makeRoomForBackfill(tx *txn.Tx, scope string) *orrerypb.Answer {
 	if tx.State.Teams().Exist() {
-		tx.Flush() // updates the index
+		tx.Flush() // the job index, which maps jobs to scopes, must include this entry's changes
 	}
 	open, ended := limits.BackfillsByTeam(tx.State, tx.KV)
 	f := teams.FillOf(limits.CountByTeam(open), scope, limits.BackfillsKept)
@@ -128,14 +135,20 @@ func makeRoomForBackfill(tx *txn.Tx, scope string) *orrerypb.Answer {
 	return refused
 }
 
-// openBackfill writes the record of a new backfill. The record also lists the jobs that run after
-// the given ones, as other jobs may wait for those.
+// openBackfill writes the record of a new backfill. jobs are the jobs of command.Jobs, in the same order. The record
+// also lists all jobs further down their chains, because a wait_for within the backfill may name such a job.
 func openBackfill(tx *txn.Tx, id uint64, command *orrerypb.StartBackfill, jobs []*txn.Job) {
-	b := &orrerypb.BackfillRecord{Id: id, Request: command.Request, CreatedNs: tx.At, Author: tx.Author, Reach: tx.WritableScopes()}
+	b := &orrerypb.BackfillRecord{
+		Id:        id,
+		Request:   command.Request,
+		CreatedNs: tx.At,
+		Author:    tx.Author,
+		Reach:     tx.WritableScopes(),
+	}
 	for i, j := range jobs {
 		n := uint64(len(command.Jobs[i].DueNs))
 		bookings.EnsureBackfillPart(tx, b, j).Total = n
-		b.Open = b.Open + n
+		b.Open += n
 	}
 	for _, j := range jobs {
 		for _, uid := range tx.Descendants(j, load.EdgeNeeds) {
@@ -161,8 +174,22 @@ var cancelBackfillCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Cance
 	},
 })
 
-// cancelBackfill cancels the executions that have not started, in the scopes in which the author has the role run. Runs
-// that are allowed to finish still start their dependents.
+// checkRoleOnBackfill checks that the author has the role run for each job that the backfill's request named. No role
+// is required for their dependent jobs, because [cancelBackfill] leaves executions outside the author's scopes alone. A
+// nil b passes the check.
+func checkRoleOnBackfill(tx *txn.Tx, b *orrerypb.BackfillRecord) (err error) {
+	if b == nil {
+		return nil
+	}
+	for _, part := range slices.Backward(b.Jobs[:max(1, len(b.Request.GetNames()))]) {
+		err = cmp.Or(err, tx.CheckRole(orrery.RoleRun, tx.ScopeOf(part.Uid), nil))
+	}
+	return err
+}
+
+// cancelBackfill cancels the backfill's executions that have not started and, if the command says so, the running
+// executions too. It affects only the scopes in which the author has the role run. An execution that is left to finish
+// still starts its dependent jobs.
 func cancelBackfill(tx *txn.Tx, command *orrerypb.CancelBackfill) *orrerypb.Answer {
 	b := load.Backfill(tx.KV, command.Id)
 	switch {

@@ -14,12 +14,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
-// PlanBackfill returns the command for a request. jobs are the jobs that the request names, in
-// order, with nil for a job that does not exist. The error is NotFound or Invalid.
+// PlanBackfill turns a request for a backfill into a command that lists each job's due times, dates and values. The
+// leader calls it before proposing the command. jobs has the definition for each of request.Names, in order, with nil
+// for a job that does not exist. The error has code NotFound or Invalid.
 func PlanBackfill(
 	jobs []*defs.Definition, request *orrerypb.StartBackfillRequest, now time.Time,
 ) (*orrerypb.StartBackfill, error) {
-	if err := repairs.CheckBackfillRepairs(request.Repairs); err != nil {
+	if err := repairs.ValidateForBackfill(request.Repairs); err != nil {
 		return nil, err
 	}
 	command, total := &orrerypb.StartBackfill{Request: request}, 0
@@ -39,10 +40,11 @@ func PlanBackfill(
 		if err != nil {
 			return nil, orrery.Invalidf("backfill of %q: %v", name, err)
 		}
-		if total += len(dues); total > repairs.BackfillMax {
+		total += len(dues)
+		if total > maxBackfillDues {
 			return nil, orrery.Invalidf(
 				"backfill: the jobs have more than %d due times together; expected fewer jobs or dates",
-				repairs.BackfillMax,
+				maxBackfillDues,
 			)
 		}
 		if request.LatestFirst {
@@ -53,22 +55,24 @@ func PlanBackfill(
 			return nil, err
 		}
 		for _, due := range dues {
-			part.DueNs, part.Dates = append(part.DueNs, wire.Nanos(due)), append(part.Dates,
-				int32(def.Schedule.DateOf(due)))
+			part.DueNs = append(part.DueNs, wire.Nanos(due))
+			part.Dates = append(part.Dates, int32(def.Schedule.DateOf(due)))
 		}
 		command.Jobs = append(command.Jobs, part)
 	}
 	return command, nil
 }
 
-// backfillDues returns the due times of a job that a request asks for, in order. Before the day of the job's creation,
-// an @every continues backwards.
+// backfillDues returns the due times of a job in the request's range of dates, in ascending order. If the request also
+// lists single dates, only their due times are returned. A request with repairs and without single dates has no due
+// times.
 func backfillDues(def *defs.Definition, request *orrerypb.StartBackfillRequest, now time.Time) ([]time.Time, error) {
-	repairs := len(request.Repairs) > 0
-	if repairs && len(request.Dates) == 0 {
+	hasRepairs := len(request.Repairs) > 0
+	if hasRepairs && len(request.Dates) == 0 {
 		return nil, nil
 	}
 	s, from := def.Schedule, orrery.Date(request.FromDate)
+	// For dates before the job was created, an @every schedule is extended backwards at the same interval.
 	if from < s.DateOf(wire.Time(def.Record.CreatedNs)) {
 		s = s.Reaching((from - 1).Start(s.Zone()))
 	}
@@ -79,15 +83,16 @@ func backfillDues(def *defs.Definition, request *orrerypb.StartBackfillRequest, 
 	dues = slices.DeleteFunc(dues, func(due time.Time) bool {
 		return !slices.Contains(request.Dates, int32(s.DateOf(due)))
 	})
-	if len(dues) == 0 && !repairs {
+	if len(dues) == 0 && !hasRepairs {
 		return nil, orrery.Invalidf("none of the %d dates has a due time", len(request.Dates))
 	}
 	return dues, nil
 }
 
-// valuesFor returns a backfill's values for one job: it leaves out parameters that only the other jobs declare.
-func valuesFor(def *defs.Definition, jobs []*defs.Definition, values *orrerypb.Values) *orrerypb.Values {
-	given := orrery.Given{Values: maps.Clone(values.GetPlain()), Sealed: maps.Clone(values.GetSealed())}
+// valuesFor returns the part of a backfill's given values that goes to the job def. It leaves out the parameters that
+// only other jobs of the backfill declare. A name that no job declares stays, so that validation reports it.
+func valuesFor(def *defs.Definition, jobs []*defs.Definition, all *orrerypb.Values) *orrerypb.Values {
+	given := orrery.Given{Values: maps.Clone(all.GetPlain()), Sealed: maps.Clone(all.GetSealed())}
 	for _, other := range jobs {
 		if other == nil {
 			continue

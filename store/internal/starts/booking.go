@@ -19,14 +19,15 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A booking asks for one run of a job, under a key. It waits until its time has come and the job has
-// room, becomes an execution, and is then kept as done, so that the same key never runs twice.
+// A booking asks for one execution of a job, under a key. The booking waits until its time has come and the job has
+// room, which means that neither the overlap policy nor a pause prevents a start. After the execution has closed, the
+// booking is kept as done, so that a repeated request with the same key runs nothing.
 //
 //	waits ──time, room──▶ has an execution ──closed──▶ done ──a week──▶ forgotten
 //	                             ▲─────────repair────────┘
 //
-// Bookings start by the leader's commands, Book itself or Fire, and in the place of a backfill's next run. A restore
-// may hold them: see booking_held.go.
+// A booking is started by the Book command itself, by a later Fire command, or when it takes the turn of a backfill's
+// next execution. After a restore, a booking may be held for a user's decision; see [settleHeld].
 
 var bookCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Book]{
 	Since: feature.Bookings,
@@ -36,7 +37,7 @@ var bookCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Book]{
 	Apply: book,
 	Audit: func(tx *txn.Tx, command *orrerypb.Book, answer *orrerypb.Answer) *orrerypb.AuditRecord {
 		if command.Request.GetSource() != "" || !tx.Has(feature.AuditMoves) {
-			return nil // calls, files and messages are too many
+			return nil // bookings by triggers (calls, files, messages) would flood the audit log
 		}
 		return &orrerypb.AuditRecord{
 			Action:    action.BookJob,
@@ -48,7 +49,8 @@ var bookCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Book]{
 	},
 })
 
-// book stores a booking and starts it if it can, unless its key is known.
+// book stores a booking, and starts it at once if it is due and the job has room. If the key is booked already, book
+// creates nothing and answers with the existing booking's execution, unless the request may replace that booking.
 func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	request := command.Request
 	j := tx.JobNamed(request.GetName())
@@ -56,14 +58,18 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 		return apply.Refuse(orrery.NotFound, "no job %q", request.GetName())
 	}
 	key, former := request.Key, load.Booking(tx.KV, j.Uid, request.Key)
+	// The same file or message may be booked under another key, from before an edit of the job or an upgrade.
 	if former == nil && request.OtherKey != "" && tx.Has(feature.Holds) {
 		if other := load.Booking(tx.KV, j.Uid, request.OtherKey); other != nil && other.Member == request.Member {
 			key, former = request.OtherKey, other
 		}
 	}
 	answer := &orrerypb.Answer{Uid: j.Uid, Version: j.Version, Key: key, Execution: former.GetExecution()}
+	// A waiting booking is replaced in two cases: it was made for a time that has not come yet, or a user postpones a
+	// user's booking to a future time.
 	postpones := tx.Has(feature.Holds) && former.GetSource() == "" && request.Source == "" && request.AtNs > tx.At
-	replaces := bookings.IsWaiting(former) && former.Continues == 0 && ((former.Dated && former.AtNs > tx.At) || postpones)
+	replaces := bookings.IsWaiting(former) && former.Continues == 0 &&
+		((former.Dated && former.AtNs > tx.At) || postpones)
 	if former != nil && !replaces && !tx.Knob("forget-booking-key") {
 		answer.Changed = addSeenBy(tx, j, key, former, request.Member)
 		return answer
@@ -74,7 +80,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	b := &orrerypb.Booking{
 		AtNs: cmp.Or(request.AtNs, tx.At), Dated: request.AtNs != 0, Date: command.Date,
 		Values: request.Values, Source: request.Source, Member: request.Member, Author: tx.Author,
-		Held: former.GetHeld() || (former == nil && mayHaveRun(tx, j, request)),
+		Held: former.GetHeld() || (former == nil && mayHaveRunBeforeRestore(tx, j, request)),
 	}
 	if tx.Has(feature.BookingRetries) {
 		b.Body = request.Body
@@ -83,6 +89,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 		b.SeenBy = []string{b.Member}
 	}
 	mayStart := !b.Held && !command.Paused && !tx.Revised && !tx.Meta.Paused && !life.IsPaused(tx, j)
+	// A new booking does not overtake a waiting booking that is due.
 	startsNow := mayStart && facts.IsEnabled(j.JobState) &&
 		txn.HasRoomForBooking(j.JobState, j.Def) && b.AtNs <= tx.At && !facts.IsDue(j.BookedNs, tx.At)
 	var noRoom *orrerypb.Answer
@@ -112,13 +119,13 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 		return answer
 	}
 	bookings.Set(tx, j, key, b)
-	event := &orrerypb.Event{Kind: event.Booked, Name: key, DueNs: b.AtNs}
+	booked := &orrerypb.Event{Kind: event.Booked, Name: key, DueNs: b.AtNs}
 	if replaces {
-		event.Reason = string(orrery.ReasonReplaced)
+		booked.Reason = string(orrery.ReasonReplaced)
 	} else if b.Held {
-		event.Reason = string(orrery.ReasonRestored)
+		booked.Reason = string(orrery.ReasonRestored)
 	}
-	tx.EmitJob(j, event)
+	tx.EmitJob(j, booked)
 	if startsNow {
 		life.StartBookings(tx, j, 1)
 	}
@@ -127,11 +134,30 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	return answer
 }
 
-// maxSeenBy is how many members a booking remembers for its file: enough to outlast failures.
+// MakeSpaceForBooking drops done bookings until the cluster is below its limits on the number and the total size of
+// bookings. The jobs with the most done bookings lose theirs first. It reports false if a limit is still reached and no
+// done booking is left.
+func MakeSpaceForBooking(tx *txn.Tx) bool {
+	for tx.KV.Count(records.Bookings.Prefix) >= tx.State.MaxBookings || tx.Meta.BookingBytes >= txn.BookingBytesKept {
+		uid, some := limits.JobWithMostDoneBookings(tx)
+		if !some {
+			return false
+		}
+		if j := tx.Job(uid); j.BookingsDone > 0 {
+			bookings.DropOldest(tx, j)
+		} else {
+			tx.MarkBookings(j) // the index still lists done bookings that this entry has removed
+		}
+	}
+	return true
+}
+
+// maxSeenBy limits how many members a booking lists as having seen its file. It is high enough that some of the members
+// remain when others fail.
 const maxSeenBy = 16
 
-// addSeenBy notes that another member has the file of a booking, so that its run, retries and repairs may go there too.
-// It reports whether that is new.
+// addSeenBy records that member has also seen the file for which b was booked, so that the booking's execution, retries
+// and repairs may run on that member too. It reports whether the member was added.
 func addSeenBy(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, member string) bool {
 	if member == "" || len(b.SeenBy) == 0 || len(b.SeenBy) >= maxSeenBy ||
 		slices.Contains(b.SeenBy, member) || b.Outcome == uint32(orrery.OutcomeSucceeded) {
@@ -160,6 +186,8 @@ var cancelBookingCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Cancel
 	},
 })
 
+// cancelBooking cancels a booking that is still waiting. It refuses if the booking has become an execution, and changes
+// nothing if the booking has ended without an execution.
 func cancelBooking(tx *txn.Tx, command *orrerypb.CancelBooking) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
@@ -178,8 +206,9 @@ func cancelBooking(tx *txn.Tx, command *orrerypb.CancelBooking) *orrerypb.Answer
 	return txn.ChangedJob(j)
 }
 
-// WithdrawBooking removes a booking that waits. A booking made by a trigger is kept as done, or the trigger would book
-// its key again. So is a held one, which may have run.
+// WithdrawBooking cancels the waiting booking b. Normally the booking is deleted, so that its key can be used again.
+// Two kinds are kept as done instead: a booking by a trigger, which would otherwise book the same file or message
+// again, and a booking that a restore holds, which may have run already.
 func WithdrawBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 	if b.Source != "" || b.Held {
 		discardBooking(tx, j, key, b)
@@ -189,21 +218,16 @@ func WithdrawBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
 	tx.EmitJob(j, &orrerypb.Event{Kind: event.BookingCancelled, Name: key})
 }
 
-// redateBookings keeps bookings due after a step back of the clock, if they were made for "now" and not for a time.
-func redateBookings(tx *txn.Tx, now, latest int64) {
-	var keys []string
-	tx.KV.Scan(records.WaitingBookings.Prefix, "", func(key, _ string) bool {
-		if _, at, _ := records.WaitingBookings.Split(key); at > now && at <= latest {
-			keys = append(keys, key)
-		}
-		return true
-	})
-	for i, indexKey := range keys {
-		uid, _, key := records.WaitingBookings.Split(indexKey)
-		j := tx.Job(uid)
-		if b := load.Booking(tx.KV, j.Uid, key); !b.Dated {
-			b.AtNs = now - int64(len(keys)-i) // in the same order
-			bookings.Set(tx, j, key, b)
-		}
-	}
+// discardBooking ends a booking that has not started as cancelled, and drops its values and body. The record stays, so
+// that a request with the same key runs nothing.
+func discardBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
+	b.Held = false
+	b.AtNs = tx.At
+	b.Outcome = uint32(orrery.OutcomeCancelled)
+	b.Reason = string(orrery.ReasonUser)
+	b.Values = nil
+	b.Body = nil
+	bookings.Set(tx, j, key, b)
+	tx.EmitJob(j, &orrerypb.Event{Kind: event.BookingCancelled, Name: key})
+	bookings.UnacknowledgeHeld(j)
 }

@@ -20,37 +20,29 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// After a restore, nobody may know whether a booking, a file or a message has run since the snapshot. Such a booking is
-// held: it counts as waiting, but starts only once a person has released it.
+// After a restore from a backup, it may be unknown whether a booking ran between the backup and the restore. Such a
+// booking is held: it counts as waiting, but starts only after a user has released it.
 //
 //	held ──release──▶ waits
-//	  └────discard──▶ done, so that its key still runs no more
+//	  └────discard──▶ done, so that a request with the same key runs nothing
 //
-// One whose run was interrupted names that run, and the two are one piece of work. A repair of the run takes the
-// booking with it, and the booking's next run leaves nothing to repair.
+// If the restore has interrupted the booking's execution, the booking refers to that execution, and the work is done
+// only once. Repairing the execution also takes care of the booking, and running the booking again leaves nothing to
+// repair.
 
 const (
-	// SettledAtOnce bounds the work of one command to some milliseconds.
+	// SettledAtOnce is how many held bookings one command releases or discards at most. The limit keeps the time for
+	// applying the command to some milliseconds.
 	SettledAtOnce = 1000
 
-	// doubtWithoutArrival is for how long after a restore a file or message is held if its arrival is unknown. By then
-	// the members have found what was there before.
+	// doubtWithoutArrival is how long after a restore the booking of a file or message is held if its time of arrival
+	// is unknown. Within this period, the members find all files and messages that predate the restore.
 	doubtWithoutArrival = time.Hour
 
-	// AboutAllHeld precedes their number in the audit entry for bookings that were settled without their keys.
+	// AboutAllHeld begins the text of the audit row for a command that releases or discards a job's held bookings
+	// without naming a key. The number of bookings follows, as in "held bookings: 12".
 	AboutAllHeld = "held bookings: "
 )
-
-// mayHaveRun reports whether the file or message of a new booking may have run before a restore.
-func mayHaveRun(tx *txn.Tx, j *txn.Job, request *orrerypb.BookRequest) bool {
-	switch {
-	case j.DoubtUntilNs == 0, request.Source == "", request.Source == orrery.TriggerCall, request.IsNew:
-		return false
-	case request.ArrivedNs == 0:
-		return tx.At <= facts.AddCapped(j.DoubtUntilNs, int64(doubtWithoutArrival))
-	}
-	return request.ArrivedNs <= j.DoubtUntilNs
-}
 
 var settleHeldCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SettleHeld]{
 	Since: feature.Restores,
@@ -67,7 +59,8 @@ var settleHeldCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SettleHel
 	},
 })
 
-// settleHeld releases or discards one held booking of a job, or its earliest ones.
+// settleHeld releases or discards the held booking that the command names. Without a key, it does so for the job's
+// earliest held bookings, up to [SettledAtOnce]. The answer says how many bookings are still held.
 func settleHeld(tx *txn.Tx, command *orrerypb.SettleHeld) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
@@ -85,7 +78,8 @@ func settleHeld(tx *txn.Tx, command *orrerypb.SettleHeld) *orrerypb.Answer {
 	for i, key := range keys {
 		b := load.Booking(tx.KV, j.Uid, key)
 		if command.Run {
-			ReleaseBooking(tx, j, key, b, tx.At-int64(len(keys)-i)) // in the same order
+			// Times that are one nanosecond apart keep the bookings in their order.
+			ReleaseBooking(tx, j, key, b, tx.At-int64(len(keys)-i))
 		} else {
 			discardBooking(tx, j, key, b)
 		}
@@ -96,7 +90,7 @@ func settleHeld(tx *txn.Tx, command *orrerypb.SettleHeld) *orrerypb.Answer {
 	}
 }
 
-// earliestHeld returns the keys of as many held bookings of a job as one command settles.
+// earliestHeld returns the keys of up to [SettledAtOnce] held bookings of the job with the given uid, earliest first.
 func earliestHeld(t *kv.Tx, uid uint64) (keys []string) {
 	t.Scan(records.HeldBookings.Of(uid), "", func(row, _ string) bool {
 		_, _, key := records.HeldBookings.Split(row)
@@ -106,8 +100,9 @@ func earliestHeld(t *kv.Tx, uid uint64) (keys []string) {
 	return keys
 }
 
-// ReleaseBooking lets a held booking wait like any other, from now at the earliest: the time for which it was held
-// does not count against its start deadline.
+// ReleaseBooking turns the held booking b into an ordinary waiting booking. If b was due before now (in Unix
+// nanoseconds), it becomes due at now, so that the time for which it was held does not count against its start
+// deadline.
 func ReleaseBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, now int64) {
 	b.Held = false
 	b.AtNs = max(b.AtNs, now)
@@ -116,15 +111,14 @@ func ReleaseBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, now
 	bookings.UnacknowledgeHeld(j)
 }
 
-// discardBooking ends a booking that has not started, and keeps its key.
-func discardBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
-	b.Held = false
-	b.AtNs = tx.At
-	b.Outcome = uint32(orrery.OutcomeCancelled)
-	b.Reason = string(orrery.ReasonUser)
-	b.Values = nil
-	b.Body = nil
-	bookings.Set(tx, j, key, b)
-	tx.EmitJob(j, &orrerypb.Event{Kind: event.BookingCancelled, Name: key})
-	bookings.UnacknowledgeHeld(j)
+// mayHaveRunBeforeRestore reports whether a new booking must be held, because its file or message may have been
+// processed before a restore erased the record of that. Requests by users and calls of a trigger are never held.
+func mayHaveRunBeforeRestore(tx *txn.Tx, j *txn.Job, request *orrerypb.BookRequest) bool {
+	switch {
+	case j.DoubtUntilNs == 0, request.Source == "", request.Source == orrery.TriggerCall, request.IsNew:
+		return false
+	case request.ArrivedNs == 0:
+		return tx.At <= facts.AddCapped(j.DoubtUntilNs, int64(doubtWithoutArrival))
+	}
+	return request.ArrivedNs <= j.DoubtUntilNs
 }

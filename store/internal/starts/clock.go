@@ -1,6 +1,10 @@
 package starts
 
 import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
@@ -8,17 +12,21 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/bookings"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/dues"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The state measures time by the leaders' stamps, which follow most members' clocks. When wrong
-// clocks are corrected, the leader's time steps. The functions below keep that step from ending a
-// wait early or late, and undo decisions about due times that are now in the future.
+// The state measures time by the stamps of log entries, which follow the clocks of most members. When wrong clocks are
+// corrected, the stamps jump forward or back. The leader announces such a step with a SetClock command, so that the
+// step makes no wait end early or late.
 
 var setClockCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetClock]{
 	Since:     feature.SetClock,
@@ -27,8 +35,12 @@ var setClockCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetClock]{
 	NoAudit:   apply.Internal,
 })
 
-// SetClock shifts the start of every timer, so that its remaining time is unchanged. No start
-// ends up in the future.
+// SetClock adapts the state to a step of the cluster's time by command.ByNs, which is negative for a step back. It
+// shifts the start of every timer by the step, but never beyond the new present. For example, a back-off with 20
+// seconds left still has 20 seconds left after the time has stepped back by an hour.
+//
+// A step of 0 only moves times that lie in the future to the present. SetClock does nothing if another step was applied
+// since the command was computed.
 func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 	if command.ClockSet != tx.Meta.ClockSet {
 		return apply.Unchanged()
@@ -48,10 +60,12 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 		move(&x.ReleasedNs)
 		move(&x.ReadyNs)
 		if tx.Has(feature.Holds) {
-			move(&x.StartedNs) // see runs.lacksMemberSince
+			move(&x.StartedNs) // the wait for another member may count from this time
 		}
 		if tx.Has(feature.Holds) && !facts.HasSlots(x.ExecutionRecord) && x.DueNs > x.CreatedNs {
-			x.Revision++ // see index.StartWithin
+			// The due time is in the future again. With a revision, the start deadline counts from the execution's
+			// creation instead of from the due time.
+			x.Revision++
 		}
 		if gate.AwaitsApproval(x.ExecutionRecord) {
 			move(&x.Approval.AskedNs)
@@ -67,7 +81,8 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 			move(&slot.BackoffSetNs)
 			a := facts.LastAttempt(slot)
 			if a != nil && tx.Has(feature.FiredOnce) && slot.State == uint32(orrery.StateRunning) && x.Elsewhere {
-				move(&a.Result.StartedNs) // its run time is the difference of two stamps
+				// The run time of a job elsewhere is the difference between the stamps of two pings.
+				move(&a.Result.StartedNs)
 			}
 			tx.SaveSlot(x, i)
 		}
@@ -77,7 +92,8 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 		tx.Meta.FormerUntilNs = min(tx.Meta.FormerUntilNs+by, now+tx.Meta.FormerLostAfterNs)
 	}
 	if tx.Meta.LastAtNs-now > int64(tx.State.Config().MisfireAfter) {
-		tx.Meta.Zones = "" // the leader then examines all due times: decided ones may be in the future
+		// Decided due times may be in the future now. Clearing Zones makes the leader recompute the head of every job.
+		tx.Meta.Zones = ""
 	}
 	if tx.Has(feature.Steps) {
 		alerts.Outbox(tx).Redate(move)
@@ -86,6 +102,7 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 		tx.AccessWriter().RedateAbsences(move)
 	}
 	dues.DismissEarly(tx, now)
+	// redateBookings needs the latest stamp from before the step, so LastAtNs is updated afterwards.
 	redateBookings(tx, now, tx.Meta.LastAtNs)
 	tx.Meta.LastAtNs = now
 	tx.Meta.ClockSet = tx.Index
@@ -93,4 +110,66 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 	tx.Emit(&orrerypb.Event{Kind: event.ClockSet, ForNs: by})
 	alerts.ScheduleFinishChecks(tx, min(now, tx.At))
 	return apply.Changed()
+}
+
+// redateBookings keeps waiting bookings due after the time has stepped back from latest to now. A booking that was made
+// to run at once has the stamp of its creation, which may now be in the future; it is moved to just before now. A
+// booking for an explicit time keeps that time.
+func redateBookings(tx *txn.Tx, now, latest int64) {
+	var keys []string
+	tx.KV.Scan(records.WaitingBookings.Prefix, "", func(key, _ string) bool {
+		if _, at, _ := records.WaitingBookings.Split(key); at > now && at <= latest {
+			keys = append(keys, key)
+		}
+		return true
+	})
+	for i, indexKey := range keys {
+		uid, _, key := records.WaitingBookings.Split(indexKey)
+		j := tx.Job(uid)
+		if b := load.Booking(tx.KV, j.Uid, key); !b.Dated {
+			b.AtNs = now - int64(len(keys)-i) // one nanosecond apart, to keep the bookings' order
+			bookings.Set(tx, j, key, b)
+		}
+	}
+}
+
+// redateNamed corrects the named definitions, such as pauses and calendars, after the time has stepped back. Each
+// version whose time of writing is later than now is redated to now, and so is a later time at which such a version of
+// a pause was resumed.
+func redateNamed(tx *txn.Tx, now int64) {
+	for _, ref := range defs.Refs(tx.State.Catalog, "") {
+		current := defs.Current(tx.State.Catalog, ref)
+		if current.UpdatedNs <= now {
+			continue
+		}
+		versions := slices.Clone(defs.VersionsOf(tx.State.Catalog, ref))
+		for i, v := range versions {
+			pause := v.Named.Pause
+			if v.UpdatedNs > now {
+				versions[i].NamedRecord = &orrerypb.NamedRecord{
+					Named:         WithResumption(v.Named, min(pause.GetResumedNs(), now), pause.GetResumedMissed()),
+					Version:       v.Version,
+					UpdatedNs:     now,
+					Author:        v.Author,
+					Revision:      catalog.NextRevision(tx),
+					Addresses:     v.Addresses,
+					ReservesUsers: v.ReservesUsers,
+					Rules:         v.Rules,
+				}
+			}
+		}
+		catalog.ReplaceVersions(tx, current.Named, versions)
+	}
+}
+
+// WithResumption returns a copy of the pause named that records its resumption: at is the time in Unix nanoseconds, or
+// 0 for none, and missed is the policy for the due times that passed during the pause. If named is another kind of
+// definition, it is returned unchanged.
+func WithResumption(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
+	if named.Pause != nil {
+		named = proto.CloneOf(named)
+		named.Pause.ResumedNs = at
+		named.Pause.ResumedMissed = missed
+	}
+	return named
 }

@@ -2,7 +2,8 @@ package starts
 
 import "github.com/orrery-scheduler/orrery/store/internal/txn"
 
-// Commands are the commands that create executions, or change when those will be created.
+// Commands lists the commands that this package applies. Each creates executions, or changes when executions will be
+// created.
 var Commands = []txn.Command{
 	fireCommand, triggerCommand, pingCommand, rerunEarlyCommand, setClockCommand, moveDueCommand,
 	bookCommand, cancelBookingCommand, settleHeldCommand,

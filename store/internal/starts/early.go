@@ -16,20 +16,21 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/fired"
-	"github.com/orrery-scheduler/orrery/store/internal/repairs"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A run is early if its due time is ahead again after the cluster's time has stepped back. It does not
-// repeat by itself (see fired.go). The job lists such runs for a day, so that a user can ask to repeat
-// them.
+// A run is early if it was fired while the cluster's time was ahead, and its due time is in the future again after the
+// time has stepped back. For example, a clock that is two hours fast fires the due time 03:00 at 01:00. A due time
+// never fires twice by itself (see package dues), so nothing runs at the real 03:00. The job lists its early runs for a
+// day, so that a user can ask to repeat them.
 
-// maxExamined bounds the due times that PlanRerun compares with the early ones: a day of seconds, in
-// tens of milliseconds.
+// maxExamined limits how many due times [PlanRerun] examines in its search for early runs. It covers a day of a job
+// that runs every second, which takes tens of milliseconds.
 const maxExamined = 100_000
 
-// PlanRerun returns the command that repeats the early runs of a job. Of the due times that have passed, it
-// runs the latest [orrery.MaxFires]. The error is that of an unreadable schedule.
+// PlanRerun returns the command that repeats the early runs of a job. Early runs whose due times have passed by now
+// become a backfill, which is limited to the latest [orrery.MaxFires] due times. PlanRerun fails only if the job's
+// schedule cannot be parsed.
 func PlanRerun(def *defs.Definition, j *orrerypb.JobState, now time.Time) (*orrerypb.RerunEarly, error) {
 	if def.Schedule == nil {
 		return nil, def.Unreadable
@@ -45,11 +46,12 @@ func PlanRerun(def *defs.Definition, j *orrerypb.JobState, now time.Time) (*orre
 	}
 	part := &orrerypb.Backfill{Job: def.Job.Name}
 	due := schedule.Prev(last)
-	for n := 0; n < maxExamined && !due.Before(first) &&
-		len(part.DueNs) < repairs.BackfillMax; n, due = n+1, schedule.Prev(due.Add(-1)) {
+	for n := 0; n < maxExamined && !due.Before(first) && len(part.DueNs) < maxBackfillDues; n++ {
 		if facts.RanEarly(j, due.UnixNano()) {
-			part.DueNs, part.Dates = append(part.DueNs, due.UnixNano()), append(part.Dates, int32(schedule.DateOf(due)))
+			part.DueNs = append(part.DueNs, due.UnixNano())
+			part.Dates = append(part.Dates, int32(schedule.DateOf(due)))
 		}
+		due = schedule.Prev(due.Add(-1))
 	}
 	if n := len(part.DueNs); n > 0 {
 		slices.Reverse(part.DueNs)
@@ -80,8 +82,8 @@ var rerunEarlyCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RerunEarl
 	},
 })
 
-// rerunEarly repeats the early runs of a job. Due times that are ahead fire again when they come, and those that
-// have passed run as a backfill, whose id is the answer's execution.
+// rerunEarly repeats the early runs of a job. Due times that are still in the future will fire again when they come.
+// Due times that have passed run as a backfill, whose id is returned in the answer's field Execution.
 func rerunEarly(tx *txn.Tx, command *orrerypb.RerunEarly) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
@@ -98,17 +100,21 @@ func rerunEarly(tx *txn.Tx, command *orrerypb.RerunEarly) *orrerypb.Answer {
 		return apply.Outdated("job %q: a due time passed, or a calendar changed, while its rerun was computed", j.Name)
 	}
 	answer := txn.ChangedJob(j)
+	// The backfill can be refused, so it starts before the job is changed.
 	if command.Passed != nil {
-		if answer = startBackfill(tx, command.Passed); answer.Code != "" {
+		answer = startBackfill(tx, command.Passed)
+		if answer.Code != "" {
 			return answer
 		}
 	}
 	j.Early = nil
 	if len(ahead) > 0 {
+		// Forget that the future due times have fired, and move the head back so that it reaches them again.
 		j.Fired, _ = fired.Spans(j.Fired).Split(tx.At)
 		dues.MarkEarly(tx, j)
 		j.LastDecidedNs = min(j.LastDecidedNs, tx.At)
-		if head := j.NextNs; facts.IsEnabled(j.JobState) && command.NextNs > tx.At && (head == 0 || command.NextNs < head) {
+		head := j.NextNs
+		if facts.IsEnabled(j.JobState) && command.NextNs > tx.At && (head == 0 || command.NextNs < head) {
 			catalog.SetNextDue(tx, j, command.NextNs)
 			tx.EmitJob(j, &orrerypb.Event{Kind: event.DueAgain, DueNs: head, NextNs: command.NextNs})
 			tx.CheckSoon(j, 0)

@@ -21,9 +21,11 @@ var moveDueCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.MoveDue]{
 	NoAudit:   apply.Internal,
 })
 
-// moveDue moves the next due times of jobs that are as the leader saw them, if the cluster's zone
-// is unchanged. A next due time always stays after the job's decided due times, unless those are in
-// the future. It releases each job from its pause, unless the item holds it.
+// moveDue stores the heads that the leader has recomputed after a change of a time zone, a calendar, a pause or the
+// cluster's time. It ignores the whole command if the cluster's zone has changed meanwhile, and a single item if the
+// item's job has changed.
+//
+// An item that applies also says whether a pause holds the job's head. If the item names no pause, the job is released.
 func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 	answer := apply.Unchanged()
 	if command.ZoneSet != tx.Meta.ZoneSet {
@@ -35,15 +37,18 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 		if j == nil || !facts.IsEnabled(j.JobState) || j.Version != moved.Version || j.NextNs != moved.DueNs {
 			continue
 		}
+		// If the job is decided into the future and no early ping explains that, the cluster's time has stepped back.
 		if j.LastDecidedNs > tx.Meta.LastAtNs && !dues.MayHaveClaim(tx, j) {
 			if dues.RecordEarlyRuns(tx, j) {
 				answer.Changed = true
 			}
 		}
-		if !mayMove(tx, j, moved) {
+		if !prepareMove(tx, j, moved) {
 			continue
 		}
-		revised := defs.UsesCalendars(j.Def) && j.Revision != tx.Meta.Revision // later due times may have moved
+		// A changed calendar may have moved later due times even if the head stays. Compare the revisions before
+		// setting the head, which updates j.Revision.
+		revised := defs.UsesCalendars(j.Def) && j.Revision != tx.Meta.Revision
 		catalog.MoveSkip(tx, moved.Skip)
 		catalog.SetNextDue(tx, j, moved.NextNs)
 		if moved.NextNs != moved.DueNs {
@@ -66,16 +71,20 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 	return answer
 }
 
-// mayMove reports whether an item changes a job, and is allowed to. A job without a due time gets
-// one from a calendar, or after the clock was ahead.
-func mayMove(tx *txn.Tx, j *txn.Job, moved *orrerypb.MovedDue) bool {
+// prepareMove reports whether the item moved should be applied to j. If the new head is a future due time that was
+// decided while the clock was ahead, prepareMove first makes the job's future due times undecided again. A head never
+// moves back to a decided due time in the past.
+func prepareMove(tx *txn.Tx, j *txn.Job, moved *orrerypb.MovedDue) bool {
 	switch next := moved.NextNs; {
 	case next == j.NextNs:
+		// The head stays, so the item matters only if the job's pause or the revision of its calendars has changed.
 		otherHold := j.PausedBy != moved.PausedBy || j.PausedUntilNs != moved.PausedUntilNs
-		return (otherHold && facts.HasWorkToHold(j.JobState)) || (defs.UsesCalendars(j.Def) && j.Revision != tx.Meta.Revision)
+		return (otherHold && facts.HasWorkToHold(j.JobState)) ||
+			(defs.UsesCalendars(j.Def) && j.Revision != tx.Meta.Revision)
 	case next != 0 && next <= j.LastDecidedNs:
 		return dues.Undecide(tx, j, next)
 	case j.NextNs == 0 && !defs.UsesCalendars(j.Def):
+		// Without a calendar, a schedule that has run out gets a due time again only after the time has stepped back.
 		return tx.Has(feature.SetClock) && next > tx.At
 	}
 	return true

@@ -21,24 +21,26 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A job elsewhere is scheduled like any other, so edits, calendars, pauses and deadlines need no rules
-// of their own. Its executions differ in who starts and ends their one attempt: pings, not a member.
+// A job elsewhere is a job that something outside the cluster runs, and that reports its starts and ends by pings. It
+// is scheduled like any other job, so edits, calendars, pauses and deadlines need no special rules. The difference is
+// that pings, instead of a member, start and end the single attempt of each execution.
 //
 //	due time ──▶ expected ──start──▶ running ──end──▶ succeeded, failed
 //	                │                 ▲   ├──deadline──▶ failed
 //	   start_deadline, next due time  │   └──another start──▶ lost
 //	                ▼                 │
-//	         skipped and reported     a start that finds none expected
+//	         skipped and reported     a start while no execution is expected
 //
-// An end that finds no running execution is its own start. Such an attempt has no incarnation, and
-// its member is the address that the ping came from.
+// A ping that reports an end while no execution is running counts as both the start and the end. An attempt that a ping
+// starts has no incarnation, and records the sender's address as its member.
 
 const (
-	// samePingWithin is how long a ping that equals the previous one counts as its repetition.
-	// It covers curl --retry 4, whose waits double from a second.
+	// samePingWithin is the period in which a ping that equals the previous ping counts as a client's retry. It covers
+	// curl --retry 4, which waits for 1, 2, 4 and 8 seconds.
 	samePingWithin = 30 * time.Second
 
-	// maxRunsElsewhere bounds the open runs of a job whose starts have run ids and no ends.
+	// maxRunsElsewhere limits the open executions of a job elsewhere. They pile up if a client reports starts with new
+	// run ids and never reports the ends. At the limit, another start ends the oldest execution as lost.
 	maxRunsElsewhere = 100
 )
 
@@ -51,13 +53,17 @@ var pingCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Ping]{
 	NoAudit: apply.Routine,
 })
 
-// ping records what a run elsewhere reports.
+// ping records the start, the end or some output of a run outside the cluster. If the run may belong to a due time that
+// is not decided yet, the command carries the decision for that due time. The answer names the affected execution, or
+// none if the ping was ignored.
 func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 	j, p := tx.Job(command.Base.GetUid()), command.Request
 	if j == nil || j.Deleted || j.Version != command.Base.GetVersion() {
 		return apply.Outdated("the job changed while its ping was computed")
 	}
-	if tx.Revised && (Decides(command.Decision) || tx.Has(feature.Resumed)) { // a pause may have kept it from deciding
+	// A pause, a calendar or another named definition has changed since the command was computed. Even a command
+	// without a decision is then outdated, because a pause may have been the reason that it has none.
+	if tx.Revised && (HasDueTimes(command.Decision) || tx.Has(feature.Resumed)) {
 		return answers.OutdatedByRevision()
 	}
 	if next := command.Decision.GetNextNs(); next != 0 && next <= tx.At && !tx.Meta.Paused && tx.Has(feature.Claims) {
@@ -68,7 +74,7 @@ func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 		decideForPing(tx, j, command.Decision)
 	}
 	answer := &orrerypb.Answer{Uid: j.Uid, Version: j.Version}
-	if repeatsPing(tx, j, p) {
+	if deduplicatePing(tx, j, p) {
 		return answer
 	}
 	x := runningElsewhere(tx, j, p.RunId)
@@ -77,7 +83,10 @@ func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 		x = nil
 	}
 	if x == nil && !p.GetLog() {
-		if early && (p.GetStart() || life.AwaitingPing(tx, j) == nil) { // the end of a long run is near the next due time too
+		// A ping shortly before a due time claims that due time. But if the ping reports an end while an earlier
+		// execution is still expected, it belongs to the earlier execution: a long run also ends near the next due
+		// time.
+		if early && (p.GetStart() || life.AwaitingPing(tx, j) == nil) {
 			decideForPing(tx, j, command.Decision)
 		}
 		x = startElsewhere(tx, j, command)
@@ -90,21 +99,27 @@ func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 	return answer
 }
 
-// decideForPing applies a decision, unless the Scheduler was faster or the schedule was paused since.
+// decideForPing applies the decision that a ping carries. It does nothing if there is no decision, if a Fire command
+// has decided the due time first, or if the scheduler is paused.
 func decideForPing(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision) {
 	if !tx.Meta.Paused && checkDecision(j, d) == nil {
-		Decide(tx, j, d, nil)
+		ApplyDecision(tx, j, d, nil)
 	}
 }
 
-// repeatsPing reports whether a client has sent a ping again because it got no answer. While a due time
-// waits, an equal ping is the next run of a frequent job. Only run ids tell parallel runs apart.
-func repeatsPing(tx *txn.Tx, j *txn.Job, p *orrerypb.PingRequest) bool {
+// deduplicatePing reports whether p is a duplicate, which a client has sent again because it got no answer. If not, it
+// remembers p in the job, for comparison with the next ping.
+//
+// A ping is a duplicate if its run id shows that it is recorded already, or if it equals the previous ping and follows
+// within [samePingWithin]. The second rule does not apply while a due time waits for its ping, because a frequent job
+// sends equal pings for successive runs. Parallel runs can be told apart only by their run ids.
+func deduplicatePing(tx *txn.Tx, j *txn.Job, p *orrerypb.PingRequest) (duplicate bool) {
 	hash := fnv.New64a()
 	hash.Write([]byte(records.Encode(p)))
 	digest := hash.Sum64()
-	equal := j.PingDigest == digest && time.Duration(tx.At-j.PingNs).Abs() < samePingWithin && life.AwaitingPing(tx, j) == nil
-	if (equal || knowsRun(tx, j, p)) && !tx.Knob("count-repeated-pings") {
+	equal := j.PingDigest == digest && time.Duration(tx.At-j.PingNs).Abs() < samePingWithin &&
+		life.AwaitingPing(tx, j) == nil
+	if (equal || isRecordedRun(tx, j, p)) && !tx.Knob("count-repeated-pings") {
 		return true
 	}
 	j.PingDigest = digest
@@ -113,21 +128,24 @@ func repeatsPing(tx *txn.Tx, j *txn.Job, p *orrerypb.PingRequest) bool {
 	return false
 }
 
-// knowsRun reports whether the start or the end of the run that a ping names is already recorded.
-func knowsRun(tx *txn.Tx, j *txn.Job, p *orrerypb.PingRequest) (known bool) {
+// isRecordedRun reports whether the run id of p shows that p brings nothing new: p reports the start of a run that is
+// running already, or names a run that has ended within [samePingWithin]. It is false for a ping without a run id.
+func isRecordedRun(tx *txn.Tx, j *txn.Job, p *orrerypb.PingRequest) (known bool) {
 	if p.RunId == "" || runningElsewhere(tx, j, p.RunId) != nil {
 		return p.RunId != "" && p.GetStart()
 	}
 	left := maxRunsElsewhere
 	tx.KV.ScanDown(records.Runs.Of(j.Uid), "", func(key, _ string) bool {
 		x := tx.Execution(records.LastNumber(key))
-		known, left = x.RunId == p.RunId && time.Duration(tx.At-x.ClosedNs).Abs() < samePingWithin, left-1
+		known = x.RunId == p.RunId && time.Duration(tx.At-x.ClosedNs).Abs() < samePingWithin
+		left--
 		return !known && left > 0
 	})
 	return known
 }
 
-// runningElsewhere returns the open run of a job with a run id, which may be "", or nil.
+// runningElsewhere returns the open execution of j that a ping with the given run id has started, or nil. An empty
+// runID matches an execution that was started without a run id.
 func runningElsewhere(tx *txn.Tx, j *txn.Job, runID string) *txn.Execution {
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		if x := tx.Execution(id); x.Elsewhere && len(x.Slots) > 0 && x.RunId == runID {
@@ -137,8 +155,9 @@ func runningElsewhere(tx *txn.Tx, j *txn.Job, runID string) *txn.Execution {
 	return nil
 }
 
-// startElsewhere starts the expected execution of a job, or else one without a due time. It returns nil
-// if the job takes no new runs.
+// startElsewhere starts and returns the execution of j that is waiting for its ping. If no execution is waiting, it
+// starts a new execution without a due time, or returns nil if the job is disabled, is over, or is run by the cluster's
+// members.
 func startElsewhere(tx *txn.Tx, j *txn.Job, command *orrerypb.Ping) *txn.Execution {
 	x := life.AwaitingPing(tx, j)
 	if x == nil || tx.Knob("ping-claims-nothing") {
@@ -159,7 +178,7 @@ func startElsewhere(tx *txn.Tx, j *txn.Job, command *orrerypb.Ping) *txn.Executi
 		}
 	}
 	x.RunId = command.Request.RunId
-	life.MarkReleased(tx, x) // its deadline begins
+	life.MarkReleased(tx, x) // the execution's deadline counts from now
 	attempts.CreateSlots(tx, x, []*orrerypb.Place{{Member: command.Request.From}})
 	facts.LastAttempt(x.Slots[0]).Result = &orrerypb.Result{}
 	if command.Request.GetStart() {
@@ -168,7 +187,8 @@ func startElsewhere(tx *txn.Tx, j *txn.Job, command *orrerypb.Ping) *txn.Executi
 	return x
 }
 
-// recordPing adds the output of a ping to a running execution, and ends it if the ping says so.
+// recordPing appends the output in p to the running execution x. If p reports an end, recordPing closes x: as succeeded
+// for exit code 0, and as failed otherwise.
 func recordPing(tx *txn.Tx, x *txn.Execution, p *orrerypb.PingRequest) {
 	a := facts.LastAttempt(x.Slots[0])
 	a.Result = runs.TrimResult(&orrerypb.Result{
@@ -189,7 +209,7 @@ func recordPing(tx *txn.Tx, x *txn.Execution, p *orrerypb.PingRequest) {
 	if !a.Result.Succeeded {
 		a.Result.Reason = string(orrery.ReasonExit)
 	}
-	if a.Result.StartedNs != 0 { // otherwise its duration is unknown
+	if a.Result.StartedNs != 0 { // without a ping for the start, the run time is unknown
 		stats.RecordRunTime(tx, x, runs.OutcomeOf(a.Result), a.Result)
 	}
 	life.EndElsewhere(tx, x, runs.OutcomeOf(a.Result), orrery.Reason(a.Result.Reason))

@@ -1,18 +1,16 @@
 package starts
 
 import (
-	"cmp"
-
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
-	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/runs"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -55,13 +53,14 @@ var triggerCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Trigger]{
 	},
 })
 
-// trigger creates an execution without a due time.
+// trigger creates executions for a cause other than the job's schedule: a user's request, the end of a parent job, a
+// backfill of one job, or the boot of a machine.
 func trigger(tx *txn.Tx, command *orrerypb.Trigger) *orrerypb.Answer {
 	switch cause := command.Cause.(type) {
 	case *orrerypb.Trigger_Manual:
 		return runManually(tx, cause.Manual)
 	case *orrerypb.Trigger_Chain:
-		return runAfter(tx, cause.Chain)
+		return runChild(tx, cause.Chain)
 	case *orrerypb.Trigger_Backfill:
 		return startBackfill(tx, &orrerypb.StartBackfill{Jobs: []*orrerypb.Backfill{cause.Backfill}})
 	case *orrerypb.Trigger_Boot:
@@ -70,44 +69,63 @@ func trigger(tx *txn.Tx, command *orrerypb.Trigger) *orrerypb.Answer {
 	panic("store: trigger without a cause")
 }
 
-// runManually applies the overlap policy as for a due time. Disabled jobs can be run manually.
-func runManually(tx *txn.Tx, command *orrerypb.Manual) *orrerypb.Answer {
-	j := tx.JobNamed(command.Job)
-	if j == nil {
-		return apply.Refuse(orrery.NotFound, "no job %q", command.Job)
+// runChild carries out a row of the chain outbox, which says that a job must run because its parent jobs have ended.
+// The new execution is admitted like any other. If the job cannot run now, for example because it is disabled, the
+// execution is skipped with that reason.
+func runChild(tx *txn.Tx, key *orrerypb.OutboxKey) *orrerypb.Answer {
+	j, x := chains.TakeFromOutbox(tx, key)
+	if x == nil {
+		return apply.Unchanged() // an earlier command has taken the row
 	}
-	if command.Unknown && tx.Has(feature.Values) {
-		return apply.Outdated("job %q was created while its run was computed", j.Name)
+	switch {
+	case j.Deleted:
+		life.Skip(tx, x, orrery.ReasonDeleted, 0)
+	case j.Disabled:
+		life.Skip(tx, x, orrery.ReasonDisabled, 0)
+	case life.IsOver(tx, j):
+		life.Skip(tx, x, orrery.ReasonOver, 0)
+	case tx.Has(feature.StartsAt) && j.Def.Record.Job.StartsAtNs > tx.At:
+		life.Skip(tx, x, orrery.ReasonEarly, 0)
+	case tx.CancellationOf(x).GetRunning():
+		// The execution belongs to a backfill that was cancelled together with its running executions.
+		tx.EmitCreated(x)
+		life.StopAttempts(tx, x, orrery.ReasonUser)
+	default:
+		life.Admit(tx, j, x, nil)
+		life.ReviewBackfill(tx, x.Backfill)
 	}
-	if refused := cmp.Or(txn.RefuseElsewhere(j), refuseDisabled(j)); refused != nil {
-		return refused
-	}
-	plan, err := planChosen(tx, &j.Def.Job, command.Items)
-	if err != nil {
-		return apply.Refuse(orrery.Invalid, "job %q: %v", j.Name, err)
-	}
-	x := tx.NewExecution(j, orrery.CauseManual)
-	if len(plan.Items) > 0 {
-		choose(x, plan)
-	}
-	x.RequestId = tx.Request
-	x.Date = tx.DateToStore(command.Date)
-	x.Given = command.Values
-	x.Author = starter(tx)
-	x.OwnDate = command.OwnDate && tx.Has(feature.Owed)
-	owed.Mark(tx, j, x)
-	life.Admit(tx, j, x, nil)
 	return txn.CreatedExecution(j, x)
 }
 
-// starter returns whom an execution records as having started it, or nil. It only says who it is, since a backfill
-// repeats it in each run; the audit log has the rest.
-func starter(tx *txn.Tx) *orrerypb.Author {
-	if tx.Author.GetWho() == "" || tx.Author.Way == access.WayAnonymous || !tx.Has(feature.Starter) {
-		return nil
+// recordBoot stores the boot id of a member's machine and, if the id is new, runs the @reboot jobs that b lists on the
+// member. An empty boot id deletes the record of a member that has left for good.
+func recordBoot(tx *txn.Tx, b *orrerypb.Boot) *orrerypb.Answer {
+	key := records.Boots.Key(b.GetPlace().GetMember())
+	noted := LastBoot(tx.KV, key)
+	switch {
+	case noted == b.Boot:
+		return apply.Unchanged()
+	case b.Boot == "":
+		tx.KV.Del(key)
+		return apply.Changed()
+	case tx.Meta.Paused && !tx.Knob("ignore-pause"):
+		return apply.Outdated("the scheduler is paused: no job runs because a machine has started")
 	}
-	if tx.Has(feature.Approvals) {
-		return chains.IdentityOf(tx.Author)
+	// Check all jobs before storing the id. Once the id is stored, a recomputed command for this boot does nothing.
+	for _, base := range b.Jobs {
+		if j := tx.Job(base.Uid); j == nil || j.Deleted || j.Disabled || j.Over || j.Version != base.Version {
+			return apply.Outdated("a job changed that was to run because a machine has started")
+		}
 	}
-	return &orrerypb.Author{Who: tx.Author.Who}
+	if !tx.Knob("forget-starts") {
+		tx.KV.Put(key, records.Encode(&orrerypb.Boot{Place: &orrerypb.Place{Member: b.Place.Member}, Boot: b.Boot}))
+	}
+	for i, base := range b.Jobs {
+		life.RunOnBoot(tx, tx.Job(base.Uid), b.Place, tx.DateAt(b.Dates, i))
+	}
+	return apply.Changed()
 }
+
+// LastBoot returns the boot id that was last recorded for a member, or "" if there is none. key is the member's key in
+// [records.Boots].
+func LastBoot(t *kv.Tx, key string) string { return records.Load[orrerypb.Boot](t, key).GetBoot() }

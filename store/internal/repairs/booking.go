@@ -4,19 +4,22 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// LastRun returns the execution to repair for a booking. If it has left the history, a stand-in is made
-// from the booking.
-func LastRun(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *orrerypb.Answer) {
+// LastRunOfBooking returns the latest execution of the booking that the command names, or a refusal if the booking
+// cannot be retried. If the execution has left the history, the result is a stand-in that is rebuilt from the booking.
+// The stand-in has Gone set, and is never stored.
+func LastRunOfBooking(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *orrerypb.Answer) {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
 		return nil, apply.Refuse(orrery.NotFound, "no job %q", command.Job)
@@ -51,4 +54,24 @@ func LastRun(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *orrerypb.An
 	owed.Mark(tx, j, x)
 	bookings.PlaceRun(tx, j, x, b)
 	return x, nil
+}
+
+// checkRoleOnLastRun checks that the author has the role run in the scope that owns the booking's latest execution,
+// because a retry receives that execution's values. If the booking cannot be retried, the check passes and the command
+// itself refuses.
+func checkRoleOnLastRun(tx *txn.Tx, command *orrerypb.Repair) error {
+	if x, _ := LastRunOfBooking(tx, command); x != nil {
+		return tx.Rights.Check(orrery.RoleRun, catalog.OwningScope(tx, x))
+	}
+	return nil
+}
+
+// succeededBeforeRestore reports whether a restore has cancelled x although the booking of x records a success. The
+// work was done and only the execution's end was lost, so a retry would do the work twice.
+func succeededBeforeRestore(tx *txn.Tx, x *txn.Execution) bool {
+	if x.Reason != string(orrery.ReasonRestored) || !tx.Has(feature.Restores) {
+		return false
+	}
+	_, b := bookings.OfRun(tx, x)
+	return b.GetOutcome() == uint32(orrery.OutcomeSucceeded)
 }

@@ -1,0 +1,131 @@
+package repairs
+
+import (
+	"maps"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
+	"github.com/orrery-scheduler/orrery/store/internal/chains"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
+)
+
+// markDone closes x, the new repair of old, as succeeded without running it. Dependent jobs receive the results of old,
+// overridden by the results in the command.
+func markDone(tx *txn.Tx, x, old *txn.Execution, command *orrerypb.Repair) {
+	x.Marked = true
+	x.Members = nil
+	x.Rerun = nil
+	x.Carried = nil
+	x.Results, x.SealedResults = MarkedResults(old.ExecutionRecord, command)
+	if tx.Has(feature.CurrentValues) {
+		x.Outputs = nil
+		chains.MarkPartial(x, old.ExecutionRecord, command.Results)
+	}
+	if tx.Has(feature.ItemRows) {
+		// The repair runs nowhere, so a dependent job with member_of goes to the member on which old ran.
+		x.RanOn = chains.RanOn(old.ExecutionRecord)
+	}
+	if len(x.Others) > 0 {
+		markAllRows(x, old.ExecutionRecord, command)
+	}
+	tx.EmitCreated(x)
+	life.Close(tx, x, orrery.OutcomeSucceeded, orrery.ReasonNone)
+}
+
+// MarkedResults returns the plain and the sealed (encrypted) results that a repair hands on if the command given marks
+// old as done: the results of old, overridden by the results in the command.
+func MarkedResults(
+	old *orrerypb.ExecutionRecord, given *orrerypb.Repair,
+) (results map[string]string, sealed map[string][]byte) {
+	former, leftOut := values.ResultsOf(old)
+	all := withGivenResults(&orrerypb.Values{Plain: former, Sealed: chains.SealedResults(old, leftOut)}, given)
+	return all.Plain, all.Sealed
+}
+
+// withGivenResults returns a copy of the results former, to which the command's results are added. A result in the
+// command replaces the former result of the same name, including any sealed parts of that result. former may be nil.
+func withGivenResults(former *orrerypb.Values, given *orrerypb.Repair) *orrerypb.Values {
+	all := &orrerypb.Values{Plain: map[string]string{}, Sealed: map[string][]byte{}}
+	maps.Copy(all.Plain, former.GetPlain())
+	maps.Copy(all.Plain, given.Results)
+	for path, value := range former.GetSealed() {
+		if name, _ := (orrery.Parent{Results: given.Results}).ResultPath(path); name == "" {
+			all.Sealed[path] = value
+		}
+	}
+	maps.Copy(all.Sealed, given.Sealed)
+	return all
+}
+
+// markItems marks the given rows of old as done or skipped in the repair x, and closes x without running anything. The
+// outcome of x depends on the states of the remaining items.
+func markItems(tx *txn.Tx, x, old *txn.Execution, rows []*orrerypb.ItemRow, command *orrerypb.Repair) {
+	markRows(x, old.ExecutionRecord, rows, command)
+	attempts.AdoptPlan(x, chains.PlanRows(x, x.Others), x.OfMembers)
+	x.Progress.Stopped = old.Progress.GetStopped() && x.Progress.Left > 0
+	tx.EmitCreated(x)
+	life.CloseWithoutSlots(tx, x)
+}
+
+// markAllRows marks every unfinished item of old as done in the repair x, including the items that wait for the parent
+// job. Members that were away are marked only if x completes an execution that has otherwise succeeded.
+func markAllRows(x *txn.Execution, old *orrerypb.ExecutionRecord, command *orrerypb.Repair) {
+	markRows(x, old, append(chains.RowsToRetry(x, old), items.Filter(old.Others, items.Awaited.Is)...), command)
+}
+
+// markRows copies all item rows of old to the repair x, and marks the given rows as done or, if the command says so, as
+// skipped. A skipped item loses its results. An item that is done gets the command's results on top of its own.
+func markRows(x *txn.Execution, old *orrerypb.ExecutionRecord, rows []*orrerypb.ItemRow, command *orrerypb.Repair) {
+	chains.RerunRows(x, old, nil)
+	room := values.MaxResultBytes - proto.Size(&orrerypb.ExecutionRecord{Carried: x.Carried})
+	for _, chosen := range rows {
+		row, key := chains.RowAt(x.Others, chosen.Index), items.Key(old, chosen)
+		row.State = string(pick.If(command.Skip, items.Skipped, items.Done))
+		row.Execution = x.Id
+		switch {
+		case command.Skip:
+			delete(x.Carried, key)
+		case len(command.Results) > 0:
+			results := withGivenResults(x.Carried[key], command)
+			room -= proto.Size(results)
+			// Empty values record that the item's results were dropped for lack of room.
+			x.Carried[key] = pick.If(room >= 0, results, &orrerypb.Values{})
+			x.ByMember = true
+		}
+	}
+}
+
+// auditBypass writes an extra audit row if marking an execution as done has bypassed an approval. That is the case if
+// the job requires approvals, and the repaired execution either asked for an approval without getting it or can no
+// longer be found.
+func auditBypass(tx *txn.Tx, repair *txn.Execution) {
+	// Closing the repair may have removed the job or the old execution. The transaction's maps still have both.
+	j, old := tx.Jobs[repair.Uid], tx.Executions[repair.Repairs]
+	if !j.Def.Job.Approval.Required {
+		return
+	}
+	// Go back past repairs that neither asked for an approval nor ran, such as the mark of another item as done.
+	for old != nil && old.Approval == nil && !facts.HasStarted(old.ExecutionRecord) {
+		old = tx.Execution(old.Repairs)
+	}
+	if old != nil && (old.Approval == nil || life.IsApproved(old)) {
+		return
+	}
+	tx.AuditLog().Add(&orrerypb.AuditRecord{
+		Action:    gate.ActionBypass,
+		Job:       j.Name,
+		Scope:     j.Scope,
+		Execution: repair.Repairs,
+		About:     "marked as done",
+	})
+}
