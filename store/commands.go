@@ -85,7 +85,7 @@ func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 		return answer
 	}
 	answer.Index = tx.Index
-	upgrade.SettleDropped(tx, command)
+	upgrade.ResolveDropped(tx, command)
 	if !tx.Audits() {
 		return answer
 	}

@@ -57,7 +57,7 @@ type twin struct {
 
 // disputed reports whether the release with version 6 treats a job differently below that version.
 func disputed(j *orrerypb.Job) bool {
-	return edits.TextsNeed(j) != 0 || j.GetStartDeadlineNs() > 0
+	return edits.FeatureOfTexts(j) != 0 || j.GetStartDeadlineNs() > 0
 }
 
 // hasDisputed reports whether the records contain a disputed version of a job.

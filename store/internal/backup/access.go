@@ -1,9 +1,7 @@
 package backup
 
 import (
-	"slices"
-
-	protobuf "google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -13,135 +11,121 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
+	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
-	"github.com/orrery-scheduler/orrery/store/internal/kv"
-	"github.com/orrery-scheduler/orrery/store/internal/load"
-	"github.com/orrery-scheduler/orrery/store/internal/records"
-	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/upgrade"
 )
 
-// A restore brings back no access that is known to be revoked. A cluster that restores its own backup knows all of
-// that, and keeps its roles, tokens, remote workers and secrets. Another takes those of the backup, less what the
-// archive has seen revoked, and keeps only what the access of the caller rests on.
+// Access means roles, tokens, remote workers and secrets. By default, a restore brings back no access that is known to
+// be revoked. A cluster that restores its own backup keeps its current access. Any other cluster takes the backup's
+// access, minus the revocations that the archive shows, plus what the caller of the restore needs to remain an admin.
 
-// chooseAccess returns whose access the restored state has. If the ids do not tell, a cluster keeps what it has.
-func (r *restorer) chooseAccess() restore.Access {
-	hasAccess := !r.as.Work.access.IsEmpty() || r.as.Work.catalog.Scoped()
+// chooseAccess returns whether the restored state gets the access of the cluster or of the backup s. An explicit choice
+// by the operator wins. If a missing cluster id leaves open whose backup it is, a cluster that has set up any access
+// keeps it.
+func chooseAccess(s *txn.State, as Raised, ownBackup bool) restore.Access {
+	hasAccess := !as.Work.access.IsEmpty() || as.Work.catalog.Scoped()
 	switch {
-	case r.as.With.Access == restore.AccessByUse:
-		if hasAccess || r.as.Above.UID != 0 {
+	case as.With.Access == restore.AccessByUse:
+		if hasAccess || as.Above.UID != 0 {
 			return restore.AccessOfCluster
 		}
-	case r.as.With.Access != restore.AccessByID:
-		return r.as.With.Access
-	case r.plan.Own, hasAccess && !r.knowsIDs():
+	case as.With.Access != restore.AccessByID:
+		return as.With.Access
+	case ownBackup, hasAccess && !knowsClusterIDs(s, as):
 		return restore.AccessOfCluster
 	}
 	return restore.AccessOfSnapshot
 }
 
-// settleAccess returns the tokens and workers of the backup that are valid again.
-func (c backupTransaction) settleAccess() (tokens, workers []string) {
-	if c.plan.Access == restore.AccessOfCluster {
-		c.keepAccess()
+// restoreAccess gives the restored state the access that chooseAccess has selected. It returns the backup's tokens, as
+// scope/name, and the backup's remote workers that are valid again.
+func (r *restorer) restoreAccess(tx *txn.Tx) (tokens, workers []string) {
+	if r.report.plan.Access == restore.AccessOfCluster {
+		keepClusterAccess(tx, r.witnesses, r.report)
 	} else {
-		c.revokeAgain()
-		c.Meta.LastToken = max(c.Meta.LastToken, c.as.Work.meta.GetLastToken())
-		tokens, workers = access.Revive(c.KV, c.At)
-		c.keepCaller()
+		// An operator who explicitly asks for the backup's access gets it without revocations or additions.
+		explicit := r.as.With.Access == restore.AccessOfSnapshot
+		if !explicit {
+			repeatRevocations(tx, r.witnesses, r.report)
+		}
+		tx.Meta.LastToken = max(tx.Meta.LastToken, r.witnesses.replaced.meta.GetLastToken())
+		tokens, workers = access.Revive(tx.KV, tx.At)
+		if !explicit {
+			keepCallerAccess(tx, r.witnesses, r.report, r.as.With.Caller)
+		}
 	}
-	c.plan.LocksOut = !c.isCallerAdmin()
-	c.settleSecrets()
-	c.nameSecrets()
+	r.report.plan.LocksOut = !isCallerAdmin(tx, r.witnesses, r.as.With.Caller)
+	r.restoreSecrets(tx)
+	r.reportSecrets(tx)
 	return tokens, workers
 }
 
-func (c backupTransaction) isCallerAdmin() bool {
-	return c.as.Work.access.IsAdminIn(c.State.Directory(c.KV), c.as.With.Caller, c.At)
+// isCallerAdmin reports whether the caller of the restore is an admin of the whole cluster in the restored state.
+func isCallerAdmin(tx *txn.Tx, w *witnesses, caller *orrerypb.Author) bool {
+	return w.replaced.access.IsAdminIn(tx.State.Directory(tx.KV), caller, tx.At)
 }
 
-// keepCaller adds the caller's access to that of the backup, unless the operator has asked for the backup's alone. The
-// caller must be able to go on, for example to pause the jobs of production that a staging cluster has just received.
-func (c backupTransaction) keepCaller() {
-	if c.as.With.Access == restore.AccessOfSnapshot {
-		return
-	}
-	replaced, caller := c.as.Work, c.as.With.Caller
+// keepCallerAccess adds the token or login of the restore's caller to the backup's access and, if needed, the role
+// entry that makes the caller an admin. The caller must not be locked out: a staging cluster may just have received the
+// jobs of production, and somebody has to pause them.
+func keepCallerAccess(tx *txn.Tx, w *witnesses, rep *report, caller *orrerypb.Author) {
+	replaced := w.replaced
 	if credential := replaced.access.Credential(caller); credential != nil {
-		c.raiseFor(feature.Scopes)
-		name := access.AddCredential(c.KV, c.Meta, credential)
+		raiseVersionFor(tx, w, feature.Scopes)
+		name := access.AddCredential(tx.KV, tx.Meta, credential)
 		kept := subject{restore.KindLogin, name}
 		if credential.Scope != "" {
 			kept = subject{restore.KindToken, credential.Scope + "/" + name}
 		}
-		c.name(restore.Keep, kept, restore.OfCaller)
+		rep.addSubject(restore.Keep, kept, restore.OfCaller)
 	}
-	if c.isCallerAdmin() {
+	if isCallerAdmin(tx, w, caller) {
 		return
 	}
 	ref := defs.RefOf(wire.KindScope, orrery.AllScopes)
-	scope := replaced.access.WithAdminEntry(defs.Current(c.State.Catalog, ref), defs.Current(replaced.catalog, ref), caller)
+	inBackup, inCluster := defs.Current(tx.State.Catalog, ref), defs.Current(replaced.catalog, ref)
+	scope := replaced.access.WithAdminEntry(inBackup, inCluster, caller)
 	if scope != nil {
-		c.raiseFor(feature.Scopes)
-		restoreNamed(c.Tx, scope)
-		c.name(restore.Keep, subject{restore.KindRoles, orrery.AllScopes}, restore.OfCaller)
+		raiseVersionFor(tx, w, feature.Scopes)
+		copyNamed(tx, scope)
+		rep.addSubject(restore.Keep, subject{restore.KindRoles, orrery.AllScopes}, restore.OfCaller)
 	}
 }
 
-// settleSecrets decides between the secrets of the two states.
-func (c backupTransaction) settleSecrets() {
-	switch choice := c.as.With.Access; {
-	case choice == restore.AccessOfSnapshot:
-	case choice == restore.AccessByUse && c.plan.Own: // a webhook's key that was rotated must not work again
-		callKeys := callKeys(c.State, c.KV)
-		isOrdinary := func(secret *orrerypb.SecretRecord) bool { return !callKeys[secret.Name] }
-		c.keepSecrets(slices.DeleteFunc(slices.Clone(c.as.Work.secrets), isOrdinary))
-	case choice == restore.AccessByUse, c.plan.Access == restore.AccessOfSnapshot:
-		c.revokeSecretsAgain()
-	default:
-		c.keepSecrets(c.as.Work.secrets)
-	}
-}
-
-// raiseFor raises the version for something of the replaced state. All servers offer its version. That takes one step:
-// a stop at version 7 would give the definitions its rules.
-func (c backupTransaction) raiseFor(f feature.Feature) {
-	upgrade.RaiseVersion(c.Tx, &orrerypb.RaiseVersion{Version: max(f.Version(), c.as.Work.meta.GetVersion())})
-}
-
-// keepAccess writes the scopes, tokens and remote workers of the replaced state. Scopes that only the backup has keep
-// confining their jobs, but give no roles.
-func (c backupTransaction) keepAccess() {
-	replaced := c.as.Work
+// keepClusterAccess writes the scopes, tokens and remote workers of the replaced state over those of the backup. A
+// scope that only the backup has still confines its jobs, but no longer grants any roles.
+func keepClusterAccess(tx *txn.Tx, w *witnesses, rep *report) {
+	replaced := w.replaced
 	if replaced.catalog.Scoped() || replaced.access.HasTokens() {
-		upgrade.RaiseVersion(c.Tx, &orrerypb.RaiseVersion{Version: feature.Scopes.Version()})
+		upgrade.RaiseVersion(tx, &orrerypb.RaiseVersion{Version: feature.Scopes.Version()})
 	}
 	if replaced.access.HasWorkers() {
-		c.raiseFor(feature.Workers)
+		raiseVersionFor(tx, w, feature.Workers)
 	}
-	replaced.access.Replace(c.KV, c.Meta)
-	for _, ref := range defs.Refs(c.State.Catalog, wire.KindScope) {
+	replaced.access.Replace(tx.KV, tx.Meta)
+	for _, ref := range defs.Refs(tx.State.Catalog, wire.KindScope) {
 		if defs.Current(replaced.catalog, ref) == nil {
-			c.dropRoles(ref, restore.NotInCluster)
+			dropRoles(tx, rep, ref, restore.NotInCluster)
 		}
 	}
 	for _, ref := range defs.Refs(replaced.catalog, wire.KindScope) {
 		scope := defs.Current(replaced.catalog, ref)
 		if access.AdmitsPrograms(scope.Named.Team) {
-			c.raiseFor(feature.Pipelines)
+			raiseVersionFor(tx, w, feature.Pipelines)
 		}
 		if len(scope.Named.Team.GetQuotas()) > 0 {
-			c.raiseFor(feature.Quotas)
+			raiseVersionFor(tx, w, feature.Quotas)
 		}
-		restoreNamed(c.Tx, scope)
+		copyNamed(tx, scope)
 	}
 }
 
-// dropRoles takes the roles, pipelines and read_tokens from a scope of the backup, if it has that scope.
-func (c backupTransaction) dropRoles(ref string, reason restore.Reason) {
-	scope := protobuf.CloneOf(defs.Current(c.State.Catalog, ref))
+// dropRoles removes the roles, pipelines and read_tokens from a scope of the backup, so that the scope grants nothing.
+// It does nothing if the backup lacks the scope.
+func dropRoles(tx *txn.Tx, rep *report, ref string, reason restore.Reason) {
+	scope := proto.CloneOf(defs.Current(tx.State.Catalog, ref))
 	team := scope.GetNamed().GetTeam()
 	if len(team.GetRoles()) == 0 && !access.AdmitsPrograms(team) {
 		return
@@ -149,98 +133,54 @@ func (c backupTransaction) dropRoles(ref string, reason restore.Reason) {
 	team.Roles = nil
 	team.Pipelines = nil
 	team.ReadTokens = nil
-	restoreNamed(c.Tx, scope)
-	c.name(restore.Drop, subject{restore.KindRoles, scope.Named.Name}, reason)
+	copyNamed(tx, scope)
+	rep.addSubject(restore.Drop, subject{restore.KindRoles, scope.Named.Name}, reason)
 }
 
-// keepSecrets writes secrets of the replaced state. Those that only the backup has come back for its jobs, unless
-// they are the keys of webhooks that the cluster has removed, or there is no room for them.
-func (c backupTransaction) keepSecrets(current []*orrerypb.SecretRecord) {
-	kept, callKeys := map[string]bool{}, callKeys(c.State, c.KV)
-	for _, secret := range current {
-		c.raiseFor(feature.Secrets)
-		c.KV.Put(records.Secrets.Key(secret.Name), records.Encode(secret))
-		kept[secret.Name] = true
-	}
-	for _, secret := range secrets.All(c.KV) {
-		switch {
-		case kept[secret.Name]:
-		case callKeys[secret.Name] && c.plan.Own:
-			c.dropSecret(secret.Name)
-		case c.KV.Count(records.Secrets.Prefix) > secrets.MaxSecrets:
-			c.KV.Del(records.Secrets.Key(secret.Name))
-		}
-	}
-}
-
-func (c backupTransaction) dropSecret(name string) {
-	c.KV.Del(records.Secrets.Key(name))
-	c.name(restore.Drop, subject{restore.KindSecret, name}, restore.Revoked)
-}
-
-// revokeAgain repeats the revocations since the backup, unless the operator has asked for the backup's access. The
-// audit log does not say what a scope was changed to, so any change counts as one.
-func (c backupTransaction) revokeAgain() {
-	if c.as.With.Access == restore.AccessOfSnapshot {
-		return
-	}
-	for _, row := range restore.AuditIn(c.evidence) {
+// repeatRevocations revokes the tokens, remote workers and roles that the audit log shows as revoked since the backup.
+// An audit row does not say how a scope was changed, so any change of a scope removes all its roles.
+func repeatRevocations(tx *txn.Tx, w *witnesses, rep *report) {
+	for _, row := range restore.AuditIn(w.evidence) {
 		switch row.Action {
 		case action.RevokeToken:
-			if access.DropToken(c.KV, row.Scope, row.About) {
-				c.name(restore.Drop, subject{restore.KindToken, row.Scope + "/" + row.About}, restore.Revoked)
+			if access.DropToken(tx.KV, row.Scope, row.About) {
+				rep.addSubject(restore.Drop, subject{restore.KindToken, row.Scope + "/" + row.About}, restore.Revoked)
 			}
 		case action.RemoveMember, placement.ActionForgetWorker, placement.ActionResignWorker:
-			if access.VoidWorker(c.KV, row.About, c.At, row.Action != action.RemoveMember) {
-				c.name(restore.Drop, subject{restore.KindWorker, row.About}, restore.Revoked)
+			if access.VoidWorker(tx.KV, row.About, tx.At, row.Action != action.RemoveMember) {
+				rep.addSubject(restore.Drop, subject{restore.KindWorker, row.About}, restore.Revoked)
 			}
 		case action.PutScope, action.DeleteScope:
-			c.dropRoles(defs.RefOf(wire.KindScope, row.About), restore.Revoked)
+			dropRoles(tx, rep, defs.RefOf(wire.KindScope, row.About), restore.Revoked)
 		}
 	}
 }
 
-// revokeSecretsAgain drops the keys of webhooks that have changed since the backup, and names other secrets that have.
-func (c backupTransaction) revokeSecretsAgain() {
-	callKeys := callKeys(c.State, c.KV)
-	for _, row := range restore.AuditIn(c.evidence) {
-		if row.Action == action.SetSecret || row.Action == action.RemoveSecret {
-			switch secret := (subject{restore.KindSecret, row.About}); {
-			case c.named[secret] || secrets.Load(c.KV, row.About) == nil:
-			case callKeys[row.About]:
-				c.dropSecret(row.About)
-			default:
-				c.name(restore.Revive, secret, restore.Outdated)
-			}
+// keepFormerScopes records the scopes that were deleted since the backup, so that a later scope of the same name cannot
+// read their history. If the backup still has the scope and its name was not reused, the restore undoes the deletion
+// instead. keepFormerScopes must run before the scopes of the replaced state are written, while the catalog is still
+// the backup's.
+func keepFormerScopes(tx *txn.Tx, w *witnesses) {
+	if !tx.Has(feature.FormerScopes) {
+		return
+	}
+	var deletions []*orrerypb.FormerScope
+	deleted, reused := map[string]bool{}, map[string]bool{}
+	for _, entry := range restore.AuditIn(w.evidence) {
+		if former := catalog.FormerScopeFromAudit(entry); former != nil {
+			deletions = append(deletions, former)
+			deleted[former.Name] = true
+		} else if entry.Action == action.PutScope && deleted[entry.About] {
+			reused[entry.About] = true
 		}
 	}
-}
-
-// nameSecrets adds the secrets to the plan that cannot be read, and those that let callers start jobs again.
-func (c backupTransaction) nameSecrets() {
-	callKeys, opens := callKeys(c.State, c.KV), c.as.With.Opens
-	for _, secret := range secrets.All(c.KV) {
-		isKept := slices.ContainsFunc(c.as.Work.secrets, func(kept *orrerypb.SecretRecord) bool {
-			return kept.Name == secret.Name && slices.Equal(kept.Sealed, secret.Sealed)
-		})
-		s := subject{restore.KindSecret, secret.Name}
-		switch {
-		case opens != nil && !opens(secret.Name, secret.Sealed):
-			c.name(restore.Unreadable, s, "")
-		case callKeys[secret.Name] && !(isKept && c.as.Work.callKeys[secret.Name]):
-			c.name(restore.Revive, s, restore.CallKey)
+	if w.ownBackup {
+		deletions = w.replaced.formerScopes
+	}
+	for _, former := range deletions {
+		isReused := reused[former.Name] || w.replaced.catalog.Scope(former.Name) != nil
+		if isReused || tx.State.Catalog.Scope(former.Name) == nil {
+			catalog.PutFormerScope(tx, former)
 		}
 	}
-}
-
-// callKeys returns the names of the secrets that are set, and with which callers start jobs.
-func callKeys(s *txn.State, t *kv.Tx) map[string]bool {
-	keys := map[string]bool{}
-	for _, secret := range secrets.All(t) {
-		isKeyOf := func(uid uint64) bool {
-			return slices.Contains(s.Definition(t, uid, load.Job(t, uid).Version).Job.CallSecrets(), secret.Name)
-		}
-		keys[secret.Name] = slices.ContainsFunc(records.AllIDs(t, records.SecretUsers.Of(secret.Name)), isKeyOf)
-	}
-	return keys
 }

@@ -14,14 +14,39 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A restore adds no rows while it settles work: what it cancels may have ended otherwise, and be archived so. At its
-// end, it gives a row or a gap to all that has neither.
+// settleArchive brings the archive up to date at the end of a restore. Each execution that the archive would otherwise
+// miss gets a row or a gap, which is a note that history is missing. The executions with ids above lastID are those
+// that the restore has created.
+//
+// Until this step, the restore archives nothing. An execution that it cancels may really have succeeded after the
+// backup was taken, and a new row would replace the true outcome in the archive.
+func (r *restorer) settleArchive(tx *txn.Tx, backup backupArchive, lastID uint64) {
+	if !tx.Has(feature.ArchiveGaps) {
+		return
+	}
+	if tx.Meta.Archive == nil && r.as.With.Archived != nil { // the backup is older than the archive
+		tx.Meta.Archive = &orrerypb.ArchiveState{LastRow: facts.RestoreGap + restore.LastIDIn(r.witnesses.evidence)}
+	}
+	if tx.Meta.Archive == nil {
+		return
+	}
+	hadArchive := r.witnesses.replaced.meta.GetArchive() != nil
+	if hadArchive {
+		adoptQueuedRows(tx, r.witnesses)
+		accountForClosed(tx, r.witnesses)
+		accountForOpen(tx, r.witnesses)
+	}
+	if !hadArchive || !r.witnesses.ownBackup {
+		inheritArchive(tx, r.witnesses, backup, r.droppedSince)
+	}
+	archiveAbove(tx, lastID)
+}
 
-// backupArchive is what a backup knew of its archive before it was adapted.
+// backupArchive is what a backup knew about its archive before the restore changed anything.
 type backupArchive struct {
 	archive.Kept
 	meta      *orrerypb.StateMeta
-	openSince int64 // all that was created before had ended
+	openSince int64 // Unix nanoseconds; all executions that were created before this time had closed
 }
 
 func archiveOfBackup(s *txn.State) backupArchive {
@@ -33,93 +58,74 @@ func archiveOfBackup(s *txn.State) backupArchive {
 	return b
 }
 
-// settleArchive adds those rows and gaps. The executions above lastID are those that the restore has made.
-func (c backupTransaction) settleArchive(backup backupArchive, lastID uint64) {
-	if !c.Has(feature.ArchiveGaps) {
-		return
-	}
-	if c.Meta.Archive == nil && c.as.With.Archived != nil { // the backup is older than the archive
-		c.Meta.Archive = &orrerypb.ArchiveState{LastRow: facts.RestoreGap + restore.LastIDIn(c.evidence)}
-	}
-	if c.Meta.Archive == nil {
-		return
-	}
-	hadArchive := c.as.Work.meta.GetArchive() != nil
-	if hadArchive {
-		c.noteWaitingRows()
-		c.accountForClosed()
-		c.accountForOpen()
-	}
-	if !hadArchive || !c.plan.Own {
-		c.inheritArchive(backup)
-	}
-	c.archiveAbove(lastID)
-}
-
-// archiveAbove adds the rows of the executions above an id, and has all rows written.
-func (c backupTransaction) archiveAbove(lastID uint64) {
-	for id := lastID + 1; id <= c.Meta.LastExecution; id++ {
-		if x := c.Execution(id); x != nil && x.ArchiveRow == 0 {
-			c.Save(x)
-			history.Archive(c.Tx, x)
+// archiveAbove queues an archive row for each closed execution with an id above lastID that has no row yet. It then
+// asks for all queued rows to be written without delay.
+func archiveAbove(tx *txn.Tx, lastID uint64) {
+	for id := lastID + 1; id <= tx.Meta.LastExecution; id++ {
+		if x := tx.Execution(id); x != nil && x.ArchiveRow == 0 {
+			tx.Save(x)
+			history.Archive(tx, x)
 		}
 	}
-	c.Meta.Archive.Flush = c.Meta.Archive.LastRow
+	tx.Meta.Archive.Flush = tx.Meta.Archive.LastRow
 }
 
-// survivorOf returns what an execution of the replaced state has become, or nil.
-func (c backupTransaction) survivorOf(replaced *orrerypb.ExecutionRecord) *txn.Execution {
-	x := c.Execution(replaced.Id)
+// survivorOf returns the restored state's record of an execution of the replaced state, or nil if it has none.
+func survivorOf(tx *txn.Tx, replaced *orrerypb.ExecutionRecord) *txn.Execution {
+	x := tx.Execution(replaced.Id)
 	if x == nil || !restore.IsSameRun(x.ExecutionRecord, replaced) {
 		return nil
 	}
 	return x
 }
 
-// noteWaitingRows keeps a copy of the history from adding the executions again that wait in the outbox under another
-// number, as they do after an earlier restore of the same backup.
-func (c backupTransaction) noteWaitingRows() {
-	if a := c.Meta.Archive; a.Location != nil && a.Copy == nil {
+// adoptQueuedRows points executions to the newer rows that are already queued for them in the replaced state's archive
+// outbox, as happens when the same backup is restored twice. A copy of the history to the archive would otherwise queue
+// these executions again.
+func adoptQueuedRows(tx *txn.Tx, w *witnesses) {
+	if a := tx.Meta.Archive; a.Location != nil && a.Copy == nil {
 		return
 	}
-	for _, row := range c.as.Work.archive.Rows() {
+	for _, row := range w.replaced.archive.Rows() {
 		if row.GetExecution() == nil {
 			continue
 		}
-		if x := c.survivorOf(row.GetExecution()); x != nil && x.ArchiveRow != 0 && x.ArchiveRow < row.Number {
+		if x := survivorOf(tx, row.GetExecution()); x != nil && x.ArchiveRow != 0 && x.ArchiveRow < row.Number {
 			x.ArchiveRow = row.Number
-			c.Save(x)
+			tx.Save(x)
 		}
 	}
 }
 
-// accountForClosed records the gaps for the history that only the replaced state had.
-func (c backupTransaction) accountForClosed() {
-	outbox := c.ArchiveOutbox()
-	for _, value := range c.as.Work.closed {
+// accountForClosed records a gap in the archive for each closed execution of the replaced state that was not archived
+// yet, and whose outcome the restored state does not have.
+func accountForClosed(tx *txn.Tx, w *witnesses) {
+	outbox := tx.ArchiveOutbox()
+	for _, value := range w.replaced.closed {
 		cause, awaits := outbox.Awaits(peek.Number(value, executionRow))
 		if !awaits {
 			continue
 		}
 		replaced := new(orrerypb.ExecutionRecord)
 		records.Decode(value, replaced)
-		if x := c.survivorOf(replaced); x == nil || history.IsEndedByRestore(x.ExecutionRecord) {
+		if x := survivorOf(tx, replaced); x == nil || history.IsEndedByRestore(x.ExecutionRecord) {
 			outbox.AddGap(gap.OfExecution(cause, replaced))
 		}
 	}
 }
 
+// executionRow locates the field archive_row, so that it can be read without decoding the whole execution.
 var executionRow = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "archive_row")
 
-// accountForOpen gives a row or a gap to each open execution of the replaced state that does not continue. No other
-// cluster can have archived another end of those.
-func (c backupTransaction) accountForOpen() {
-	outbox := c.ArchiveOutbox()
-	for _, run := range c.as.Work.open {
-		switch x := c.survivorOf(run.ExecutionRecord); {
+// accountForOpen adds an archive row or a gap for each open execution of the replaced state that the restore has ended
+// or dropped. A row is safe here: the execution was still open, so the archive has no other outcome for it.
+func accountForOpen(tx *txn.Tx, w *witnesses) {
+	outbox := tx.ArchiveOutbox()
+	for _, run := range w.replaced.open {
+		switch x := survivorOf(tx, run.ExecutionRecord); {
 		case x != nil && outbox.IsOn():
-			c.Save(x)
-			history.Archive(c.Tx, x)
+			tx.Save(x)
+			history.Archive(tx, x)
 		case x == nil || history.IsEndedByRestore(x.ExecutionRecord):
 			g := gap.OfExecution(gap.Lost, run.ExecutionRecord)
 			g.CreatedNs = run.CreatedNs
@@ -129,18 +135,21 @@ func (c backupTransaction) accountForOpen() {
 	}
 }
 
-// inheritArchive continues the history of another cluster. What that has done since its last file is lost.
-func (c backupTransaction) inheritArchive(backup backupArchive) {
-	written := restore.WrittenIn(c.evidence)
+// inheritArchive continues the archive of the cluster that wrote the backup, and records a gap for the time between
+// that cluster's last archived row and the restore. droppedSince is the creation time of the oldest execution that the
+// restore has removed from the history.
+func inheritArchive(tx *txn.Tx, w *witnesses, backup backupArchive, droppedSince int64) {
+	written := restore.WrittenIn(w.evidence)
 	lost := &orrerypb.ArchiveGap{
 		Cause:     string(gap.Lost),
 		CreatedNs: max(backup.openSince, written.SettledNs),
 		FromNs:    max(backup.meta.LastAtNs, written.UntilNs),
 	}
-	lost.ToNs = max(c.Meta.Restored.GetAtNs(), lost.CreatedNs, lost.FromNs)
+	lost.ToNs = max(tx.Meta.Restored.GetAtNs(), lost.CreatedNs, lost.FromNs)
 	a := backup.meta.Archive
-	if a.GetLocation() == nil || a.Copy != nil { // the restore may have pushed out history that had no row yet
-		lost.CreatedNs = min(lost.CreatedNs, c.droppedSince)
+	// If the backup's history was not fully archived, the restore may have trimmed executions that had no row yet.
+	if a.GetLocation() == nil || a.Copy != nil {
+		lost.CreatedNs = min(lost.CreatedNs, droppedSince)
 	}
-	history.ArchiveWriter(c.Tx).Inherit(backup.Kept, written.Row, lost)
+	history.ArchiveWriter(tx).Inherit(backup.Kept, written.Row, lost)
 }

@@ -1,255 +1,167 @@
 package backup
 
 import (
-	"cmp"
-	"strconv"
+	"google.golang.org/protobuf/proto"
 
-	protobuf "google.golang.org/protobuf/proto"
-
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
-	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/edits"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
-	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
-	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The processes of the replaced state outlive a restore. So their executions are carried over into the restored state,
-// where they count for overlap and resources until they have ended. One whose job is not in the backup is stopped.
+// A restore does not end the processes that run on members. Their executions are therefore carried over: copied from
+// the replaced state into the restored state, where they count for overlap and resources until they end.
 
-func (c backupTransaction) nameExecution(effect restore.Effect, x *orrerypb.ExecutionRecord, reason restore.Reason) {
-	change := restore.Change{Effect: effect, Kind: restore.KindExecution, Job: x.JobName, Reason: reason}
-	c.plan.Add(change, strconv.FormatUint(x.Id, 10))
-}
-
-// twinOf returns the execution of the backup that is an earlier point of a run, or nil. For a run that has started in
-// the backup's own cluster, that may be a new one: see [backupTransaction.standIn].
-func (c backupTransaction) twinOf(run openRun) *txn.Execution {
-	if c.Execution(run.Id) == nil && !(c.plan.Own && facts.HasSlots(run.ExecutionRecord)) {
-		return nil
-	}
-	return c.standIn(run.ExecutionRecord)
-}
-
-// carriedRun is a run of the replaced state, and what it has become.
+// carriedRun pairs an open execution of the replaced state with its copy in the restored state.
 type carriedRun struct {
 	run  openRun
-	x    *txn.Execution // nil: it had not started
-	stop bool
+	x    *txn.Execution // the copy; nil if the execution had not started, and so was not copied
+	stop bool           // the copy must be cancelled, because the backup does not have the identical job
 }
 
-// settleExecutions decides about the open executions of both states.
-func (c backupTransaction) settleExecutions() {
-	runs := c.carryRuns()
-	c.settleOpen(runs)
-	for _, r := range runs {
-		if r.x == nil {
-			c.settleUnstarted(r.run)
-			continue
-		}
-		c.carryBooking(r.run, r.x)
-		if r.stop {
-			life.StopAttempts(c.Tx, r.x, orrery.ReasonRestored)
-		}
-	}
-}
-
-// carryBooking stores the booking of a run that has become x, if it has one.
-func (c backupTransaction) carryBooking(run openRun, x *txn.Execution) {
-	j, key := c.Job(x.Uid), facts.BookingKeyOf(run.ExecutionRecord)
-	if run.booking != nil && !c.hasOpenBooking(j, key) {
-		x.RepairsBooking = run.RepairsBooking
-		bookings.Set(c.Tx, j, key, protobuf.CloneOf(run.booking))
-	}
-}
-
-// hasOpenBooking reports whether a key of a job belongs to an execution that has not ended.
-func (c backupTransaction) hasOpenBooking(j *txn.Job, key string) bool {
-	b := load.Booking(c.KV, j.Uid, key)
-	return b.GetExecution() != 0 && b.Outcome == 0
-}
-
-// carryRuns stores the executions that have started in the replaced state, and have not ended. It returns them, with
-// those that have not started.
-func (c backupTransaction) carryRuns() (runs []carriedRun) {
-	gone := map[uint64]*txn.Job{} // by their uids in the replaced state
-	for _, run := range c.as.Work.open {
-		j, twin := c.counterpart(c.as.Work.jobs[run.Uid]), c.twinOf(run)
-		if twin != nil {
-			j = c.Job(twin.Uid)
+// carryRuns copies the open executions that have started in the replaced state into the restored state. It returns them
+// together with the executions that have not started, which the caller must settle.
+func (r *restorer) carryRuns(tx *txn.Tx) (runs []carriedRun) {
+	placeholders := map[uint64]*txn.Job{} // placeholders for the jobs that the backup lacks, by their former uids
+	for _, run := range r.witnesses.replaced.open {
+		j, earlier := r.witnesses.counterpart(tx, r.witnesses.replaced.jobs[run.Uid]), r.earlierRecordOf(tx, run)
+		if earlier != nil {
+			j = tx.Job(earlier.Uid)
 		}
 		switch {
-		case twin != nil && c.continues(twin):
+		case earlier != nil && r.witnesses.isAtSamePoint(tx, earlier): // the backup's record is still current
 		case !facts.HasSlots(run.ExecutionRecord):
 			runs = append(runs, carriedRun{run: run})
-		case !c.Has(feature.Restores):
-			c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
-		case twin == nil && !c.isFree(run.Id): // its member knows it by that id, so it cannot be followed
-			c.recordStopped(run, j)
-		case j != nil && j.Uid == run.Uid && c.plan.Own && c.as.Work.isSame(c.KV, j.JobState):
-			runs = append(runs, carriedRun{run: run, x: c.carry(run, j, twin)})
-			c.nameExecution(restore.Continue, run.ExecutionRecord, "")
+		case !tx.Has(feature.Restores):
+			r.report.addExecution(restore.Stop, run.ExecutionRecord, restore.Since)
+		case earlier == nil && !isFreeID(tx, run.Id):
+			// The member will report under this id, which the backup uses for another record.
+			recordStopped(tx, r.report, run, j)
+		case j != nil && j.Uid == run.Uid && r.witnesses.ownBackup && r.witnesses.replaced.hasJob(tx.KV, j.JobState):
+			runs = append(runs, carriedRun{run: run, x: carry(tx, run, j, earlier)})
+			r.report.addExecution(restore.Continue, run.ExecutionRecord, "")
 		default:
 			if j == nil {
-				j = c.deletedJob(gone, run)
+				j = placeholderJob(tx, placeholders, run)
 			}
-			runs = append(runs, carriedRun{run: run, x: c.carry(run, j, twin), stop: true})
-			c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
+			runs = append(runs, carriedRun{run: run, x: carry(tx, run, j, earlier), stop: true})
+			r.report.addExecution(restore.Stop, run.ExecutionRecord, restore.Since)
 		}
 	}
 	return runs
 }
 
-// deletedJob returns a deleted job for the history of a run whose job is not in the backup.
-func (c backupTransaction) deletedJob(made map[uint64]*txn.Job, run openRun) *txn.Job {
-	if made[run.Uid] == nil {
-		j := edits.NewJob(c.Tx, run.JobName)
-		c.KV.Del(records.Names.Key(j.Name))
-		j.Deleted = true
-		j.Scope = run.Scope
-		j.Version = run.JobVersion
-		j.Def = c.carryDefinition(run, j)
-		c.SaveJob(j)
-		made[run.Uid] = j
+// earlierRecordOf returns the restored state's open record of an execution that is open in the replaced state, or nil.
+// If the execution has started and the backup is the cluster's own, standIn may create that record.
+func (r *restorer) earlierRecordOf(tx *txn.Tx, run openRun) *txn.Execution {
+	if tx.Execution(run.Id) == nil && !(r.witnesses.ownBackup && facts.HasSlots(run.ExecutionRecord)) {
+		return nil
 	}
-	return made[run.Uid]
+	return r.standIn(tx, run.ExecutionRecord)
 }
 
-// carryDefinition stores the version under which a run has started, with its own number unless the job has another
-// version of that number.
-func (c backupTransaction) carryDefinition(run openRun, j *txn.Job) *defs.Definition {
-	definition := protobuf.CloneOf(run.definition)
-	definition.Uid = j.Uid
-	for {
-		stored := load.Definition(c.KV, j.Uid, definition.Version)
-		if stored == nil && (definition.Version >= j.Version || definition.Version < j.Oldest) {
-			c.KV.Put(records.Definitions.Key(j.Uid, definition.Version), records.Encode(definition))
-			stored = definition
-		}
-		if protobuf.Equal(stored.GetJob(), definition.Job) {
-			return c.State.Definition(c.KV, j.Uid, definition.Version)
-		}
-		definition.Version = max(definition.Version, j.Version) + 1
-	}
-}
-
-// carry stores a run as an execution of a job. It takes the place of its twin in a chain or a backfill. Without one,
-// the backup knows nothing of those, and it begins a chain of its own.
-func (c backupTransaction) carry(run openRun, j *txn.Job, twin *txn.Execution) *txn.Execution {
-	x := &txn.Execution{ExecutionRecord: protobuf.CloneOf(run.ExecutionRecord), Def: c.carryDefinition(run, j)}
+// carry copies an open execution of the replaced state to the job j, and returns the copy. earlier is the restored
+// state's record of the same execution, whose place in a chain or backfill the copy takes. If earlier is nil, the
+// backup knows no such chain or backfill, and the copy becomes the root of a new chain.
+func carry(tx *txn.Tx, run openRun, j *txn.Job, earlier *txn.Execution) *txn.Execution {
+	x := &txn.Execution{ExecutionRecord: proto.CloneOf(run.ExecutionRecord)}
+	x.Def = carryDefinition(tx, run, j)
 	x.Uid = j.Uid
 	x.JobName = j.Name
 	x.JobVersion = x.Def.Record.Version
 	x.CarriedOver = true
 	x.Undone = false
-	x.UnderQuota = c.IsUnderQuota(x)
-	if twin == nil {
+	x.UnderQuota = tx.IsUnderQuota(x)
+	if earlier == nil {
 		x.Root = x.Id
 		x.Backfill = 0
 		x.Parallel = 0
 		x.FormerOutcome = 0
 	} else {
-		x.Backfill = twin.Backfill
-		x.Parallel = twin.Parallel
-		x.FormerOutcome = twin.FormerOutcome // which tells whether its tree counts it
-		c.vacate(twin)
+		x.Backfill = earlier.Backfill
+		x.Parallel = earlier.Parallel
+		x.FormerOutcome = earlier.FormerOutcome // tells whether the chain's tree counts the execution
+		vacate(tx, earlier)
 	}
-	c.Executions[x.Id] = x
+	tx.Executions[x.Id] = x
 	for i, slot := range run.apart {
-		x.Keep(&txn.StoredSlot{SlotRecord: protobuf.CloneOf(slot), Number: i, Counted: txn.SlotCountOf(slot)})
-		c.SaveSlot(x, i)
+		x.Keep(&txn.StoredSlot{SlotRecord: proto.CloneOf(slot), Number: i, Counted: txn.SlotCountOf(slot)})
+		tx.SaveSlot(x, i)
 	}
 	if run.large != "" {
-		c.KV.Put(records.LargeFields.Key(x.Id), run.large)
+		tx.KV.Put(records.LargeFields.Key(x.Id), run.large)
 	}
 	j.LastSkip = 0
-	c.Save(x)
-	if twin != nil {
-		history.DropVersionIfUnused(c.Tx, j, twin.JobVersion)
+	tx.Save(x)
+	if earlier != nil {
+		history.DropVersionIfUnused(tx, j, earlier.JobVersion)
 	}
 	return x
 }
 
-// vacate removes what an open execution has besides its record, which the caller replaces.
-func (c backupTransaction) vacate(x *txn.Execution) {
-	c.dropSlots(x)
-	c.Reindex(x, nil)
-	c.SetCounts(x, index.Counts{})
+// vacate removes an open execution's slot records, its index keys and its share of the job's counters. The caller then
+// stores another record under the same id.
+func vacate(tx *txn.Tx, x *txn.Execution) {
+	dropSlots(tx, x)
+	tx.Reindex(x, nil)
+	tx.SetCounts(x, index.Counts{})
 	x.Gone = true
 }
 
-// settleUnstarted decides about an execution that waits in the replaced state, and not in the backup. It has certainly
-// not run, so in its own cluster it keeps its place in a chain, or its booking waits again. Others end.
-func (c backupTransaction) settleUnstarted(run openRun) {
-	j, key := c.counterpart(c.as.Work.jobs[run.Uid]), facts.BookingKeyOf(run.ExecutionRecord)
-	switch {
-	case run.Elsewhere: // it only expects a ping
-	case c.readmit(run):
-	case run.booking != nil && j != nil && c.plan.Own && c.Has(feature.Bookings) && !c.hasOpenBooking(j, key):
-		c.waitAgain(j, key, run.booking, run.ExecutionRecord)
-		c.bookings[bookingID{j.Uid, key}] = stillWaits
-	default:
-		c.recordStopped(run, j)
+// carryDefinition makes sure that the job j has the version under which an execution of the replaced state has started,
+// and returns that version. The version keeps its number if it can. If j has used the number for a different
+// definition, the version gets a number above j's current one. It does not become current.
+func carryDefinition(tx *txn.Tx, run openRun, j *txn.Job) *defs.Definition {
+	definition := proto.CloneOf(run.definition)
+	definition.Uid = j.Uid
+	for {
+		stored := load.Definition(tx.KV, j.Uid, definition.Version)
+		if stored == nil && (definition.Version >= j.Version || definition.Version < j.Oldest) {
+			tx.KV.Put(records.Definitions.Key(j.Uid, definition.Version), records.Encode(definition))
+			stored = definition
+		}
+		if proto.Equal(stored.GetJob(), definition.Job) {
+			return tx.State.Definition(tx.KV, j.Uid, definition.Version)
+		}
+		definition.Version = max(definition.Version, j.Version) + 1
 	}
 }
 
-// recordStopped names a run that is not carried over, and adds it to the history of its job, under a new id if the
-// backup has its own. j may be nil.
-func (c backupTransaction) recordStopped(run openRun, j *txn.Job) {
-	c.nameExecution(restore.Stop, run.ExecutionRecord, restore.Since)
-	if j == nil || !c.Has(feature.Restores) {
-		return
+// placeholderJob returns a job, marked as deleted, that owns a carried execution whose real job is not in the backup.
+// made has the placeholders created so far, by the real job's uid, so that executions of one job share a placeholder.
+func placeholderJob(tx *txn.Tx, made map[uint64]*txn.Job, run openRun) *txn.Job {
+	if made[run.Uid] == nil {
+		j := edits.NewJob(tx, run.JobName)
+		tx.KV.Del(records.Names.Key(j.Name))
+		j.Deleted = true
+		j.Scope = run.Scope
+		j.Version = run.JobVersion
+		j.Def = carryDefinition(tx, run, j)
+		tx.SaveJob(j)
+		made[run.Uid] = j
 	}
-	create := func() *txn.Execution { return c.NewExecution(j, orrery.CauseKind(run.Cause)) }
-	var x *txn.Execution
-	if c.isFree(run.Id) {
-		x = c.withID(run.Id, create)
-	} else {
-		x = create()
-	}
-	x.CarriedOver = true
-	x.CreatedNs = cmp.Or(run.CreatedNs, c.At)
-	x.FirstCreatedNs = run.FirstCreatedNs
-	x.DueNs = run.DueNs
-	x.Date = run.Date
-	owed.InheritWork(x, run)
-	x.Given = chains.ValuesFromScope(c.Tx, j, run.Given, run.Scope) // the backup may have the job in another scope
-	x.Inherited = chains.Inherit(c.Tx, j, run.Inherited)
-	x.Parents = chains.ParentsFor(c.Tx, j, run.Parents)
-	x.Author = run.Author
-	c.carryChoice(run, x)
-	life.StopAttempts(c.Tx, x, orrery.ReasonRestored)
+	return made[run.Uid]
 }
 
-// carryChoice limits x to the items of a run that had not started, if those were chosen or awaited.
-func (c backupTransaction) carryChoice(run openRun, x *txn.Execution) {
-	if !run.Chosen && !run.FollowUp {
-		return
+// carryBooking copies the booking of run, an execution of the replaced state that has become x. It does nothing if run
+// has no booking, or if the booking's key already has an open execution in the restored state.
+func carryBooking(tx *txn.Tx, run openRun, x *txn.Execution) {
+	j, key := tx.Job(x.Uid), facts.BookingKeyOf(run.ExecutionRecord)
+	if run.booking != nil && !hasOpenBooking(tx, j, key) {
+		x.RepairsBooking = run.RepairsBooking
+		bookings.Set(tx, j, key, proto.CloneOf(run.booking))
 	}
-	j, from := c.Job(x.Uid), protobuf.CloneOf(run.ExecutionRecord)
-	x.Chosen = from.Chosen
-	x.FollowUp = from.FollowUp
-	x.Completes = from.Completes
-	x.SharedGiven = chains.ValuesFromScope(c.Tx, j, from.SharedGiven, from.Scope)
-	x.Members = from.Members
-	x.Rerun = from.Rerun
-	x.Others = from.Others
-	x.OfMembers = from.OfMembers
-	x.Total = from.Total
-	x.ByIndex = from.ByIndex
-	x.ByMember = from.ByMember
-	x.Carried = from.Carried
-	for key, results := range x.Carried {
-		x.Carried[key] = chains.ValuesFromScope(c.Tx, j, results, from.Scope)
-	}
+}
+
+// hasOpenBooking reports whether a job's booking with the given key has started and not yet ended.
+func hasOpenBooking(tx *txn.Tx, j *txn.Job, key string) bool {
+	b := load.Booking(tx.KV, j.Uid, key)
+	return b.GetExecution() != 0 && b.Outcome == 0
 }

@@ -3,7 +3,7 @@ package backup
 import (
 	"slices"
 
-	protobuf "google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -13,7 +13,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
-	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
@@ -23,94 +22,69 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// What was open or had failed in a backup may have ended, or been repaired, since. Where a witness has seen that, the
-// restore repeats the end, so that chains, backfills and attention follow it, and nothing offers that work again.
+// An execution that was open in the backup may have ended since, and a failed execution may have been repaired. If a
+// witness has seen the outcome, the restore replays it: it closes the execution with that outcome. Chains, backfills
+// and the list of problems then follow as usual, and nobody is asked to do the work again.
 
-// OpenIDs returns the ids of all executions that have not ended, in ascending order.
-func OpenIDs(s *txn.State) (ids []uint64) {
-	s.KV.View(func(t *kv.Tx) { ids = records.AllIDs(t, records.Open.Prefix) })
-	slices.Sort(ids)
-	return ids
-}
-
-// gatherEvidence returns what the archive knows of the time since the backup, with what its own cluster does.
-func (r *restorer) gatherEvidence() *restore.Evidence {
-	evidence := r.as.With.Archived
-	if evidence == nil {
-		evidence = restore.NewEvidence(r.state.Meta, OpenIDs(r.state))
-	}
-	if !r.plan.Own {
-		return evidence
-	}
-	for _, root := range r.as.Work.unfinishedRoots() {
-		restore.Follow(evidence, root)
-	}
-	for _, row := range r.as.Work.archive.Rows() { // an earlier restore may have taken them out of the history
-		evidence.Add(row)
-	}
-	for _, value := range r.as.Work.closed {
-		x := new(orrerypb.ExecutionRecord)
-		records.Decode(value, x)
-		evidence.Add(&orrerypb.ArchiveRow{Number: restore.Latest, Body: &orrerypb.ArchiveRow_Execution{Execution: x}})
-	}
-	for _, row := range r.as.Audit {
-		evidence.Add(&orrerypb.ArchiveRow{Body: &orrerypb.ArchiveRow_Audit{Audit: protobuf.CloneOf(row)}})
-	}
-	return evidence
-}
-
-// replayEnds ends the executions of the backup, their repairs and the jobs after them, as they are known to have.
-func (c backupTransaction) replayEnds() {
-	if !c.Has(feature.Restores) {
+// replayEnds replays the known outcomes of the backup's executions, of their repairs and of the jobs downstream. It
+// then replays the unfinished chains that began after the backup.
+func (r *restorer) replayEnds(tx *txn.Tx) {
+	if !tx.Has(feature.Restores) {
 		return
 	}
-	for _, seen := range restore.EndsIn(c.evidence) {
-		c.replayEnd(seen)
+	for _, seen := range restore.EndsIn(r.witnesses.evidence) {
+		r.replayEnd(tx, seen)
 	}
-	c.replayChains()
+	r.replayChains(tx)
 }
 
-// replayEnd repeats one end, if the restored state has a place for it.
-func (c backupTransaction) replayEnd(seen *orrerypb.ExecutionRecord) {
-	x := c.standIn(seen)
+// replayEnd closes the execution that corresponds to seen, a witness's record, with the outcome in that record. It does
+// nothing if the restored state has no place for the execution: see standIn.
+func (r *restorer) replayEnd(tx *txn.Tx, seen *orrerypb.ExecutionRecord) {
+	x := r.standIn(tx, seen)
 	if x == nil {
 		return
 	}
-	reason := pick.If(facts.HasSlots(seen) || seen.Marked || seen.Progress.GetSettled() > 0, restore.HasRun, restore.Cancelled)
-	c.nameExecution(restore.Skip, seen, reason)
-	if key, b := bookings.OfRun(c.Tx, x); b != nil {
-		c.noteEnded(x.Uid, key, reason)
+	hasRun := facts.HasSlots(seen) || seen.Marked || seen.Progress.GetSettled() > 0
+	reason := pick.If(hasRun, restore.HasRun, restore.Cancelled)
+	r.report.addExecution(restore.Skip, seen, reason)
+	if key, b := bookings.OfRun(tx, x); b != nil {
+		r.notes.addEnded(x.Uid, key, reason)
 	}
-	c.endAs(x, seen)
+	closeAsSeen(tx, x, seen)
 }
 
-// standIn returns the open execution that stands for one of a witness, or nil: itself at an earlier point, or else a
-// new one with its id, as the repair or the next job of one that the backup has. A repair whose original is not known
-// takes the place of that. The caller must save a new one.
-func (c backupTransaction) standIn(seen *orrerypb.ExecutionRecord) *txn.Execution {
-	if x := c.Execution(seen.Id); x != nil {
+// standIn returns the open execution of the restored state that corresponds to seen, a witness's record, or nil.
+//
+// If the backup has the same execution, that is the result, unless it has closed for good. Otherwise standIn creates an
+// execution with the id of seen, provided that seen repairs an execution of the restored state or is the next job in
+// one of its chains. A repair whose original is unknown takes the original's place in the chain. The caller must save a
+// new execution.
+func (r *restorer) standIn(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Execution {
+	if x := tx.Execution(seen.Id); x != nil {
 		if !restore.IsSameRun(x.ExecutionRecord, seen) || x.Uid != seen.Uid {
 			return nil
 		}
-		if c.wasResumedSince(x, seen) {
-			runs.Reopen(c.Tx, x)
+		if wasResumedSince(tx, x, seen) {
+			runs.Reopen(tx, x)
 		}
 		return pick.If(x.Closed(), nil, x)
 	}
-	if j := c.Job(seen.Uid); j == nil || j.Deleted || !c.Has(feature.Restores) {
+	if j := tx.Job(seen.Uid); j == nil || j.Deleted || !tx.Has(feature.Restores) {
 		return nil
 	}
-	if old := c.originalOf(seen); old != nil {
-		if !old.Closed() { // an earlier restore has done that too
-			c.interrupt(old)
+	if old := originalOf(tx, seen); old != nil {
+		if !old.Closed() { // only closed executions are repaired, so the original has ended since the backup
+			r.interrupt(tx, old)
 		}
-		return c.withID(seen.Id, func() *txn.Execution { return chains.NewRepair(c.Tx, old) })
+		return createWithID(tx, seen.Id, func() *txn.Execution { return chains.NewRepair(tx, old) })
 	}
-	for _, parent := range []uint64{seen.Parent, seen.Root} { // that of a join is its root
-		row := records.Load[orrerypb.OutboxRow](c.KV, records.ChainOutbox.Key(parent, seen.Uid))
+	// The outbox row of a job with several needs is stored under the chain's root instead of a parent.
+	for _, parent := range []uint64{seen.Parent, seen.Root} {
+		row := records.Load[orrerypb.OutboxRow](tx.KV, records.ChainOutbox.Key(parent, seen.Uid))
 		if row.GetRoot() == seen.Root && (orrery.CauseKind(seen.Cause) == orrery.CauseChain || seen.Repairs != 0) {
-			return c.withID(seen.Id, func() *txn.Execution {
-				_, x := chains.TakeFromOutbox(c.Tx, row.Key)
+			return createWithID(tx, seen.Id, func() *txn.Execution {
+				_, x := chains.TakeFromOutbox(tx, row.Key)
 				return x
 			})
 		}
@@ -118,51 +92,40 @@ func (c backupTransaction) standIn(seen *orrerypb.ExecutionRecord) *txn.Executio
 	return nil
 }
 
-// originalOf returns the execution whose place a witness's repair takes, or nil. That is the one that it names, or else
-// an earlier one for the same work: no witness need know the repairs in between.
-func (c backupTransaction) originalOf(seen *orrerypb.ExecutionRecord) *txn.Execution {
+// originalOf returns the execution of the restored state that seen repairs, or nil if there is none or seen is no
+// repair. This may be an earlier execution than the one that seen names: if 12 repairs 11, which repaired 10, and no
+// witness knows 11, the result is 10.
+func originalOf(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Execution {
 	if seen.Repairs == 0 {
 		return nil
 	}
-	named := []*txn.Execution{c.Execution(seen.Repairs), c.Execution(seen.Root)}
-	candidates := slices.Concat(named, history.BrokenIn(c.Tx, load.Tree(c.KV, seen.Root)))
-	for _, id := range load.OpenIDs(c.KV, seen.Uid) {
-		candidates = append(candidates, c.Execution(id))
+	named := []*txn.Execution{tx.Execution(seen.Repairs), tx.Execution(seen.Root)}
+	candidates := slices.Concat(named, history.BrokenIn(tx, load.Tree(tx.KV, seen.Root)))
+	for _, id := range load.OpenIDs(tx.KV, seen.Uid) {
+		candidates = append(candidates, tx.Execution(id))
 	}
 	for _, x := range candidates {
 		if x != nil && x.Uid == seen.Uid && x.Root == seen.Root && x.Id < seen.Id && x.RepairedBy == 0 &&
-			(x.Outcome != uint32(orrery.OutcomeSucceeded) || (seen.Completes && owed.MissesMembers(x.ExecutionRecord))) {
+			(x.Outcome != uint32(orrery.OutcomeSucceeded) ||
+				(seen.Completes && owed.MissesMembers(x.ExecutionRecord))) {
 			return x
 		}
 	}
 	return nil
 }
 
-// wasResumedSince reports whether an execution had ended in the backup, and a member has come back with it since.
-func (c backupTransaction) wasResumedSince(x *txn.Execution, seen *orrerypb.ExecutionRecord) bool {
+// wasResumedSince reports whether x is failed or lost in the backup, but the witness's record seen shows that it was
+// reopened later, because a member came back with an attempt that had been given up as lost.
+func wasResumedSince(tx *txn.Tx, x *txn.Execution, seen *orrerypb.ExecutionRecord) bool {
 	return facts.IsFailure(x.Outcome) && facts.IsReopened(seen) && seen.ClosedIndex != x.ClosedIndex &&
-		x.RepairedBy == 0 && x.Def != nil && !c.Job(x.Uid).Deleted && c.Has(feature.Restores)
+		x.RepairedBy == 0 && x.Def != nil && !tx.Job(x.Uid).Deleted && tx.Has(feature.Restores)
 }
 
-// isFree reports whether no execution has an id, not even one that this step has pushed out of the history.
-func (c backupTransaction) isFree(id uint64) bool {
-	_, isKnown := c.Executions[id]
-	return !isKnown && c.Execution(id) == nil
-}
-
-// withID creates one execution under an id that is free.
-func (c backupTransaction) withID(id uint64, create func() *txn.Execution) *txn.Execution {
-	last := c.Meta.LastExecution
-	c.Meta.LastExecution = id - 1
-	x := create()
-	c.Meta.LastExecution = last
-	return x
-}
-
-// endAs closes an execution with the attempts and the outcome that a witness has seen, and at that time.
-func (c backupTransaction) endAs(x *txn.Execution, seen *orrerypb.ExecutionRecord) {
-	c.dropSlots(x)
-	own, ended := x.ExecutionRecord, protobuf.CloneOf(seen)
+// closeAsSeen closes x with the attempts, the outcome and the closing time in seen, a witness's record. The fields that
+// tie x to the restored state, such as its job version and its backfill, keep their values.
+func closeAsSeen(tx *txn.Tx, x *txn.Execution, seen *orrerypb.ExecutionRecord) {
+	dropSlots(tx, x)
+	own, ended := x.ExecutionRecord, proto.CloneOf(seen)
 	ended.JobName = own.JobName
 	ended.JobVersion = own.JobVersion
 	ended.Backfill = own.Backfill
@@ -179,28 +142,37 @@ func (c backupTransaction) endAs(x *txn.Execution, seen *orrerypb.ExecutionRecor
 	ended.CarriedOver = true
 	x.ExecutionRecord = ended
 
-	now := c.At
-	c.At = seen.ClosedNs
-	life.Close(c.Tx, x, orrery.Outcome(seen.Outcome), orrery.Reason(seen.Reason))
-	c.At = now
+	now := tx.At
+	tx.At = seen.ClosedNs
+	life.Close(tx, x, orrery.Outcome(seen.Outcome), orrery.Reason(seen.Reason))
+	tx.At = now
 }
 
-// dropSlots removes the records and the timers of an execution's slots, if it has them apart.
-func (c backupTransaction) dropSlots(x *txn.Execution) {
+// dropSlots deletes the separate records and the timers of an execution's slots, before the execution's record is
+// replaced. It does nothing if the slots are stored within that record.
+func dropSlots(tx *txn.Tx, x *txn.Execution) {
 	if !txn.SlotsApart(x.ExecutionRecord) {
 		return
 	}
-	for i := range c.Slots(x) {
-		c.KV.Del(x.Stored[i].Timer.Key)
+	for i := range tx.Slots(x) {
+		tx.KV.Del(x.Stored[i].Timer.Key)
 	}
-	c.Gather(x)
+	tx.Gather(x)
 }
 
-// nameLostRuns names the runs by hand since the backup of which neither the state nor a witness knows more.
-func (c backupTransaction) nameLostRuns() {
-	for _, row := range restore.UnendedIn(c.evidence) {
-		if _, known := c.as.Work.executions[row.Execution]; !known || !c.plan.Own {
-			c.nameExecution(restore.Drop, &orrerypb.ExecutionRecord{Id: row.Execution, JobName: row.Job}, restore.Since)
-		}
-	}
+// isFreeID reports whether an execution id is unused. The id of an execution that this transaction has trimmed from the
+// history still counts as used.
+func isFreeID(tx *txn.Tx, id uint64) bool {
+	_, isKnown := tx.Executions[id]
+	return !isKnown && tx.Execution(id) == nil
+}
+
+// createWithID calls create, which must create exactly one execution, so that the execution gets the given unused id.
+// The id counter is unchanged afterwards.
+func createWithID(tx *txn.Tx, id uint64, create func() *txn.Execution) *txn.Execution {
+	last := tx.Meta.LastExecution
+	tx.Meta.LastExecution = id - 1
+	x := create()
+	tx.Meta.LastExecution = last
+	return x
 }

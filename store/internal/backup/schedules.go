@@ -1,33 +1,167 @@
 package backup
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
-	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/starts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A restore takes back the edits since its backup. That moves due times as any edit does, so it needs the same care:
-// a month ends under the rules by which it began, and a skip follows its due time.
+// SettleBatch is how many overdue jobs one transaction settles. It bounds memory: a transaction keeps each job decoded,
+// at a few kilobytes, and in yesterday's backup nearly every job is overdue.
+const SettleBatch = 1000
 
-// timingOf returns the current version of a job of a replaced state, if a restore may have to move the job's month or
-// its skip, and otherwise nil. Decoding all versions would take too much memory.
-func timingOf(s *txn.State, t *kv.Tx, j *orrerypb.JobState) *defs.Definition {
+// overdueJobs returns the uids of the jobs whose next due time is not after now, earliest first.
+func overdueJobs(s *txn.State, now time.Time) (uids []uint64) {
+	s.KV.View(func(t *kv.Tx) {
+		t.Scan(records.Due.Prefix, "", func(key, _ string) bool {
+			if records.Due.Time(key) > now.UnixNano() {
+				return false
+			}
+			uids = append(uids, records.LastNumber(key))
+			return true
+		})
+	})
+	return uids
+}
+
+// settleDueTimes skips the past due times of a job up to the latest one that is known to have run or, with SkipMissed,
+// all past due times. The Scheduler later decides the rest by the job's misfire policy.
+func (r *restorer) settleDueTimes(tx *txn.Tx, uid uint64) {
+	j, now := tx.Job(uid), r.as.Floor
+	if j == nil || facts.NextDue(j.JobState) == 0 {
+		return
+	}
+	def := tx.State.WithSchedule(tx.KV, uid, j.Version)
+	schedule, head := tx.State.Catalog.Timeline(def, j.JobState)
+	if schedule == nil || head.IsZero() || head.After(now) {
+		return
+	}
+	policy := def.Job.MisfirePolicy(tx.State.Config())
+	all := orrery.Settle(schedule, head, now, orrery.ReasonRestored)
+	ran := orrery.Settle(schedule, head, wire.Time(min(r.witnesses.lastDueRun(j), tx.At)), orrery.ReasonRestored)
+	if OnlyDue(schedule).Equal(head) && now.Sub(head) >= schedule.Misfire(policy).After {
+		// The job has a single due time, as with @at. It may have run unseen, and must never run twice.
+		ran = all
+		if !r.as.SkipMissed {
+			ran.Skipped.Reason = orrery.ReasonMisfire
+		}
+	}
+	m := r.report.missedOf(j.Name)
+	m.From = all.Skipped.From
+	m.To = all.Skipped.To
+	m.Runs += len(orrery.Decide(schedule, policy, ran.Next, now).Fires)
+	if r.as.SkipMissed {
+		ran = all
+	}
+	if d := wire.FromDecision(ran); starts.HasDueTimes(d) {
+		starts.ApplyDecision(tx, j, d, nil)
+	}
+}
+
+// OnlyDue returns the due time of a schedule that has exactly one, such as @at. For any other schedule it returns the
+// zero time.
+func OnlyDue(s *orrery.Schedule) time.Time {
+	due := s.Next(time.Time{})
+	if !s.Next(due).IsZero() {
+		return time.Time{}
+	}
+	return due
+}
+
+// keepMonthRules makes each job that counts working days finish the current month under the rules that it had just
+// before the restore.
+//
+// Releases count working days by different rules, and a restore can take a job back to other rules, as an edit can. If
+// the rules changed in mid-month, a job for the third working day could run twice in that month, or not at all.
+func keepMonthRules(tx *txn.Tx, w *witnesses, now time.Time) {
+	if !tx.Has(feature.Rules) {
+		return
+	}
+	for _, uid := range records.AllIDs(tx.KV, records.Jobs.Prefix) {
+		if mayCountWorkingDates(tx.KV, load.Job(tx.KV, uid)) {
+			keepMonthRulesOf(tx, w, now, tx.Job(uid))
+		}
+	}
+}
+
+// keepMonthRulesOf writes into a job's current version which rules apply for the rest of the month, and computes the
+// job's next due time again. It does nothing unless the job's rules are known to have changed since the backup.
+func keepMonthRulesOf(tx *txn.Tx, w *witnesses, now time.Time, j *txn.Job) {
+	since, known := jobSinceBackup(tx, w, j)
+	if !known {
+		return
+	}
+	former := jobs.Replacing(j.Def.Job, since, tx.State.Config(), now)
+	if former == j.Def.Job.Former {
+		return
+	}
+	record := load.Definition(tx.KV, j.Uid, j.Version)
+	record.Job.FormerRules = uint32(former.Rules)
+	record.Job.FormerUntil = int32(former.Until)
+	tx.KV.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
+	tx.State.Versions.Clear()
+	j.Def = tx.State.WithSchedule(tx.KV, j.Uid, j.Version)
+	if j.NextNs == 0 || j.Def.Schedule == nil {
+		return
+	}
+	decided := max(j.LastDecidedNs, w.lastDueRun(j), record.UpdatedNs)
+	catalog.SetNextDue(tx, j, wire.Nanos(j.Def.Schedule.Next(wire.Time(decided))))
+	tx.SaveJob(j)
+}
+
+// jobSinceBackup returns the definition that a job which counts working days had just before the restore, if that is
+// known. Without the job in the replaced state, only the rules can be inferred: if the latest due time that has run
+// does not fit the backup's rules, the result has the newest rules that it does fit.
+func jobSinceBackup(tx *txn.Tx, w *witnesses, j *txn.Job) (since orrery.Job, known bool) {
+	if !jobs.CountsWorkingDates(j.Def.Job) {
+		return since, false
+	}
+	if w.ownBackup && w.replaced.hasJob(tx.KV, j.JobState) {
+		replaced := w.replaced.jobs[j.Uid].timing
+		if replaced == nil {
+			return since, false
+		}
+		return replaced.Job, true
+	}
+	ran := w.lastDueRun(j)
+	if ran <= j.LastDecidedNs || isDueTime(tx, j.Def.Job, j.Def.Record, wire.Time(ran)) {
+		return since, false
+	}
+	since = j.Def.Job
+	since.Former = orrery.FormerRules{}
+	for since.Rules = schedule.CurrentRules; since.Rules >= schedule.Rules6; since.Rules-- {
+		if isDueTime(tx, since, j.Def.Record, wire.Time(ran)) {
+			return since, true
+		}
+	}
+	return since, false
+}
+
+// isDueTime reports whether a job's schedule names the instant at. record supplies the job's creation time.
+func isDueTime(tx *txn.Tx, job orrery.Job, record *orrerypb.JobRecord, at time.Time) bool {
+	times, err := orrery.ParseSchedule(job.ScheduleSpec(tx.State.Config(), wire.Time(record.CreatedNs)))
+	return err == nil && schedule.IsDueTime(times, at)
+}
+
+// definitionIfNeeded returns the current definition of a job of the replaced state if the job may count working days or
+// has a pending skip, and otherwise nil. Only keepMonthRules and moveSkips need these definitions, and decoding those
+// of all jobs would take too much memory.
+func definitionIfNeeded(s *txn.State, t *kv.Tx, j *orrerypb.JobState) *defs.Definition {
 	skip := pause.PendingSkip(defs.AllJobPauses(s.Catalog), j.Name, j.Scope, wire.Time(s.Meta.LastAtNs))
 	if skip == nil && !mayCountWorkingDates(t, j) {
 		return nil
@@ -35,95 +169,9 @@ func timingOf(s *txn.State, t *kv.Tx, j *orrerypb.JobState) *defs.Definition {
 	return s.Definition(t, j.Uid, j.Version)
 }
 
+// mayCountWorkingDates is a cheap test, which does not decode the definition, for jobs whose due times may depend on
+// how working days are counted. It can return false positives.
 func mayCountWorkingDates(t *kv.Tx, j *orrerypb.JobState) bool {
 	definition, _ := t.Get(records.Definitions.Key(j.Uid, j.Version))
 	return !j.Deleted && cache.HasForDate(cache.JobRow{Definition: definition})
-}
-
-// keepMonths has the jobs that count working days finish a month by the rules that they have had since the backup.
-func (c backupTransaction) keepMonths() {
-	if !c.Has(feature.Rules) {
-		return
-	}
-	for _, uid := range records.AllIDs(c.KV, records.Jobs.Prefix) {
-		if mayCountWorkingDates(c.KV, load.Job(c.KV, uid)) {
-			c.keepMonth(c.Job(uid))
-		}
-	}
-}
-
-func (c backupTransaction) keepMonth(j *txn.Job) {
-	since, known := c.jobSinceBackup(j)
-	if !known {
-		return
-	}
-	former := jobs.Replacing(j.Def.Job, since, c.State.Config(), c.as.Floor)
-	if former == j.Def.Job.Former {
-		return
-	}
-	record := load.Definition(c.KV, j.Uid, j.Version)
-	record.Job.FormerRules = uint32(former.Rules)
-	record.Job.FormerUntil = int32(former.Until)
-	c.KV.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
-	c.State.Versions.Clear()
-	j.Def = c.State.WithSchedule(c.KV, j.Uid, j.Version)
-	if j.NextNs == 0 || j.Def.Schedule == nil {
-		return
-	}
-	decided := max(j.LastDecidedNs, c.lastRun(j), record.UpdatedNs)
-	catalog.SetNextDue(c.Tx, j, wire.Nanos(j.Def.Schedule.Next(wire.Time(decided))))
-	c.SaveJob(j)
-}
-
-// jobSinceBackup returns what has become of a job that counts working days. If only the archive is left, the latest due
-// time that has run shows whether the job got other rules.
-func (c backupTransaction) jobSinceBackup(j *txn.Job) (since orrery.Job, known bool) {
-	if !jobs.CountsWorkingDates(j.Def.Job) {
-		return since, false
-	}
-	if c.plan.Own && c.as.Work.isSame(c.KV, j.JobState) {
-		replaced := c.as.Work.jobs[j.Uid].timing
-		if replaced == nil {
-			return since, false
-		}
-		return replaced.Job, true
-	}
-	ran := c.lastRun(j)
-	if ran <= j.LastDecidedNs || c.isDueTime(j.Def.Job, j.Def.Record, wire.Time(ran)) {
-		return since, false
-	}
-	since = j.Def.Job
-	since.Former = orrery.FormerRules{}
-	for since.Rules = schedule.CurrentRules; since.Rules >= schedule.Rules6; since.Rules-- {
-		if c.isDueTime(since, j.Def.Record, wire.Time(ran)) {
-			return since, true
-		}
-	}
-	return since, false
-}
-
-func (c backupTransaction) isDueTime(job orrery.Job, record *orrerypb.JobRecord, at time.Time) bool {
-	times, err := orrery.ParseSchedule(job.ScheduleSpec(c.State.Config(), wire.Time(record.CreatedNs)))
-	return err == nil && schedule.IsDueTime(times, at)
-}
-
-// followSkips moves the skips that were kept of the replaced state to the due times of the restored jobs.
-func (c backupTransaction) followSkips() {
-	for _, uid := range slices.Sorted(maps.Keys(c.as.Work.jobs)) {
-		replaced := c.as.Work.jobs[uid]
-		if replaced.timing == nil {
-			continue
-		}
-		j := c.JobNamed(replaced.names[0])
-		if j == nil {
-			continue
-		}
-		restored := func() *orrery.Schedule { return c.State.WithSchedule(c.KV, j.Uid, j.Version).Schedule }
-		moved := defs.MoveSkipTo(c.as.Work.catalog, replaced.timing, restored, c.as.Floor)
-		if moved != nil {
-			moved.Version = defs.Current(c.State.Catalog, defs.RefOf(wire.KindPause, moved.Pause)).GetVersion()
-			catalog.MoveSkip(c.Tx, moved)
-			c.name(restore.Keep, subject{wire.KindPause, moved.Pause}, "")
-		}
-	}
 }

@@ -16,21 +16,22 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A restore neither does work nor undoes it. So a cluster that restores its own backup keeps what it knows to be undone.
+// A job keeps a record of each piece of work that it has left undone, such as a failed booking. Restoring a backup does
+// not change which work was really done. So a cluster that restores its own backup keeps its current records.
 
 // undoneWork is what a job of the replaced state has left undone.
 type undoneWork struct {
 	records   []*orrerypb.Undone
-	roots     []uint64 // of the chains in which owed work can still be repaired
-	dropped   uint64
-	droppedAt int64
-	late      bool
-	trouble   uint32
-	ends      []uint32 // how its recent dates have ended
-	doneDate  int32
+	roots     []uint64 // the root executions of the chains in which owed work can still be repaired
+	dropped   uint64   // how many records of undone work the job has dropped for lack of room
+	droppedAt int64    // when the job last dropped such a record, in Unix nanoseconds
+	late      bool     // the job has a forecast of a missed finish_by deadline
+	trouble   uint32   // the kinds of problems since the job last recovered, as orrery.News
+	ends      []uint32 // the outcomes of the job's recent dates, which the wait_for of other jobs reads
+	doneDate  int32    // the latest date for which an ordinary run of the job has succeeded
 }
 
-// undoneWorkOf returns nil if a job has no records yet.
+// undoneWorkOf reads what a job has left undone. It returns nil if the state does not track that for the job yet.
 func undoneWorkOf(t *kv.Tx, j *orrerypb.JobState) *undoneWork {
 	if !j.UndoneKnown {
 		return nil
@@ -47,7 +48,8 @@ func undoneWorkOf(t *kv.Tx, j *orrerypb.JobState) *undoneWork {
 	return w
 }
 
-// unfinishedRoots returns the roots of the chains that are under way, or have left owed work undone, in any order.
+// unfinishedRoots returns the ids of the root executions of the chains that are under way or have left owed work
+// undone. The ids are in no particular order, and may repeat.
 func (w Work) unfinishedRoots() (roots []uint64) {
 	for root, tree := range w.trees {
 		if tree.isOpen {
@@ -62,25 +64,29 @@ func (w Work) unfinishedRoots() (roots []uint64) {
 	return roots
 }
 
-// keepUndone replaces the undone work of the backup's jobs with that of its own cluster.
-func (c backupTransaction) keepUndone() {
-	if !c.plan.Own || !c.Has(feature.Owed) {
+// keepUndone gives each job its records of undone work from the replaced state, if the backup is the cluster's own.
+func keepUndone(tx *txn.Tx, w *witnesses) {
+	if !w.ownBackup || !tx.Has(feature.Owed) {
 		return
 	}
-	c.Flush() // updates the index
-	for _, uid := range slices.Sorted(maps.Keys(c.as.Work.jobs)) {
-		known := c.as.Work.jobs[uid].undone
-		if known == nil || (len(known.records) == 0 && known.dropped == 0 && !c.State.JobIndex.Troubled.Contains(uid)) {
+	tx.Flush() // brings JobIndex.Troubled up to date with the outcomes that were just replayed
+	for _, uid := range slices.Sorted(maps.Keys(w.replaced.jobs)) {
+		known := w.replaced.jobs[uid].undone
+		if known == nil {
 			continue
 		}
-		if j := c.Job(uid); j != nil && c.as.Work.isSame(c.KV, j.JobState) {
-			c.replaceUndone(j, known)
+		if len(known.records) == 0 && known.dropped == 0 && !tx.State.JobIndex.Troubled.Contains(uid) {
+			continue // the job has nothing undone in either state
+		}
+		if j := tx.Job(uid); j != nil && w.replaced.hasJob(tx.KV, j.JobState) {
+			replaceUndone(tx, j, known)
 		}
 	}
 }
 
-func (c backupTransaction) replaceUndone(j *txn.Job, known *undoneWork) {
-	owed.ClearUndone(c.Tx, j)
+// replaceUndone discards a job's records of undone work, and stores the replaced state's records instead.
+func replaceUndone(tx *txn.Tx, j *txn.Job, known *undoneWork) {
+	owed.ClearUndone(tx, j)
 	j.UndoneKnown = true
 	j.UndoneDropped = known.dropped
 	j.UndoneDroppedNs = known.droppedAt
@@ -90,45 +96,47 @@ func (c backupTransaction) replaceUndone(j *txn.Job, known *undoneWork) {
 		j.Late = nil
 	}
 	for _, u := range known.records {
-		owed.PutUndone(c.Tx, j, u)
+		owed.PutUndone(tx, j, u)
 	}
-	history.Trim(c.Tx, j)
-	c.SaveJob(j)
+	history.Trim(tx, j)
+	tx.SaveJob(j)
 }
 
-// keepEnds gives the jobs that others wait for the ends that their dates have in the backup's own cluster. Otherwise a
-// run would wait for an import that is done, and its cure would repeat that.
-func (c backupTransaction) keepEnds() {
-	if !c.plan.Own || !c.Has(feature.Owed) {
+// keepDateOutcomes copies the outcomes of recent dates from the replaced state, for each job that others list in
+// wait_for, if the backup is the cluster's own. Otherwise a report could wait for today's import, which succeeded after
+// the backup, and an operator would run the import again to unblock the report.
+func keepDateOutcomes(tx *txn.Tx, w *witnesses) {
+	if !w.ownBackup || !tx.Has(feature.Owed) {
 		return
 	}
-	for _, uid := range slices.Sorted(maps.Keys(c.as.Work.jobs)) {
-		known := c.as.Work.jobs[uid].undone
+	for _, uid := range slices.Sorted(maps.Keys(w.replaced.jobs)) {
+		known := w.replaced.jobs[uid].undone
 		if known == nil || len(known.ends) == 0 {
 			continue
 		}
-		state := load.Job(c.KV, uid)
-		if state == nil || !c.as.Work.isSame(c.KV, state) || len(load.LinkedIDs(c.KV, state.Name, load.EdgeWaits)) == 0 {
+		state := load.Job(tx.KV, uid)
+		if state == nil || !w.replaced.hasJob(tx.KV, state) ||
+			len(load.LinkedIDs(tx.KV, state.Name, load.EdgeWaits)) == 0 {
 			continue
 		}
-		j := c.Job(uid)
+		j := tx.Job(uid)
 		j.Ends = slices.Clone(known.ends)
 		j.DoneDate = known.doneDate
-		c.SaveJob(j)
-		life.ReviewWaitersOf(c.Tx, j, 0)
+		tx.SaveJob(j)
+		life.ReviewWaitersOf(tx, j, 0)
 	}
 }
 
-// settleBooked removes the records of bookings that a witness has seen succeed.
-func (c backupTransaction) settleBooked() {
-	for _, r := range load.Records(c.KV, records.Undone.Prefix) {
+// clearSucceededBookings removes the records of undone work for the bookings that have succeeded since the backup.
+func clearSucceededBookings(tx *txn.Tx) {
+	for _, r := range load.Records(tx.KV, records.Undone.Prefix) {
 		uid, work := records.Undone.Split(r.Key)
-		u := load.Undone(c.KV, uid, work)
+		u := load.Undone(tx.KV, uid, work)
 		if u.Booking == "" || u.Chained {
 			continue
 		}
-		if b := load.Booking(c.KV, uid, u.Booking); b.GetOutcome() == uint32(orrery.OutcomeSucceeded) {
-			owed.RemoveUndone(c.Tx, c.Job(uid), work)
+		if b := load.Booking(tx.KV, uid, u.Booking); b.GetOutcome() == uint32(orrery.OutcomeSucceeded) {
+			owed.RemoveUndone(tx, tx.Job(uid), work)
 		}
 	}
 }

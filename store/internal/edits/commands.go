@@ -1,7 +1,6 @@
 package edits
 
 import (
-	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -10,6 +9,3 @@ var Commands = []txn.Command{
 	putJobCommand, writeJobsCommand, deleteJobCommand, setEnabledCommand, renameJobCommand, detachCommand,
 	writeNamedCommand, setPausedCommand, setClusterConfigCommand,
 }
-
-// editTable lets a trial find the rights that a write needs.
-var editTable = apply.NewTable(Commands)

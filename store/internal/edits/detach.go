@@ -33,8 +33,9 @@ var detachCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Detach]{
 	NoAudit: apply.WritesOwnRows,
 })
 
-// detach ends the dependencies of other scopes' jobs on a job. It is the one command that changes jobs of a scope in
-// which its author has no role: otherwise a team could never delete the job, nor keep its output to itself.
+// detach removes a job from the needs and wait_for of its dependents in other scopes, or only in command.Scope if that
+// is set. It is the only command that changes jobs in a scope where its author has no role. Without it, another team's
+// dependent could keep the owners from ever deleting the job, or from keeping its output private.
 func detach(tx *txn.Tx, command *orrerypb.Detach) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
@@ -56,7 +57,7 @@ func detach(tx *txn.Tx, command *orrerypb.Detach) *orrerypb.Answer {
 		Job:     j.Name,
 		Version: j.Version,
 		Scope:   j.Scope,
-		About:   "from " + scopesOf(tx, uids),
+		About:   "from " + describeScopes(tx, uids),
 	})
 	for _, uid := range uids {
 		if child := tx.Job(uid); child != nil && !child.Deleted {
@@ -73,8 +74,9 @@ func detach(tx *txn.Tx, command *orrerypb.Detach) *orrerypb.Answer {
 	return txn.ChangedJob(j)
 }
 
-// scopesOf describes jobs by their scopes alone.
-func scopesOf(tx *txn.Tx, uids []uint64) string {
+// describeScopes lists the scopes of some jobs for an audit row, as in "scope billing, scope web". It leaves out the
+// jobs' names, which the row's readers may not be allowed to see.
+func describeScopes(tx *txn.Tx, uids []uint64) string {
 	var all []string
 	for _, uid := range uids {
 		all = append(all, pick.If(tx.ScopeOf(uid) == "", "jobs without a scope", "scope "+tx.ScopeOf(uid)))
@@ -83,8 +85,9 @@ func scopesOf(tx *txn.Tx, uids []uint64) string {
 	return strings.Join(slices.Compact(all), ", ")
 }
 
-// dropParent writes a version of a job that neither needs nor waits for another. A job that relied on that parent must
-// not run without it, so it is disabled, and its runs that wait are skipped.
+// dropParent adds a version of a job that no longer lists parent in needs or wait_for. A job that required the parent
+// must not run without it, so the job is disabled, and its executions that wait for other jobs are skipped. A parent is
+// not required if it is just one of several needs under "join: any".
 func dropParent(tx *txn.Tx, j *txn.Job, parent string) {
 	was := j.Def.Record.Job
 	optional := j.Def.Job.Join == orrery.JoinAny && len(was.Needs) > 1 &&
@@ -95,6 +98,7 @@ func dropParent(tx *txn.Tx, j *txn.Job, parent string) {
 				life.Skip(tx, x, orrery.ReasonDisabled, 0)
 			}
 		}
+		// The command has no decision by the leader, so a due time that has already passed is skipped here.
 		if head := wire.Time(facts.NextDue(j.JobState)); !head.IsZero() && wire.Nanos(head) <= tx.At {
 			starts.Settle(tx, j, wire.FromDecision(orrery.Decision{
 				Due:     head,
@@ -102,9 +106,9 @@ func dropParent(tx *txn.Tx, j *txn.Job, parent string) {
 			}))
 		}
 	}
-	record := toggled(tx, j, j.Disabled || !optional)
+	record := derivedRecord(tx, j, j.Disabled || !optional)
 	next := proto.CloneOf(record.Job)
-	next.Needs, next.WaitFor = without(next.Needs, parent), without(next.WaitFor, parent)
+	next.Needs, next.WaitFor = withoutJobs(next.Needs, parent), withoutJobs(next.WaitFor, parent)
 	if len(next.Needs)+len(next.Triggers) == 0 && next.Schedule == "" {
 		next.Schedule = "@manually"
 	}
@@ -112,8 +116,8 @@ func dropParent(tx *txn.Tx, j *txn.Job, parent string) {
 		next.MemberOf = ""
 	}
 	record.Job = next
-	setVersion(tx, j, record, facts.NextDue(j.JobState))
-	emitWritten(tx, j, event.JobPut)
+	addVersion(tx, j, record, facts.NextDue(j.JobState))
+	emitNewVersion(tx, j, event.JobPut)
 	life.FollowEdit(tx, j)
 	life.ReviewWaitsAfterEdit(tx, j)
 }

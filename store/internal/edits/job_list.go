@@ -2,8 +2,6 @@ package edits
 
 import (
 	"cmp"
-	"slices"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -11,39 +9,38 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
-	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/starts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 var writeJobsCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.WriteJobs]{
 	Since:    feature.Lists,
-	Fields:   listNeeds(putFieldsNeed),
-	Texts:    listNeeds(putTextsNeed),
-	PassedOn: listNeeds(putRulesNeed),
+	Fields:   newestInList(featureOfFields),
+	Texts:    newestInList(featureOfPutTexts),
+	PassedOn: newestInList(featureOfPassedOn),
 	Permit:   permitList,
 	Apply:    writeJobs,
 	NoAudit:  apply.WritesOwnRows,
 })
 
-// writeJobs writes and deletes jobs, all or none. Only the result must be valid: some chains cannot
-// be reached by single writes in any order.
-//
-// All checks come first, so nothing must be undone.
+// writeJobs writes and deletes a list of jobs atomically. Only the final result must be valid, because some changes to
+// a chain would be refused as single writes, in whichever order they came.
 func writeJobs(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 	if refused := checkList(tx, command); refused != nil {
 		return refused
 	}
 	answer := &orrerypb.Answer{Changed: len(command.Puts) > 0, Memo: command.Memo}
+	// A finished ephemeral job is deleted when its last dependent lets go of it. Defer those deletions, since a later
+	// entry of the list may depend on the job again.
 	tx.DeferDeletes = true
 	for _, put := range command.Puts {
-		j := write(tx, put)
+		j := applyPut(tx, put)
 		tx.Audit(auditPut(tx, put, txn.ChangedJob(j)))
 	}
 	for _, d := range command.Deletes {
 		j := tx.JobNamed(d.Name)
 		if j == nil {
-			continue // it was deleted before, or was over and needed only by a job of the list
+			continue // in a list, deleting a job that is already gone is no error
 		}
 		answer.Changed = true
 		starts.Settle(tx, j, d.Settle)
@@ -51,7 +48,8 @@ func writeJobs(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 		tx.Audit(auditDelete(tx, d, txn.ChangedJob(j)))
 	}
 	tx.DeferDeletes = false
-	for _, put := range command.Puts { // the jobs that they wait for exist by now
+	// Only now do all the jobs exist that the new versions list in wait_for.
+	for _, put := range command.Puts {
 		if j := tx.JobNamed(put.Job.GetName()); j != nil {
 			life.ReviewWaitsAfterEdit(tx, j)
 		}
@@ -61,6 +59,7 @@ func writeJobs(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 	return answer
 }
 
+// permitList requires the roles for every write and deletion in a list, and returns the first error.
 func permitList(tx *txn.Tx, command *orrerypb.WriteJobs) (err error) {
 	for _, put := range command.Puts {
 		err = cmp.Or(err, permitPut(tx, put))
@@ -71,7 +70,8 @@ func permitList(tx *txn.Tx, command *orrerypb.WriteJobs) (err error) {
 	return err
 }
 
-// checkList rejects a list if any of its changes must not be made.
+// checkList refuses a whole list if one of its entries is refused, or if the entries together would break a dependency,
+// reuse a UUID or exceed a limit.
 func checkList(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 	if len(command.Puts) > 0 && writesPaused(tx) {
 		return refusedByPause()
@@ -88,7 +88,7 @@ func checkList(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 			return refused
 		}
 		if refused := checkPut(tx, j, put); refused != nil {
-			return inList(put.Job.GetName(), refused)
+			return withJobName(put.Job.GetName(), refused)
 		}
 	}
 	for _, d := range command.Deletes {
@@ -106,11 +106,12 @@ func checkList(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 	return cmp.Or(
 		checkWatches(tx, command.Puts...),
 		checkUUIDs(tx, command.Puts, command.Deletes),
-		checkChains(tx, command),
+		checkListDependencies(tx, command),
 		checkJobQuotas(tx, command.Puts, command.Deletes),
 	)
 }
 
+// duplicateIn returns the first job name that occurs twice among the writes and deletions of a list.
 func duplicateIn(command *orrerypb.WriteJobs) (name string, twice bool) {
 	seen := map[string]bool{}
 	for _, put := range command.Puts {
@@ -128,52 +129,8 @@ func duplicateIn(command *orrerypb.WriteJobs) (name string, twice bool) {
 	return "", false
 }
 
-// inList names the job that an error is about.
-func inList(job string, refused *orrerypb.Answer) *orrerypb.Answer {
+// withJobName prefixes the text of a refusal with a job's name, so that the user can find the entry in the list.
+func withJobName(job string, refused *orrerypb.Answer) *orrerypb.Answer {
 	refused.Text = "job " + job + ": " + refused.Text
 	return refused
-}
-
-// checkChains is checkNeeds for a list. It also rejects deleting a job that others depend on.
-func checkChains(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
-	var names []string
-	listed := map[string]*orrerypb.Job{} // nil: deleted
-	for _, put := range command.Puts {
-		names = append(names, put.Job.GetName())
-		listed[put.Job.GetName()] = put.Job
-	}
-	for _, d := range command.Deletes {
-		listed[d.Name] = nil
-	}
-	after := func(name string) *orrerypb.Job {
-		if job, ok := listed[name]; ok {
-			return job
-		}
-		return tx.StoredJob(name)
-	}
-	for _, name := range names {
-		if refused := checkParents(listed[name], after); refused != nil {
-			return inList(name, refused)
-		}
-		if refused := checkCycle(tx, name, after); refused != nil {
-			return refused
-		}
-	}
-	for _, d := range command.Deletes {
-		dependents := slices.DeleteFunc(tx.ShownNames(load.LinkedIDs(tx.KV, d.Name, load.EdgeAny)), func(name string) bool {
-			_, ok := listed[name]
-			return ok
-		})
-		if len(dependents) > 0 {
-			return apply.Refuse(orrery.Conflict, "job %q has dependents: %s", d.Name, strings.Join(dependents, ", "))
-		}
-	}
-	return checkRoots(tx, names, after)
-}
-
-func NamesOfNeeds(needs []*orrerypb.Need) (names []string) {
-	for _, need := range needs {
-		names = append(names, need.Job)
-	}
-	return names
 }

@@ -3,39 +3,36 @@ package edits
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
-	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
-	"github.com/orrery-scheduler/orrery/store/internal/dues"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
-	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
-	"github.com/orrery-scheduler/orrery/store/internal/secrets"
 	"github.com/orrery-scheduler/orrery/store/internal/starts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 var putJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.PutJob]{
 	Since:    feature.Basics,
-	Fields:   putFieldsNeed,
-	Texts:    putTextsNeed,
-	PassedOn: putRulesNeed,
+	Fields:   featureOfFields,
+	Texts:    featureOfPutTexts,
+	PassedOn: featureOfPassedOn,
 	Permit:   permitPut,
 	Apply:    putJob,
 	Audit:    auditPut,
 })
 
-// putJob writes a version of a job. Due times before it are decided first, under the old
-// version.
+// putJob creates a job, or adds a version to an existing job, unless a check refuses the write.
 func putJob(tx *txn.Tx, command *orrerypb.PutJob) *orrerypb.Answer {
 	if writesPaused(tx) {
 		return refusedByPause()
@@ -45,7 +42,7 @@ func putJob(tx *txn.Tx, command *orrerypb.PutJob) *orrerypb.Answer {
 	if refused := tx.CheckJobVersion(name, j, command.CheckVersion, command.Base); refused != nil {
 		return refused
 	}
-	if refused := checkNeeds(tx, command.Job); refused != nil {
+	if refused := checkDependencies(tx, command.Job); refused != nil {
 		return refused
 	}
 	if refused := checkPut(tx, j, command); refused != nil {
@@ -57,55 +54,81 @@ func putJob(tx *txn.Tx, command *orrerypb.PutJob) *orrerypb.Answer {
 	if refused := checkJobQuotas(tx, []*orrerypb.PutJob{command}, nil); refused != nil {
 		return refused
 	}
-	return txn.ChangedJob(write(tx, command))
+	return txn.ChangedJob(applyPut(tx, command))
 }
 
+// permitPut requires the role write in the job's current scope and in its new scope. The author must also be able to
+// read each parent that the write adds, since a job receives its parents' output. A parent that the author may not read
+// is reported as not found.
+func permitPut(tx *txn.Tx, put *orrerypb.PutJob) (err error) {
+	job := put.GetJob()
+	if j := tx.JobNamed(job.GetName()); j != nil {
+		err = tx.CheckRole(orrery.RoleWrite, j.Scope, apply.NameTaken("job", j.Name))
+	}
+	for _, need := range addedNeeds(tx, job) {
+		if parent := tx.JobNamed(need.Job); parent != nil && !tx.Rights.May(orrery.RoleRead, parent.Scope) {
+			err = cmp.Or(err, error(orrery.Errorf(orrery.NotFound, "specified parent job not found: %q", need.Job)))
+		}
+	}
+	return cmp.Or(err, tx.CheckRole(orrery.RoleWrite, facts.ScopeOfJob(job), nil))
+}
+
+// addedNeeds returns the entries of a definition's needs and wait_for that the stored version of the job lacks. All
+// entries count as added if the job moves to another scope, or if the state lacks [feature.KeptNeeds].
+func addedNeeds(tx *txn.Tx, job *orrerypb.Job) []*orrerypb.Need {
+	stored := tx.StoredJob(job.GetName())
+	if !tx.Has(feature.KeptNeeds) || facts.ScopeOfJob(stored) != facts.ScopeOfJob(job) {
+		stored = nil
+	}
+	return slices.Concat(
+		withoutJobs(job.GetNeeds(), NamesOfNeeds(stored.GetNeeds())...),
+		withoutJobs(job.GetWaitFor(), NamesOfNeeds(stored.GetWaitFor())...),
+	)
+}
+
+// auditPut returns the audit row for a job that was created or updated.
 func auditPut(tx *txn.Tx, put *orrerypb.PutJob, answer *orrerypb.Answer) *orrerypb.AuditRecord {
-	action := pick.If(answer.Version == 1, action.CreateJob, action.UpdateJob)
 	return &orrerypb.AuditRecord{
-		Action:  action,
+		Action:  pick.If(answer.Version == 1, action.CreateJob, action.UpdateJob),
 		Job:     put.Job.GetName(),
 		Version: answer.Version,
 		Scope:   tx.Jobs[answer.Uid].Scope,
 	}
 }
 
-// checkPut makes those checks of a job that do not depend on other jobs. j is nil for a new job.
-func checkPut(tx *txn.Tx, j *txn.Job, put *orrerypb.PutJob) *orrerypb.Answer {
-	return cmp.Or(
-		secrets.CheckAuthor(&tx.Context, put.Secrets), checkScope(tx, put), checkDues(tx, j, put), checkUses(tx, j, put.Job),
-	)
-}
-
-// write writes a version of a job after all checks.
-func write(tx *txn.Tx, command *orrerypb.PutJob) *txn.Job {
+// applyPut stores the definition in a command that has passed all checks, and returns the job.
+func applyPut(tx *txn.Tx, command *orrerypb.PutJob) *txn.Job {
 	j := tx.JobNamed(command.Job.GetName())
 	if j == nil {
 		j = NewJob(tx, command.Job.GetName())
 		importTally(tx, j, command.Tally)
 	}
+	// Past due times belong to the old version, so they are decided while that version is still current.
 	starts.Settle(tx, j, command.Settle)
 	catalog.MoveSkip(tx, command.Skip)
-	auditWeakening(tx, j, command.Job)
+	auditWeakenedApproval(tx, j, command.Job)
 	tx.NoteMove("", j.Scope, facts.ScopeOfJob(command.Job))
-	setVersion(tx, j, &orrerypb.JobRecord{
+	addVersion(tx, j, &orrerypb.JobRecord{
 		Job:         command.Job,
 		Secrets:     command.Secrets,
 		Admin:       tx.Has(feature.Secrets) && tx.Author.GetAdmin(),
-		LegacyKnown: writesLegacyKnown(tx),
+		LegacyKnown: isLegacyFlagReliable(tx),
 		Rules:       catalog.CurrentRules(tx),
 	}, command.NextNs)
-	emitWritten(tx, j, event.JobPut)
+	emitNewVersion(tx, j, event.JobPut)
+	// The new version may keep less history, or let waiting executions start.
 	history.Trim(tx, j)
 	life.FollowEdit(tx, j)
 	life.StartQueued(tx, j)
+	// Within a list, the job's parents may not exist yet. writeJobs reviews the waits at the end.
 	if !tx.DeferDeletes {
 		life.ReviewWaitsAfterEdit(tx, j)
 	}
 	return j
 }
 
-// NewJob returns a job without a version.
+// NewJob allocates a uid for a new job and registers the job's name, which must be free. The job has no definition yet:
+// the caller must add one and save the job.
 func NewJob(tx *txn.Tx, name string) *txn.Job {
 	tx.Meta.LastUid++
 	j := &txn.Job{JobState: &orrerypb.JobState{Uid: tx.Meta.LastUid, Name: name}}
@@ -121,108 +144,8 @@ func NewJob(tx *txn.Tx, name string) *txn.Job {
 	return j
 }
 
-// setVersion makes a new version of a job current. record has the definition and its author.
-func setVersion(tx *txn.Tx, j *txn.Job, record *orrerypb.JobRecord, next int64) {
-	record.Uid = j.Uid
-	record.Version = 1
-	record.CreatedNs = tx.At
-	record.UpdatedNs = tx.At
-	record.Index = tx.Index
-	if tx.Has(feature.FormerVersions) {
-		record.Author = tx.Author
-	}
-	former := j.Def
-	if former != nil {
-		record.Version = catalog.NextVersion(tx, j.Version, predatesRestore(tx, j))
-		record.CreatedNs = former.Record.CreatedNs
-		if tx.Has(feature.Steps) {
-			dues.Undecide(tx, j, next)
-		}
-	}
-	j.Def = tx.State.Define(tx.State.WithInferredRules(tx.KV, record))
-	j.Version = record.Version
-	record.TriggersSinceNs, record.FormerTriggers = catalog.TriggersSince(tx, j.Def, former)
-	// It may be a copy.
-	j.Def.Record.TriggersSinceNs = record.TriggersSinceNs
-	j.Def.Record.FormerTriggers = record.FormerTriggers
-	j.Disabled = record.Job.Disabled
-	if tx.Has(feature.Scopes) {
-		if former != nil && j.Scope != j.Def.Job.Scope() {
-			leaveScope(tx, j)
-		}
-		j.Scope = j.Def.Job.Scope()
-	}
-	catalog.SetNextDue(tx, j, next)
-	j.Over = j.Over && staysOver(former, j.Def)
-	if j.Disabled || j.Over {
-		j.NextNs = 0
-	}
-	if tx.Has(feature.SetClock) && j.LastDecidedNs-tx.At > int64(tx.State.Config().MisfireAfter) {
-		// The job was disabled when the time stepped back: have the leader examine all due times again.
-		tx.Meta.Zones = ""
-	}
-	catalog.ReindexJob(tx, j, former)
-	tx.KV.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))
-	tx.SaveJob(j)
-	alerts.RenewFinishCheck(tx, j)
-	owed.TrackEditedNeeds(tx, j, former)
-	if former != nil {
-		catalog.TrimJobVersions(tx, j, former.Record.Version)
-		life.DeleteUnneeded(tx, slices.Concat(former.Job.Needs, former.Job.WaitFor))
-	}
-}
-
-var setEnabledCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetEnabled]{
-	Since: feature.Basics,
-	Permit: func(tx *txn.Tx, command *orrerypb.SetEnabled) error {
-		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Name)
-	},
-	Apply: setEnabled,
-	Audit: func(_ *txn.Tx, command *orrerypb.SetEnabled, answer *orrerypb.Answer) *orrerypb.AuditRecord {
-		action := pick.If(command.Enabled, action.EnableJob, action.DisableJob)
-		return &orrerypb.AuditRecord{Action: action, Job: command.Name, Version: answer.Version}
-	},
-})
-
-// setEnabled enables or disables a job, as a new version of it. Before it is disabled, its past
-// due times are decided; after it is enabled, none are caught up.
-func setEnabled(tx *txn.Tx, command *orrerypb.SetEnabled) *orrerypb.Answer {
-	j := tx.JobNamed(command.Name)
-	if j == nil {
-		return apply.Refuse(orrery.NotFound, "no job %q", command.Name)
-	}
-	if refused := tx.CheckJobVersion(command.Name, j, command.CheckVersion, command.Base); refused != nil {
-		return refused
-	}
-	if j.Disabled != command.Enabled {
-		return &orrerypb.Answer{Uid: j.Uid, Version: j.Version}
-	}
-	next, kind := command.NextNs, event.JobEnabled
-	if !command.Enabled {
-		next, kind = 0, event.JobDisabled
-	}
-	if refused := starts.CheckSettle(tx, j, command.Settle, next, tx.At); refused != nil {
-		return refused
-	}
-	starts.Settle(tx, j, command.Settle)
-	catalog.MoveSkip(tx, command.Skip)
-	setVersion(tx, j, toggled(tx, j, !command.Enabled), next)
-	emitWritten(tx, j, kind)
-	life.FollowEdit(tx, j)
-	life.ReviewWaitersOf(tx, j, 0)
-	return txn.ChangedJob(j)
-}
-
-// emitWritten emits the event for a new version.
-func emitWritten(tx *txn.Tx, j *txn.Job, kind string) {
-	tx.EmitJob(j, &orrerypb.Event{Kind: kind, NextNs: facts.NextDue(j.JobState)})
-	if j.Over {
-		tx.EmitJob(j, &orrerypb.Event{Kind: event.JobOver})
-	}
-}
-
-// importTally imports the counts of a new job from Dkron or another cluster. An existing job
-// keeps its own, so an export can be restored twice, and over jobs that have run since.
+// importTally gives a new job the counts of successes and errors that it had in Dkron or in another cluster. t may be
+// nil. Existing jobs keep their own counts, so an export can be imported twice, even after its jobs have run.
 func importTally(tx *txn.Tx, j *txn.Job, t *orrerypb.Tally) {
 	if t == nil || !tx.Has(feature.Tally) {
 		return
@@ -234,7 +157,8 @@ func importTally(tx *txn.Tx, j *txn.Job, t *orrerypb.Tally) {
 	j.LastOutcome = uint32(latestOutcome(t))
 }
 
-// latestOutcome returns how the last execution in a tally ended, if known.
+// latestOutcome infers from imported counts how a job's last execution ended. It returns OutcomeNone if the counts and
+// their times do not tell.
 func latestOutcome(t *orrerypb.Tally) orrery.Outcome {
 	switch {
 	case t.LastSuccessNs > t.LastErrorNs, t.Errors == 0 && t.Successes > 0:
@@ -243,4 +167,90 @@ func latestOutcome(t *orrerypb.Tally) orrery.Outcome {
 		return orrery.OutcomeFailed
 	}
 	return orrery.OutcomeNone
+}
+
+var setEnabledCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetEnabled]{
+	Since: feature.Basics,
+	Permit: func(tx *txn.Tx, command *orrerypb.SetEnabled) error {
+		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Name)
+	},
+	Apply: setEnabled,
+	Audit: func(_ *txn.Tx, command *orrerypb.SetEnabled, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+		return &orrerypb.AuditRecord{
+			Action:  pick.If(command.Enabled, action.EnableJob, action.DisableJob),
+			Job:     command.Name,
+			Version: answer.Version,
+		}
+	},
+})
+
+// setEnabled enables or disables a job by adding a version. Disabling first decides the due times that have already
+// passed. Enabling does not catch up on the due times that passed while the job was disabled.
+func setEnabled(tx *txn.Tx, command *orrerypb.SetEnabled) *orrerypb.Answer {
+	j := tx.JobNamed(command.Name)
+	if j == nil {
+		return apply.Refuse(orrery.NotFound, "no job %q", command.Name)
+	}
+	if refused := tx.CheckJobVersion(command.Name, j, command.CheckVersion, command.Base); refused != nil {
+		return refused
+	}
+	if j.Disabled != command.Enabled { // the job is already as requested
+		return &orrerypb.Answer{Uid: j.Uid, Version: j.Version}
+	}
+	next, kind := command.NextNs, event.JobEnabled
+	if !command.Enabled {
+		next, kind = 0, event.JobDisabled
+	}
+	if refused := starts.CheckSettle(tx, j, command.Settle, next, tx.At); refused != nil {
+		return refused
+	}
+	starts.Settle(tx, j, command.Settle)
+	catalog.MoveSkip(tx, command.Skip)
+	addVersion(tx, j, derivedRecord(tx, j, !command.Enabled), next)
+	emitNewVersion(tx, j, kind)
+	life.FollowEdit(tx, j)
+	life.ReviewWaitersOf(tx, j, 0)
+	return txn.ChangedJob(j)
+}
+
+var deleteJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.DeleteJob]{
+	Since: feature.Basics,
+	Permit: func(tx *txn.Tx, command *orrerypb.DeleteJob) error {
+		return tx.CheckRoleOnJob(orrery.RoleWrite, command.Name)
+	},
+	Apply: deleteJob,
+	Audit: auditDelete,
+})
+
+// deleteJob deletes a job, unless other jobs depend on it. The job disappears for users at once. Its running executions
+// may finish, and its waiting executions are cancelled.
+func deleteJob(tx *txn.Tx, command *orrerypb.DeleteJob) *orrerypb.Answer {
+	j := tx.JobNamed(command.Name)
+	if j == nil {
+		return apply.Refuse(orrery.NotFound, "no job %q", command.Name)
+	}
+	if refused := tx.CheckJobVersion(command.Name, j, command.CheckVersion, command.Base); refused != nil {
+		return refused
+	}
+	if dependents := load.LinkedIDs(tx.KV, j.Name, load.EdgeAny); len(dependents) > 0 {
+		return apply.Refuse(orrery.Conflict, "job %q has dependents: %s",
+			j.Name, strings.Join(tx.ShownNames(dependents), ", "))
+	}
+	if refused := starts.CheckSettle(tx, j, command.Settle, 0, 0); refused != nil {
+		return refused
+	}
+	starts.Settle(tx, j, command.Settle)
+	life.RemoveJob(tx, j, orrery.ReasonDeleted)
+	return txn.ChangedJob(j)
+}
+
+// auditDelete returns the audit row for a deleted job. It reads tx.Jobs directly, because tx.Job returns nil once the
+// job's record has been dropped.
+func auditDelete(tx *txn.Tx, command *orrerypb.DeleteJob, answer *orrerypb.Answer) *orrerypb.AuditRecord {
+	return &orrerypb.AuditRecord{
+		Action:  action.DeleteJob,
+		Job:     command.Name,
+		Version: answer.Version,
+		Scope:   tx.Jobs[answer.Uid].Scope,
+	}
 }

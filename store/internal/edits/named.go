@@ -9,26 +9,25 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/receiver"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
-	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/limits"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/starts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// Calendars, pauses, resources and scopes are named definitions: they are stored beside jobs, with versions.
-// A calendar or resource has an index of the jobs that name it, and a pause has an index of the jobs that it
-// holds.
+// Calendars, pauses, resources and scopes are called named definitions. Like jobs, they have versions.
 //
-// A change increases the state's revision, which makes pending commands outdated if they depend on
-// the definitions. It also begins a walk over the definition's jobs. Apply computes no times: the
-// leader examines these jobs in pages, and MoveDue records its progress.
+// Changing one raises the state's revision, so a command that the leader has computed from the earlier definitions is
+// refused as outdated. The change does not move any due time by itself. The leader goes through the affected jobs in
+// pages afterwards, and proposes their new due times with MoveDue.
 
 var writeNamedCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.WriteNamed]{
 	Since: feature.Named,
@@ -66,7 +65,11 @@ var writeNamedCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.WriteName
 	},
 })
 
-// writeNamed writes or deletes a named definition. Writing what is stored changes nothing.
+// writeNamed creates, updates or deletes a named definition, or resumes a pause. Writing a definition that equals the
+// stored one changes nothing.
+//
+// [Trial] calls writeNamed too, for creations and updates. Package catalog then changes only a copy of the catalog in
+// memory, so writeNamed must leave all writing to that package.
 func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	kind, name := command.Named.GetKind(), command.Named.GetName()
 	former := defs.Current(tx.State.Catalog, defs.RefOf(kind, name))
@@ -83,14 +86,15 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	case command.Delete:
 		return catalog.DeleteNamed(tx, former, orrery.ReasonNone)
 	case command.Resume:
-		return catalog.PutVersion(tx, starts.WithResumption(former.Named, tx.At, command.Named.Pause.GetMissed()), former, nil, former.Rules)
+		resumed := starts.WithResumption(former.Named, tx.At, command.Named.Pause.GetMissed())
+		return catalog.PutVersion(tx, resumed, former, nil, former.Rules)
 	case former == nil && len(defs.Refs(tx.State.Catalog, kind)) >= limits.MaxNamed[kind]:
 		return apply.Refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first",
 			kind, name, limits.MaxNamed[kind])
 	}
 	refused := cmp.Or(
 		checkCalendars(tx, command.Named.Pause.GetDays(), command.Named.Pause.GetScope()),
-		checkContents(tx, command.Named, former.GetNamed()),
+		checkUsers(tx, command.Named, former.GetNamed()),
 	)
 	if refused != nil {
 		return refused
@@ -98,7 +102,8 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	if refused := limits.CheckNamedShare(tx, command.Named, former.GetNamed()); refused != nil {
 		return refused
 	}
-	// A window that was resumed stays resumed, unless the pause has only that window and is edited.
+	// A pause that was resumed stays resumed if the same definition is written again, or if the pause is recurring
+	// before and after the edit. Any other edit puts the pause back in force.
 	was := former.GetNamed().GetPause()
 	named := starts.WithResumption(command.Named, was.GetResumedNs(), was.GetResumedMissed())
 	if proto.Equal(named, former.GetNamed()) || proto.Equal(named, asWritten(former)) {
@@ -111,16 +116,32 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	return catalog.PutNamed(tx, named, former)
 }
 
-// reviseAll parses all definitions again, after a change of the cluster's zone or a migration.
-func reviseAll(tx *txn.Tx) {
-	if tx.Meta.Revision != 0 {
-		tx.Meta.Revision = catalog.NextRevision(tx)
-		tx.Meta.MembersRevision = tx.Meta.Revision
-		tx.State.Catalog = defs.LoadCatalog(tx.KV, tx.Meta)
+// permitNamed requires the role write in a named definition's current scope and, for a creation or update, in its new
+// scope. If the author may not see the stored definition, the error does not reveal its scope. Scopes themselves have
+// their own rules, in package access.
+func permitNamed(tx *txn.Tx, command *orrerypb.WriteNamed) (err error) {
+	named := command.Named
+	writes := !command.Delete && !command.Resume
+	former := defs.Current(tx.State.Catalog, defs.RefOf(named.GetKind(), named.GetName())).GetNamed()
+	switch {
+	case named.GetKind() == wire.KindScope:
+		return access.PermitScope(&tx.Context, command, former)
+	case former == nil:
+	case txn.SeesNamed(tx.Rights, former):
+		err = tx.CheckRole(orrery.RoleWrite, wire.ScopeOf(former), nil)
+	case writes:
+		return apply.NameTaken(named.Kind, named.Name)
+	default:
+		return orrery.Errorf(orrery.NotFound, "no %s %q", named.Kind, named.Name)
 	}
+	if writes {
+		return cmp.Or(err, tx.CheckRole(orrery.RoleWrite, wire.ScopeOf(named), nil))
+	}
+	return err
 }
 
-// checkCalendars rejects days that name a calendar that does not exist, or belongs to another scope.
+// checkCalendars refuses the "days" of a job or pause in the given scope if they name a calendar that does not exist,
+// is hidden from the author, or belongs to another scope. days may be nil.
 func checkCalendars(tx *txn.Tx, days *orrerypb.Days, scope string) *orrerypb.Answer {
 	for _, name := range defs.CalendarsOf(days) {
 		switch calendar := defs.Current(tx.State.Catalog, defs.RefOf(wire.KindCalendar, name)).GetNamed(); {
@@ -136,17 +157,120 @@ func checkCalendars(tx *txn.Tx, days *orrerypb.Days, scope string) *orrerypb.Ans
 	return nil
 }
 
-// checkDues rejects a version of a job whose due times are not those that the leader computed. j is nil
-// for a new job.
-func checkDues(tx *txn.Tx, j *txn.Job, put *orrerypb.PutJob) *orrerypb.Answer {
-	if tx.Revised && (put.KeepsDue || len(defs.CalendarsOf(put.Job.GetDays())) > 0) {
-		return answers.OutdatedByRevision()
+// checkUsers refuses a version of a named definition that would make the jobs or pauses which use it invalid. former
+// is the stored version, or nil for a new definition.
+func checkUsers(tx *txn.Tx, named, former *orrerypb.Named) *orrerypb.Answer {
+	entersScope := named.Scope != "" && named.Scope != former.GetScope()
+	switch {
+	case named.Kind == wire.KindScope &&
+		named.Name != orrery.AllScopes &&
+		(former == nil || !access.SameConfinement(former.Team, named.Team)):
+		return checkJobsFitScope(tx, named)
+	case named.Kind == wire.KindResource && entersScope:
+		return checkResourceUsers(tx, named)
+	case named.Kind == wire.KindCalendar && entersScope:
+		return checkCalendarUsers(tx, named)
 	}
-	if refused := checkCalendars(tx, put.Job.GetDays(), facts.ScopeOfJob(put.Job)); refused != nil || j == nil {
-		return refused
+	return nil
+}
+
+// checkJobsFitScope refuses a version of a scope that would forbid members, users or secrets which the scope's jobs
+// already use.
+func checkJobsFitScope(tx *txn.Tx, named *orrerypb.Named) *orrerypb.Answer {
+	definition := wire.ToScope(named)
+	var first error
+	broken := slices.DeleteFunc(catalog.JobsIn(tx, named.Name), func(uid uint64) bool {
+		record := load.Definition(tx.KV, uid, load.Job(tx.KV, uid).Version)
+		err := confinementError(tx, record.Job, record.Secrets, &definition)
+		if first == nil && err != nil {
+			first = orrery.Invalidf("job %s: %v", record.Job.Name, err)
+		}
+		return err == nil
+	})
+	if first != nil {
+		return apply.Refuse(orrery.Conflict, "scope %q does not fit these jobs: %s; change them first (%v)",
+			named.Name, apply.JoinNames(tx.ShownNames(broken)), first)
 	}
-	if put.KeepsDue && put.NextNs == facts.NextDue(j.JobState) {
-		return nil
+	return nil
+}
+
+// checkCalendarUsers refuses to give a calendar to a scope while jobs or pauses outside that scope use the calendar.
+func checkCalendarUsers(tx *txn.Tx, named *orrerypb.Named) *orrerypb.Answer {
+	others := tx.ShownNames(usersOutsideScope(tx, named))
+	for _, pause := range defs.PausesNaming(tx.State.Catalog, defs.RefOf(named.Kind, named.Name)) {
+		if defs.Current(tx.State.Catalog, defs.RefOf(wire.KindPause, pause)).Named.Pause.GetScope() != named.Scope {
+			others = append(others, "a pause")
+		}
 	}
-	return starts.CheckSettle(tx, j, put.Settle, put.NextNs, 0)
+	if len(others) > 0 {
+		return apply.Refuse(orrery.Conflict,
+			"calendar %q is used outside scope %s, by %s; remove it from their days first",
+			named.Name, named.Scope, apply.JoinNames(others))
+	}
+	return nil
+}
+
+// checkResourceUsers refuses to give a resource to a scope while jobs outside that scope use the resource. The scope's
+// team could otherwise stop those jobs, for example by lowering the capacity.
+func checkResourceUsers(tx *txn.Tx, named *orrerypb.Named) *orrerypb.Answer {
+	others := usersOutsideScope(tx, named)
+	if len(others) > 0 {
+		return apply.Refuse(orrery.Conflict,
+			"resource %q is used outside scope %s, by %s; choose another name, or remove it from their uses first",
+			named.Name, named.Scope, apply.JoinNames(slices.Compact(tx.ShownNames(others))))
+	}
+	return nil
+}
+
+// usersOutsideScope returns the uids of the jobs that use a calendar or resource and are not in named.Scope.
+func usersOutsideScope(tx *txn.Tx, named *orrerypb.Named) []uint64 {
+	users := records.AllIDs(tx.KV, records.Users.Of(defs.RefOf(named.Kind, named.Name)))
+	return slices.DeleteFunc(users, func(uid uint64) bool { return tx.ScopeOf(uid) == named.Scope })
+}
+
+// reloadCatalog parses all named definitions again and raises the revision, after a change of the settings or a
+// migration has changed their meaning. It does nothing if the state never had a named definition.
+func reloadCatalog(tx *txn.Tx) {
+	if tx.Meta.Revision != 0 {
+		tx.Meta.Revision = catalog.NextRevision(tx)
+		tx.Meta.MembersRevision = tx.Meta.Revision
+		tx.State.Catalog = defs.LoadCatalog(tx.KV, tx.Meta)
+	}
+}
+
+// MigrateRules runs when the state gains [feature.Rules]. It records former, the state's version before the raise, as
+// the rules of each stored calendar and pause, so that the definitions keep their meaning. In release 1.0.0 a pause of
+// jobs held only due times and no executions, so such a pause gets an explicit [orrery.HoldsDue].
+func MigrateRules(tx *txn.Tx, former uint32) {
+	tx.Meta.SkippedSeven = !feature.Has(former, feature.Legacy)
+	migrated := false
+	for _, ref := range defs.Refs(tx.State.Catalog, "") {
+		for _, v := range defs.VersionsOf(tx.State.Catalog, ref) {
+			if v.Rules != 0 || !catalog.HasRules(v.Named) {
+				continue
+			}
+			record := proto.CloneOf(v.NamedRecord)
+			record.Rules = former
+			p := record.Named.Pause
+			if !feature.Has(former, feature.Holds) && p != nil && len(p.Members) == 0 && p.Holds == 0 {
+				p.Holds = uint32(orrery.HoldsDue)
+			}
+			tx.KV.Put(records.Named.Key(ref, v.Version), records.Encode(record))
+			migrated = true
+		}
+	}
+	if migrated {
+		reloadCatalog(tx)
+	}
+}
+
+// asWritten returns a stored definition as its user wrote it, without the Holds that [MigrateRules] adds to a pause of
+// release 1.0.0. Writing the original file again then counts as no change. record may be nil.
+func asWritten(record *orrerypb.NamedRecord) *orrerypb.Named {
+	if record.GetRules() != uint32(schedule.Rules6) || record.Named.Pause == nil {
+		return record.GetNamed()
+	}
+	named := proto.CloneOf(record.Named)
+	named.Pause.Holds = 0
+	return named
 }

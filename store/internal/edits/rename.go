@@ -27,13 +27,14 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// Most records refer to a job by its uid, and outlast a change of its name. A rename rewrites those that have the name:
-// the needs of other jobs, pauses, executions, trees and backfills. It is refused unless its author may change them.
+// Most records refer to a job by its uid, and are not affected by a rename. A rename rewrites the records that contain
+// the name: the definitions of dependents, pauses, executions, chain trees and backfills.
 //
-// Earlier versions, audit rows, queued notifications and the parents of executions keep the name that they were written
-// with. The job remembers its former names for them.
+// Earlier versions of the job, audit rows, queued notifications and the parent entries of executions keep the old name.
+// The job remembers its former names, so that these records can still be matched to the job.
 
-// FormerNamesKept is how many former names a job remembers: each costs every write of its state.
+// FormerNamesKept is how many former names a job remembers. The number is small because the names are encoded again
+// with every write of the job's state.
 const FormerNamesKept = 8
 
 var renameJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RenameJob]{
@@ -45,7 +46,7 @@ var renameJobCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RenameJob]
 	NoAudit: apply.WritesOwnRows,
 })
 
-// renameJob gives a job another name, as a new version of it and of each job that depends on it.
+// renameJob gives a job another name. The job gets a new version, and so does each of its dependents.
 func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
 	j := tx.JobNamed(command.Job)
 	if j == nil {
@@ -58,6 +59,7 @@ func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
 	dependents := load.LinkedIDs(tx.KV, j.Name, load.EdgeAny)
 	from := j.Name
 	catalog.MoveSkip(tx, command.Skip)
+	// Pauses are matched against the old name, so they are updated before the job is.
 	renameInPauses(tx, j, to)
 	tx.KV.Del(records.Names.Key(from))
 	tx.KV.Put(records.Names.Key(to), records.Number(j.Uid))
@@ -65,7 +67,7 @@ func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
 	setName(tx, j, to)
 	renameInRuns(tx, j, from)
 	renamed := []*txn.Job{j}
-	rewrite(tx, j, func(definition *orrerypb.Job) { definition.Name = to })
+	addRenamedVersion(tx, j, func(definition *orrerypb.Job) { definition.Name = to })
 	tx.AuditLog().Add(&orrerypb.AuditRecord{
 		Action:  action.RenameJob,
 		Job:     to,
@@ -75,8 +77,8 @@ func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
 	})
 	for _, uid := range dependents {
 		child := tx.Job(uid)
-		rewrite(tx, child, func(definition *orrerypb.Job) {
-			renameNeed(definition, child.Def.Job, from, to)
+		addRenamedVersion(tx, child, func(definition *orrerypb.Job) {
+			renameParent(definition, child.Def.Job, from, to)
 			if owed.FollowsItemsOf(tx, child, j, from) {
 				definition.Each.From = to
 			}
@@ -90,7 +92,9 @@ func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
 		renamed = append(renamed, child)
 	}
 	renameInForecasts(tx, j, from)
-	if command.MovesDue { // only now: what it decides may start the jobs after it
+	// A schedule that derives its times from the job's name has other due times now. The past ones are settled only
+	// here, because settling can start dependents, which must already refer to the new name.
+	if command.MovesDue {
 		starts.Settle(tx, j, command.Settle)
 		if facts.IsEnabled(j.JobState) {
 			catalog.SetNextDue(tx, j, command.NextNs)
@@ -98,14 +102,16 @@ func renameJob(tx *txn.Tx, command *orrerypb.RenameJob) *orrerypb.Answer {
 		}
 	}
 	for _, j := range renamed {
-		emitWritten(tx, j, event.JobPut)
+		emitNewVersion(tx, j, event.JobPut)
 		life.FollowEdit(tx, j)
 		life.ReviewWaitsAfterEdit(tx, j)
 	}
 	return txn.ChangedJob(j)
 }
 
-// checkRename rejects a rename that would break something, or change what its author may not.
+// checkRename refuses a rename if the new name is taken, would change the meaning of a dependent's parameters, or would
+// take the job out of a pause. The author must also have the role write for all dependents and all open executions of
+// the job.
 func checkRename(tx *txn.Tx, j *txn.Job, command *orrerypb.RenameJob) *orrerypb.Answer {
 	if writesPaused(tx) {
 		return refusedByPause()
@@ -126,7 +132,8 @@ func checkRename(tx *txn.Tx, j *txn.Job, command *orrerypb.RenameJob) *orrerypb.
 		return mayWrite(tx, tx.Job(uid).Scope)
 	})
 	if len(foreign) > 0 {
-		return apply.Refuse(orrery.Forbidden, "job %q has dependents that you may not change: %s; ask somebody with the role write there too, or detach them first",
+		return apply.Refuse(orrery.Forbidden,
+			"job %q has dependents that you may not change: %s; ask somebody with the role write there too, or detach them first",
 			j.Name, apply.JoinNames(slices.Compact(tx.ShownNames(foreign))))
 	}
 	for _, uid := range dependents {
@@ -138,14 +145,16 @@ func checkRename(tx *txn.Tx, j *txn.Job, command *orrerypb.RenameJob) *orrerypb.
 		}
 		first, _, _ := strings.Cut(command.To, ".")
 		_, isParam := child.Def.Job.Params[first]
-		shadows := jobs.ShadowsEach(child.Def.Job, j.Name, command.To) || (isParam && owed.FollowsItemsOf(tx, child, j, j.Name))
+		shadows := jobs.ShadowsEach(child.Def.Job, j.Name, command.To) ||
+			(isParam && owed.FollowsItemsOf(tx, child, j, j.Name))
 		if tx.Has(feature.CurrentValues) && shadows {
 			return apply.Refuse(orrery.Conflict,
 				"job %q: each.%s would confuse %q with a parameter; choose another name, or rename that parameter first",
 				child.Name, child.Def.Job.Each.Name, command.To)
 		}
 	}
-	if slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), func(id uint64) bool { return !mayWrite(tx, tx.ScopeOfExecution(id)) }) {
+	isForeignRun := func(id uint64) bool { return !mayWrite(tx, tx.ScopeOfExecution(id)) }
+	if slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), isForeignRun) {
 		return apply.Refuse(orrery.Conflict, "job %q still has a run in the scope that it has left: wait for its end",
 			j.Name)
 	}
@@ -155,9 +164,10 @@ func checkRename(tx *txn.Tx, j *txn.Job, command *orrerypb.RenameJob) *orrerypb.
 	return starts.CheckSettle(tx, j, command.Settle, command.NextNs, 0)
 }
 
+// mayWrite reports whether the command's author has the role write in a scope.
 func mayWrite(tx *txn.Tx, scope string) bool { return tx.Rights.May(orrery.RoleWrite, scope) }
 
-// setName changes the name in a job's state, and remembers the former one.
+// setName changes the name in a job's state, and adds the old name to the job's former names.
 func setName(tx *txn.Tx, j *txn.Job, to string) {
 	former := &orrerypb.FormerName{Name: j.Name, FromNs: j.Def.Record.CreatedNs, UntilNs: tx.At}
 	if n := len(j.FormerNames); n > 0 {
@@ -166,25 +176,28 @@ func setName(tx *txn.Tx, j *txn.Job, to string) {
 	j.Name = to
 	j.FormerNames = append(j.FormerNames, former)
 	if len(j.FormerNames) > FormerNamesKept {
-		j.FormerNames = slices.Delete(j.FormerNames, 1, 2) // brokers know the first
+		// Never drop the job's first name: message brokers store the position of its triggers under that name.
+		j.FormerNames = slices.Delete(j.FormerNames, 1, 2)
 	}
 }
 
-// rewrite writes a version of a job that differs only in names. The job stays due, or over, as it was.
-func rewrite(tx *txn.Tx, j *txn.Job, change func(*orrerypb.Job)) {
-	record := toggled(tx, j, j.Disabled)
+// addRenamedVersion adds a version of a job in which change has replaced names. The job keeps its next due time.
+func addRenamedVersion(tx *txn.Tx, j *txn.Job, change func(*orrerypb.Job)) {
+	record := derivedRecord(tx, j, j.Disabled)
 	over := j.Over
 	revision := j.Revision
 	record.Job = proto.CloneOf(record.Job)
 	change(record.Job)
-	setVersion(tx, j, record, j.NextNs)
-	// Nobody has computed its due time from newer calendars.
+	addVersion(tx, j, record, j.NextNs)
+	// Undo two effects of addVersion. A finished ephemeral job must stay finished. And the next due time was only
+	// copied, so it must not count as computed from the latest revision of the calendars.
 	j.Over = over
 	j.Revision = revision
 }
 
-// renameNeed renames a job in the needs, waits and parameters of a definition. parsed is the same definition.
-func renameNeed(definition *orrerypb.Job, parsed orrery.Job, from, to string) {
+// renameParent replaces a parent's name in the definition of a dependent: in needs, wait_for, member_of, and the paths
+// from which parameters and items are read. parsed is the dependent's definition in its parsed form.
+func renameParent(definition *orrerypb.Job, parsed orrery.Job, from, to string) {
 	for _, need := range slices.Concat(definition.Needs, definition.WaitFor) {
 		if need.Job == from {
 			need.Job = to
@@ -203,8 +216,9 @@ func renameNeed(definition *orrerypb.Job, parsed orrery.Job, from, to string) {
 	}
 }
 
-// renameInRuns puts the new name of a job into its executions, and into the trees and backfills that it is part of.
-// Executions that it has left in another scope keep theirs if they have ended, or the author may not write there.
+// renameInRuns writes a job's new name into its executions, and into the chain trees and backfills that include the
+// job. If the job has moved between scopes, an execution in a former scope keeps the old name if it has ended, or if
+// the author may not write in that scope.
 func renameInRuns(tx *txn.Tx, j *txn.Job, from string) {
 	for _, id := range slices.Concat(load.OpenIDs(tx.KV, j.Uid), load.AllClosedIDs(tx.KV, j.Uid)) {
 		x := tx.Execution(id)
@@ -233,7 +247,8 @@ func renameInRuns(tx *txn.Tx, j *txn.Job, from string) {
 	}
 }
 
-// idsContaining returns the records of a space that contain a text anywhere. It spares decoding the others.
+// idsContaining returns the ids of the records in a key space whose encoded bytes contain a text. This is a cheap
+// filter that avoids decoding every record, and it may return false positives.
 func idsContaining(t *kv.Tx, space, text string) (ids []uint64) {
 	t.Scan(space, "", func(key, value string) bool {
 		if strings.Contains(value, text) {
@@ -244,11 +259,12 @@ func idsContaining(t *kv.Tx, space, text string) (ids []uint64) {
 	return ids
 }
 
-// renameInForecasts puts the new name of a job into the broken promises that it is part of.
+// renameInForecasts writes a job's new name into the stored forecasts of a missed finish_by deadline. A forecast lists
+// the upstream jobs that cause the delay, so the name can occur in any job downstream.
 func renameInForecasts(tx *txn.Tx, j *txn.Job, from string) {
 	for _, uid := range tx.Descendants(j, load.EdgeAny) {
 		if last := tx.Job(uid); last.Late != nil && mayWrite(tx, last.Scope) {
-			last.Late = proto.CloneOf(last.Late) // it may be part of an entry
+			last.Late = proto.CloneOf(last.Late) // the message may be shared with a log entry
 			last.Late.Job = last.Name
 			replaceName(last.Late.Path, from, j.Name)
 			replaceName(last.Late.Unmeasured, from, j.Name)
@@ -257,6 +273,7 @@ func renameInForecasts(tx *txn.Tx, j *txn.Job, from string) {
 	}
 }
 
+// replaceName replaces each occurrence of from in names with to, in place.
 func replaceName(names []string, from, to string) {
 	for i, name := range names {
 		if name == from {

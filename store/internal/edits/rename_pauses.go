@@ -15,46 +15,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A job does not leave a pause by getting another name.
+// Pauses select jobs by name or by pattern, and a rename must not let a job escape from a pause. A pause that lists the
+// job's exact name is rewritten. If a pause would lose the job and cannot be rewritten, the rename is refused.
 
-// pausesOf returns the pauses that cover a job, unless they have certainly ended and hold nothing of it.
-func pausesOf(tx *txn.Tx, j *txn.Job) (all []*orrerypb.NamedRecord) {
-	for _, ref := range defs.Refs(tx.State.Catalog, wire.KindPause) {
-		record := defs.Current(tx.State.Catalog, ref)
-		p := record.Named.Pause
-		ended := (p.UntilNs != 0 && p.UntilNs <= tx.At) || (p.Schedule == "" && p.ResumedNs != 0)
-		if coversName(p, j.Name, j.Scope) && (!ended || mayStillDecide(tx, record.Named, j)) {
-			all = append(all, record)
-		}
-	}
-	return all
-}
-
-// mayStillDecide reports whether a pause that has ended may have due times of a job that are undecided, as when another
-// pause holds them. Its missed applies to those.
-func mayStillDecide(tx *txn.Tx, named *orrerypb.Named, j *txn.Job) bool {
-	p, due := named.Pause, facts.NextDue(j.JobState)
-	if !tx.Has(feature.Rechecks) {
-		return facts.IsDue(due, tx.At) && j.PausedBy == named.Name
-	}
-	return due != 0 && !hasEndedBy(p, due)
-}
-
-// hasEndedBy reports whether a pause is over for good at a time.
-func hasEndedBy(p *orrerypb.Pause, at int64) bool {
-	return facts.IsDue(p.UntilNs, at) || (p.Schedule == "" && facts.IsDue(p.ResumedNs, at))
-}
-
-func coversName(p *orrerypb.Pause, name, scope string) bool {
-	return orrery.Pause{Jobs: p.Jobs, Scope: p.Scope, Members: p.Members}.CoversJob(name, scope)
-}
-
-// checkPausesFollow rejects a name that a pause of the job would not cover, and cannot be made to.
+// checkPausesFollow refuses a rename that would take a job out of a pause which cannot be updated. Either the author
+// may not change the pause, or the pause covers the job only by a pattern: "etl-*" would lose etl-load if that job
+// became import.
 func checkPausesFollow(tx *txn.Tx, j *txn.Job, to string) *orrerypb.Answer {
 	for _, record := range pausesOf(tx, j) {
 		p, shown := record.Named.Pause, "a pause that you may not see"
@@ -76,7 +48,8 @@ func checkPausesFollow(tx *txn.Tx, j *txn.Job, to string) *orrerypb.Answer {
 	return nil
 }
 
-// renameInPauses changes the pauses that list a job, which still has its former name.
+// renameInPauses replaces a job's name in the pauses that list it and that the author may change. j must still have its
+// old name.
 func renameInPauses(tx *txn.Tx, j *txn.Job, to string) {
 	failurePause := facts.FailurePauseName(j.JobState)
 	for _, record := range pausesOf(tx, j) {
@@ -88,18 +61,56 @@ func renameInPauses(tx *txn.Tx, j *txn.Job, to string) {
 		}
 	}
 	if j.PausedAfter {
-		j.FailurePause = pick.If(
-			failurePause == facts.FailurePauseName(&orrerypb.JobState{Uid: j.Uid, Name: to}), "", failurePause,
-		)
+		// The job stores the name of the pause that pause_after began only if it differs from the default name.
+		defaultName := facts.FailurePauseName(&orrerypb.JobState{Uid: j.Uid, Name: to})
+		j.FailurePause = pick.If(failurePause == defaultName, "", failurePause)
 	}
 }
 
-// renameInPause writes a version of a pause that lists a job by its new name, and returns the name of the pause.
-func renameInPause(tx *txn.Tx, current *orrerypb.NamedRecord, j *txn.Job, to string) string {
-	name := followingName(tx, current.Named, j.Name, to)
-	tx.HoldDueTime(j, "", 0) // the Scheduler holds it again
+// pausesOf returns the pauses that cover a job. A pause that has ended is included only if it may still apply to an
+// undecided due time of the job.
+func pausesOf(tx *txn.Tx, j *txn.Job) (all []*orrerypb.NamedRecord) {
+	for _, ref := range defs.Refs(tx.State.Catalog, wire.KindPause) {
+		record := defs.Current(tx.State.Catalog, ref)
+		p := record.Named.Pause
+		ended := (p.UntilNs != 0 && p.UntilNs <= tx.At) || (p.Schedule == "" && p.ResumedNs != 0)
+		if coversName(p, j.Name, j.Scope) && (!ended || mayStillDecide(tx, record.Named, j)) {
+			all = append(all, record)
+		}
+	}
+	return all
+}
 
-	// Earlier versions decide about the due times that they have held, so they must cover the new name too.
+// mayStillDecide reports whether a pause that has ended may still apply to an undecided due time of a job. That
+// happens, for example, if a second pause still holds a due time from the first pause's window. The first pause's
+// "missed" policy applies once that due time is decided.
+func mayStillDecide(tx *txn.Tx, named *orrerypb.Named, j *txn.Job) bool {
+	p, due := named.Pause, facts.NextDue(j.JobState)
+	if !tx.Has(feature.Rechecks) {
+		return facts.IsDue(due, tx.At) && j.PausedBy == named.Name
+	}
+	return due != 0 && !hasEndedBy(p, due)
+}
+
+// hasEndedBy reports whether a pause has ended for good at a time, in Unix nanoseconds. Resuming a recurring pause ends
+// only its current window.
+func hasEndedBy(p *orrerypb.Pause, at int64) bool {
+	return facts.IsDue(p.UntilNs, at) || (p.Schedule == "" && facts.IsDue(p.ResumedNs, at))
+}
+
+// coversName reports whether a pause applies to a job with the given name and scope.
+func coversName(p *orrerypb.Pause, name, scope string) bool {
+	return orrery.Pause{Jobs: p.Jobs, Scope: p.Scope, Members: p.Members}.CoversJob(name, scope)
+}
+
+// renameInPause adds a version of a pause that lists a job by its new name. It returns the name of the pause, which may
+// have changed too: see pauseNameAfterRename.
+func renameInPause(tx *txn.Tx, current *orrerypb.NamedRecord, j *txn.Job, to string) string {
+	name := pauseNameAfterRename(tx, current.Named, j.Name, to)
+	tx.HoldDueTime(j, "", 0) // release the job's due time; the Scheduler will hold it again under the new version
+
+	// A past due time is decided by the version of the pause that was current at that time, so the earlier versions
+	// must cover the new name too.
 	var versions []defs.NamedVersion
 	for _, v := range defs.VersionsOf(tx.State.Catalog, defs.RefOf(wire.KindPause, current.Named.Name)) {
 		record := proto.CloneOf(v.NamedRecord)
@@ -116,7 +127,7 @@ func renameInPause(tx *txn.Tx, current *orrerypb.NamedRecord, j *txn.Job, to str
 	}
 	catalog.ReplaceVersions(tx, named, versions)
 	author := tx.Author
-	if current.Author == nil { // it stays one that pause_after began
+	if current.Author == nil { // pause_after began this pause, so the new version has no author either
 		tx.Author = nil
 	}
 	written := catalog.PutVersion(tx, named, current, nil, current.Rules)
@@ -132,6 +143,8 @@ func renameInPause(tx *txn.Tx, current *orrerypb.NamedRecord, j *txn.Job, to str
 	return name
 }
 
+// renamedIn replaces from with to in a pause's list of jobs, or only removes from if the list already has to. It
+// modifies the list and returns it.
 func renamedIn(patterns []string, from, to string) []string {
 	if slices.Contains(patterns, to) {
 		return slices.DeleteFunc(patterns, func(pattern string) bool { return pattern == from })
@@ -140,9 +153,10 @@ func renamedIn(patterns []string, from, to string) []string {
 	return patterns
 }
 
-// followingName returns the name that a pause has after a rename. Those that Orrery writes for one job are recognized
-// by having that job's name in theirs.
-func followingName(tx *txn.Tx, named *orrerypb.Named, from, to string) string {
+// pauseNameAfterRename returns the name that a pause gets when one of its jobs is renamed. The pauses that Orrery
+// creates for a single job are recognized by their names, so skip-load becomes skip-import when the job load becomes
+// import. Other pauses keep their names.
+func pauseNameAfterRename(tx *txn.Tx, named *orrerypb.Named, from, to string) string {
 	const maxName = 128
 	for _, prefix := range []string{"failing-", "skip-", "disable-"} {
 		if len(named.Pause.Jobs) == 1 && orrery.IsPauseNamed(named.Name, prefix+from) && len(prefix+to) <= maxName {
@@ -154,7 +168,8 @@ func followingName(tx *txn.Tx, named *orrerypb.Named, from, to string) string {
 	return named.Name
 }
 
-// renameInHolds updates a pause that is in force. The leader will do so too, but held runs would be free until then.
+// renameInHolds updates a pause's name and jobs in the record of the pauses in force. The leader would correct the
+// record with a later command, but until then the executions that the pause holds could start.
 func renameInHolds(tx *txn.Tx, former string, named *orrerypb.Named) {
 	holds := records.Load[orrerypb.Holds](tx.KV, records.InForce.Key())
 	i := slices.IndexFunc(holds.GetHolds(), func(h *orrerypb.Hold) bool { return h.Pause == former })
@@ -164,4 +179,15 @@ func renameInHolds(tx *txn.Tx, former string, named *orrerypb.Named) {
 	holds.Holds[i].Pause, holds.Holds[i].Jobs = named.Name, named.Pause.Jobs
 	slices.SortFunc(holds.Holds, func(a, b *orrerypb.Hold) int { return strings.Compare(a.Pause, b.Pause) })
 	tx.KV.Put(records.InForce.Key(), records.Encode(holds))
+}
+
+// renameInWaivers replaces the name of a pause in the waivers of a job's open executions. A waiver lists the pauses
+// from which a person has released an execution, and without the new name the pause would hold the execution again.
+func renameInWaivers(tx *txn.Tx, j *txn.Job, from, to string) {
+	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
+		if x := tx.Execution(id); x.Waiver != nil {
+			replaceName(x.Waiver.Pauses, from, to)
+			tx.Save(x)
+		}
+	}
 }

@@ -13,24 +13,40 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The replay of an old log may lack writes that were confirmed: see twin.go. They are reported, and not repeated: the
-// job may have been replaced by now, and would run twice.
-//
-// The leader puts its report into the command that raises the version to 7, which stores it. A job leaves the report
-// when it is written or deleted; a note dismisses the whole report.
+// Before version 7, each server has its own list of dropped writes, outside the replicated records. The leader puts its
+// list into the command that raises the state to that version or beyond, and all servers then store the same report.
 
-// storeDropped stores the leader's report, without the jobs that by now match their confirmed write.
-func storeDropped(tx *txn.Tx, dropped []*orrerypb.DroppedWrite) {
-	for _, d := range dropped {
-		if now := tx.StoredJob(d.Job); (now == nil) != d.Deleted || (now != nil && !SameDefinition(now, d.Definition)) {
-			tx.KV.Put(records.Dropped.Key(d.Job), records.Encode(d))
-		}
+// ReportDropped returns copies of the dropped writes for a query. If a job of the same name exists now, Found has its
+// uid and version. The writes may belong to any scope, so a reader who cannot see all scopes gets nil.
+func ReportDropped(q txn.Query) (all []*orrerypb.DroppedWrite) {
+	if !q.SeesAll() {
+		return nil
 	}
-	tx.State.Dropped = nil
+	for _, d := range ListDropped(q.State, q.KV) {
+		d = proto.CloneOf(d)
+		if uid, ok := load.UID(q.KV, d.Job); ok {
+			d.Found = &orrerypb.JobBase{Uid: uid, Version: load.Job(q.KV, uid).Version}
+		}
+		all = append(all, d)
+	}
+	return all
 }
 
-// SettleDropped ends the report for the jobs that a command has dealt with.
-func SettleDropped(tx *txn.Tx, command *orrerypb.Command) {
+// ListDropped returns the dropped writes in the stored report or, before version 7, in this server's own list. The
+// caller must not modify them.
+func ListDropped(s *txn.State, t *kv.Tx) []*orrerypb.DroppedWrite {
+	all := slices.Clone(s.Dropped)
+	t.Scan(records.Dropped.Prefix, "", func(key, _ string) bool {
+		all = append(all, records.Load[orrerypb.DroppedWrite](t, key))
+		return true
+	})
+	return all
+}
+
+// ResolveDropped is called after each command that has changed the state, and removes the dropped writes that the
+// command has dealt with. Writing or deleting a job resolves the job's entry. Enabling or disabling the job does so
+// only if the job then equals the dropped definition. An explicit dismissal clears the whole report.
+func ResolveDropped(tx *txn.Tx, command *orrerypb.Command) {
 	if len(tx.State.Dropped)+tx.KV.Count(records.Dropped.Prefix) == 0 {
 		return
 	}
@@ -52,32 +68,20 @@ func SettleDropped(tx *txn.Tx, command *orrerypb.Command) {
 	}
 }
 
-// ListDropped returns the stored report or, before version 7, this server's own.
-func ListDropped(s *txn.State, t *kv.Tx) []*orrerypb.DroppedWrite {
-	all := slices.Clone(s.Dropped)
-	t.Scan(records.Dropped.Prefix, "", func(key, _ string) bool {
-		all = append(all, records.Load[orrerypb.DroppedWrite](t, key))
-		return true
-	})
-	return all
-}
-
-// ReportDropped lists the dropped writes, each with the job that the state has instead. They may concern any scope.
-func ReportDropped(q txn.Query) (all []*orrerypb.DroppedWrite) {
-	if !q.SeesAll() {
-		return nil
-	}
-	for _, d := range ListDropped(q.State, q.KV) {
-		d = proto.CloneOf(d)
-		if uid, ok := load.UID(q.KV, d.Job); ok {
-			d.Found = &orrerypb.JobBase{Uid: uid, Version: load.Job(q.KV, uid).Version}
+// storeDropped stores the leader's list of dropped writes, and discards this server's own list. It leaves out a write
+// whose effect the state has by now: the job has the dropped definition or, for a deletion, is gone.
+func storeDropped(tx *txn.Tx, dropped []*orrerypb.DroppedWrite) {
+	for _, d := range dropped {
+		stored := tx.StoredJob(d.Job)
+		if (stored == nil) != d.Deleted || (stored != nil && !SameDefinition(stored, d.Definition)) {
+			tx.KV.Put(records.Dropped.Key(d.Job), records.Encode(d))
 		}
-		all = append(all, d)
 	}
-	return all
+	tx.State.Dropped = nil
 }
 
-// ReplacedJobs returns the jobs that a command writes as a whole, or deletes.
+// ReplacedJobs returns the names of the jobs that a command deletes, or for which it carries a whole definition. It
+// returns nil for other commands, including those that enable, disable or rename a job.
 func ReplacedJobs(c *orrerypb.Command) (names []string) {
 	switch body := c.Body.(type) {
 	case *orrerypb.Command_PutJob:
@@ -95,7 +99,8 @@ func ReplacedJobs(c *orrerypb.Command) (names []string) {
 	return names
 }
 
-// SameDefinition compares what users wrote: Legacy and Rules are inferred. Either may be nil.
+// SameDefinition reports whether two definitions of a job are equal apart from Legacy and Rules, which the store may
+// have inferred. Either definition may be nil, and nil equals only nil.
 func SameDefinition(a, b *orrerypb.Job) bool {
 	if a != nil {
 		a = proto.CloneOf(a)

@@ -10,8 +10,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// migrateUsers notes that a cluster comes from an earlier release. Its jobs without a scope may depend on running as a
-// scope's user, so they continue to, and the status warns of it.
+// migrateLegacy records whether release 1.0.0 created the cluster, when the state leaves that release's version. If so,
+// a job record without an author cannot stem from an earlier release, and is not treated as legacy. The answer is
+// stored because it is read from the audit log, which is trimmed over time.
+func migrateLegacy(tx *txn.Tx, former uint32) {
+	if former == feature.Scopes.Version() && tx.Has(feature.Legacy) {
+		tx.Meta.BeganAtSix = !txn.HasOlderAudit(tx.KV)
+	}
+}
+
+// migrateUsers exempts an upgraded cluster from the rule that reserves a scope's operating-system users for that
+// scope's jobs. Existing jobs without a scope may rely on running as such a user, so they still can, and the cluster's
+// status warns about it. A new cluster, which is raised from the first version, gets no exemption.
 func migrateUsers(tx *txn.Tx, former uint32) {
 	if former > feature.Basics.Version() &&
 		!feature.Has(former, feature.ReservedUsers) &&
@@ -20,10 +30,10 @@ func migrateUsers(tx *txn.Tx, former uint32) {
 	}
 }
 
-// migrateElsewhere adds the index keys that jobs lack whose executor was "elsewhere" before version 6:
-// their UUIDs, and the timers of their default deadlines.
+// migrateElsewhere indexes the jobs that named the executor "elsewhere" before version 6 gave that name a meaning. It
+// adds the index keys for the jobs' UUIDs, and the timers for the default deadlines of their open executions.
 func migrateElsewhere(tx *txn.Tx) {
-	tx.Flush()
+	tx.Flush() // the scans must see the earlier commands of this entry
 	for _, uid := range records.AllIDs(tx.KV, records.Jobs.Prefix) {
 		if peek.Bytes(tx.State.JobRow(tx.KV, uid).Job(), field.JobExecutor) != orrery.ExecutorElsewhere {
 			continue
@@ -35,15 +45,15 @@ func migrateElsewhere(tx *txn.Tx) {
 	for _, id := range records.AllIDs(tx.KV, records.Open.Prefix) {
 		if x := tx.Execution(id); x.Def.Job.Elsewhere() {
 			x.Def = tx.State.Definition(tx.KV, x.Uid, x.JobVersion)
-			x.IndexKeys = nil
+			x.IndexKeys = nil // makes Save write all index keys
 			tx.Save(x)
 		}
 	}
 }
 
-// migrateScopes copies the scopes of jobs from their definitions into their states.
+// migrateScopes copies each job's scope from the metadata of its definition into its state.
 func migrateScopes(tx *txn.Tx) {
-	tx.Flush()
+	tx.Flush() // the scan must see the earlier commands of this entry
 	for _, uid := range records.AllIDs(tx.KV, records.Jobs.Prefix) {
 		scope, _ := peek.Entry(tx.State.JobRow(tx.KV, uid).Job(), field.JobMetadata, orrery.ScopeKey)
 		if scope != "" {

@@ -16,13 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// TooOld is the value with which Apply panics if the cluster was raised to a version that this
-// release does not know. This is not a bug: the server stops before it does anything wrong, and
-// a newer release can continue.
-type TooOld string
-
-func (t TooOld) Error() string { return string(t) }
-
+// RaiseVersionCommand declares the command that [RaiseVersion] applies.
 var RaiseVersionCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RaiseVersion]{
 	Since:     feature.Basics,
 	AdminOnly: true,
@@ -30,12 +24,13 @@ var RaiseVersionCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.RaiseVe
 	NoAudit:   apply.Internal,
 })
 
+// RaiseVersion sets the state's version, and runs the migration of each feature that the state gains. One raise may
+// skip several versions. It changes nothing if the state already has the version or a later one, and panics with
+// [TooOld] if this server does not support the version.
 func RaiseVersion(tx *txn.Tx, command *orrerypb.RaiseVersion) *orrerypb.Answer {
 	if command.Version > tx.State.Offers {
-		panic(
-			TooOld(fmt.Sprintf("store: the cluster was raised to version %d of apply, this server offers %d",
-				command.Version, tx.State.Offers)),
-		)
+		panic(TooOld(fmt.Sprintf("store: the cluster was raised to version %d of apply, this server offers %d",
+			command.Version, tx.State.Offers)))
 	}
 	if command.Version <= tx.Meta.Version {
 		return apply.Unchanged()
@@ -44,8 +39,10 @@ func RaiseVersion(tx *txn.Tx, command *orrerypb.RaiseVersion) *orrerypb.Answer {
 	gains := func(f feature.Feature) bool { return !feature.Has(former, f) && tx.Has(f) }
 	tx.Meta.Version = command.Version
 	tx.Emit(&orrerypb.Event{Kind: event.VersionRaised, Version: uint64(command.Version)})
-	tx.State.Versions.Clear() // what a definition means depends on the version; see txn.State.Define
-	edits.MigrateLegacy(tx, former)
+	tx.State.Versions.Clear() // the cached definitions were parsed by the rules of the former version
+
+	// Old logs contain raises too, and must replay to the same state. Do not reorder the migrations.
+	migrateLegacy(tx, former)
 	migrateUsers(tx, former)
 	if gains(feature.PauseWrites) {
 		edits.MigratePause(tx)
@@ -73,7 +70,8 @@ func RaiseVersion(tx *txn.Tx, command *orrerypb.RaiseVersion) *orrerypb.Answer {
 		edits.MigrateRules(tx, former)
 	}
 	if gains(feature.ArchiveGaps) {
-		history.DisownCut(tx, tx.Meta.Cut) // it may be that of jobs which have been deleted or moved since
+		// The history that was trimmed so far may belong to jobs that have since been deleted or changed scope.
+		history.DisownCut(tx, tx.Meta.Cut)
 		history.MigrateGaps(tx)
 	}
 	if gains(feature.FormerScopes) {
@@ -85,3 +83,11 @@ func RaiseVersion(tx *txn.Tx, command *orrerypb.RaiseVersion) *orrerypb.Answer {
 	life.ReviewAllHolds(tx)
 	return apply.Changed()
 }
+
+// TooOld is the value with which Apply panics if the cluster was raised to a version that this release does not know.
+// The panic is not a bug: the server stops before it applies an entry by the wrong rules, and a newer release can
+// continue from the same data.
+type TooOld string
+
+// Error returns a message that names the cluster's version and this server's.
+func (t TooOld) Error() string { return string(t) }

@@ -1,0 +1,151 @@
+package edits
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/action"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+var setClusterConfigCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetClusterConfig]{
+	Since: feature.Basics,
+	Fields: func(command *orrerypb.SetClusterConfig) feature.Feature {
+		if command.GetReplaces() != nil {
+			return feature.SettingsMatch
+		}
+		if command.GetConfig().GetCompat() != 0 {
+			return feature.Compat
+		}
+		return 0
+	},
+	AdminOnly: true,
+	Apply:     setClusterConfig,
+	Audit: func(*txn.Tx, *orrerypb.SetClusterConfig, *orrerypb.Answer) *orrerypb.AuditRecord {
+		return &orrerypb.AuditRecord{Action: action.SetConfig}
+	},
+})
+
+// setClusterConfig replaces the cluster's settings. If command.Replaces is set, it is a compare-and-swap: the command
+// is refused unless the current settings equal Replaces.
+func setClusterConfig(tx *txn.Tx, command *orrerypb.SetClusterConfig) *orrerypb.Answer {
+	current := wire.ToConfig(tx.Meta.Config).WithDefaults()
+	if command.Replaces != nil && wire.ToConfig(command.Replaces).WithDefaults() != current {
+		return apply.Refuse(orrery.Conflict, "the settings have changed meanwhile: read them again")
+	}
+	// Members may still hold leases that were granted under the old lost_after. Remember the longest such value until
+	// those leases have run out, so that a shorter setting declares no attempt lost too early.
+	former, until := int64(tx.State.Config().LostAfter), tx.Meta.FormerUntilNs
+	if tx.At < until {
+		former = max(former, tx.Meta.FormerLostAfterNs)
+	}
+	tx.Meta.FormerLostAfterNs = former
+	tx.Meta.FormerUntilNs = max(until, tx.At+former)
+	rulesChange := tx.Meta.Config.GetCompat() != command.Config.GetCompat()
+	if rulesChange {
+		tx.State.Versions.Clear()
+	}
+	dueTimesChange := rulesChange || tx.Meta.Config.GetZone() != command.Config.GetZone()
+	tx.Meta.Config = command.Config
+	if dueTimesChange {
+		tx.Meta.Zones = "" // makes the leader examine the next due times of all jobs again
+		if tx.Has(feature.MoveDue) {
+			tx.Meta.ZoneSet = tx.Index
+		}
+		reloadCatalog(tx)
+	}
+	tx.Emit(&orrerypb.Event{Kind: event.ConfigSet})
+	return apply.Changed()
+}
+
+var setPausedCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetPaused]{
+	Since: feature.Basics,
+	Fields: func(command *orrerypb.SetPaused) feature.Feature {
+		if command.GetWrites() {
+			return feature.PauseWrites
+		}
+		return 0
+	},
+	Permit: func(tx *txn.Tx, _ *orrerypb.SetPaused) error {
+		return tx.CheckRole(orrery.RoleWrite, "", nil)
+	},
+	Apply: setPaused,
+	Audit: func(_ *txn.Tx, command *orrerypb.SetPaused, _ *orrerypb.Answer) *orrerypb.AuditRecord {
+		return &orrerypb.AuditRecord{Action: action.OfPause(command.Paused, command.Writes || command.ForWrites)}
+	},
+})
+
+// setPaused begins or ends one of the two cluster-wide pauses. Pausing the schedule stops due times from firing.
+// Pausing writes stops the creation and editing of jobs; as in Dkron, jobs still run, and can be deleted, enabled and
+// disabled.
+//
+// The two pauses are independent, unless [MigratePause] has linked them. Ending either of two linked pauses ends both.
+// A request to pause only the schedule removes the link.
+func setPaused(tx *txn.Tx, command *orrerypb.SetPaused) *orrerypb.Answer {
+	m := tx.Meta
+	schedule := m.Paused
+	writes := m.WritesPaused
+	linked := m.OnePause
+	switch {
+	case linked && !command.Paused:
+		schedule = false
+		writes = false
+		linked = false
+	case command.Writes, command.ForWrites && tx.Has(feature.PauseWrites):
+		writes = command.Paused
+	default:
+		schedule, linked = command.Paused, false
+	}
+	if schedule == m.Paused && writes == m.WritesPaused && linked == m.OnePause {
+		return apply.Unchanged()
+	}
+	setClusterPauses(tx, schedule, writes)
+	m.OnePause = linked
+	life.ReviewAllHolds(tx)
+	return apply.Changed()
+}
+
+// setClusterPauses sets the pause of the schedule and the pause of writes, and emits an event for each pause that
+// begins or ends.
+func setClusterPauses(tx *txn.Tx, schedule, writes bool) {
+	emit := func(former, now bool, paused, unpaused string) {
+		switch {
+		case now && !former:
+			tx.Emit(&orrerypb.Event{Kind: paused})
+		case former && !now:
+			tx.Emit(&orrerypb.Event{Kind: unpaused})
+		}
+	}
+	emit(tx.Meta.Paused, schedule, event.Paused, event.Unpaused)
+	emit(tx.Meta.WritesPaused, writes, event.WritesPaused, event.WritesUnpaused)
+	tx.Meta.Paused = schedule
+	tx.Meta.WritesPaused = writes
+}
+
+// MigratePause runs when the state gains [feature.PauseWrites]. Until then, a single pause stopped both the schedule
+// and writes. If that pause is in force, both new pauses are set and linked, because an old client knows only one
+// request to end a pause.
+func MigratePause(tx *txn.Tx) {
+	if tx.Meta.Paused {
+		setClusterPauses(tx, true, true)
+		tx.Meta.OnePause = true
+	}
+}
+
+// WritesPausedText is the error text for a write of a job while writes are paused. Clients of Dkron match this text.
+const WritesPausedText = "New job submissions are currently paused"
+
+// refusedByPause returns the refusal for a write of a job while writes are paused. The code Unavailable normally
+// invites a retry, so the flag WritesPaused tells callers that retrying only helps after the pause.
+func refusedByPause() *orrerypb.Answer {
+	return &orrerypb.Answer{Code: string(orrery.Unavailable), Text: WritesPausedText, WritesPaused: true}
+}
+
+// writesPaused reports whether jobs may currently not be created or edited.
+func writesPaused(tx *txn.Tx) bool {
+	return tx.Meta.WritesPaused && !tx.Knob("ignore-writes-paused")
+}
