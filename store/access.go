@@ -1,34 +1,67 @@
 package store
 
 import (
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/reads"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// This file connects the state to package access.
-
-// The closed list of Author.way: how a caller was authenticated.
+// The values of Author.way, which says how a caller was authenticated. The list is complete.
 const (
-	WayAnonymous     = access.WayAnonymous     // not at all, by a member without tokens
+	WayAnonymous     = access.WayAnonymous     // not authenticated: the member requires no tokens
 	WayConfiguration = access.WayConfiguration // by a token of the member's configuration
 	WayToken         = access.WayToken         // by a token of the cluster
 	WayLogin         = access.WayLogin         // by a person's login
 	WayProxy         = access.WayProxy         // by a proxy that vouches for a person
 	WayPipeline      = access.WayPipeline      // by the ID token of a CI system
-	WayKey           = access.WayKey           // by the key of a job, which allows only to run or ping that
-	WayWorker        = access.WayWorker        // by the key of a remote worker, which allows only to book its files
+	WayKey           = access.WayKey           // by the key of a job, which only allows running or pinging the job
+	WayWorker        = access.WayWorker        // by the key of a remote worker, which only allows booking its files
 )
 
-// AmbiguousEntries returns the entries of a stored scope's roles that match both an address and a group of that name,
-// as they did before version 7. Each does until it is removed or gets a prefix. The record may be nil.
+// Hides reports whether an author has no role in a scope, and so must learn nothing about the scope's contents. It is
+// false for a nil author, which stands for the cluster itself.
+func (s *State) Hides(author *orrerypb.Author, scope string) (hides bool) {
+	return reads.Hides(&s.data, author, scope)
+}
+
+// Shows reports whether a reader with the given rights may see a named definition. It is false if named is nil.
+// Everyone may see calendars and resources that have no scope, and pauses that have no scope and name no jobs.
+func Shows(rights orrery.Rights, named *orrerypb.Named) bool { return txn.SeesNamed(rights, named) }
+
+// ShowsEvent reports whether a reader with the given rights may see an event. The reader needs the role read in the
+// event's scope, except for events about the cluster that cannot name a job, which everyone may see.
+func ShowsEvent(rights orrery.Rights, e *orrerypb.Event) bool {
+	return reads.ShowsEvent(rights, e)
+}
+
+// AmbiguousEntries returns the entries in a scope's roles that match both a person's address and a group of the same
+// name, as entries did before version 7. An entry stays ambiguous until it is removed or gets a prefix. scope may be
+// nil.
 func AmbiguousEntries(scope *orrerypb.NamedRecord) []string { return access.AmbiguousEntries(scope) }
 
-// DescribeLoginLeft explains to the admin of a scope that a person's login was not ended, and what to do.
+// DescribeLoginLeft returns the message that tells the admin of a scope that the named person is still logged in, and
+// how to end the access.
 func DescribeLoginLeft(who string) string { return access.DescribeLoginLeft(who) }
 
-// Workers returns the remote worker with a name, or all by name if that is "". Removed ones are included.
+// Workers returns the remote worker with the given name or, for "", all remote workers ordered by name. Workers that
+// were removed are included.
 func (s *State) Workers(name string) (found []*orrerypb.WorkerRecord) {
 	s.data.KV.View(func(t *kv.Tx) { found = access.FindWorkers(t, name) })
 	return found
+}
+
+// SecretsIn returns the sealed (encrypted) values of the named secrets for a job of the given scope, as RunAttempt
+// carries them. admin says whether an admin wrote the job. A secret that is not set has no entry, and a secret that the
+// job may not use has an empty value. The result is nil if none of the secrets is set. The values are shared and must
+// not be modified.
+func (s *State) SecretsIn(scope string, names []string, admin bool) (sealed map[string][]byte) {
+	return s.data.SecretsIn(scope, names, admin)
+}
+
+// Secrets is [State.SecretsIn] for a job without a scope.
+func (s *State) Secrets(names []string, admin bool) map[string][]byte {
+	return s.SecretsIn("", names, admin)
 }

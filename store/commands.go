@@ -27,14 +27,21 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/upgrade"
 )
 
-// commands has every command of the log. Each is declared beside its code.
+// commands is the table of all commands that the log can contain. Each command is declared in the package that
+// implements it.
 var commands = apply.NewTable(
 	edits.Commands,
 	starts.Commands,
 	runs.Commands,
 	repairs.Commands,
 	alerts.Commands,
-	[]txn.Command{life.HoldsCommand, forecast.CheckFinishCommand, retention.ForgetCommand, retention.ClearHistoryCommand, upgrade.RaiseVersionCommand},
+	[]txn.Command{
+		life.HoldsCommand,
+		forecast.CheckFinishCommand,
+		retention.ForgetCommand,
+		retention.ClearHistoryCommand,
+		upgrade.RaiseVersionCommand,
+	},
 	apply.Through((*txn.Tx).AccessWriter, access.Commands...),
 	apply.Through((*txn.Tx).SecretsWriter, secrets.Commands...),
 	apply.Through(alerts.Outbox, notices.Commands...),
@@ -42,7 +49,8 @@ var commands = apply.NewTable(
 	apply.Through(history.ArchiveWriter, archive.Commands...),
 )
 
-// applyOnce executes a command, at most once per request id.
+// applyOnce executes a command, unless its request id was already answered: a client's retry gets the stored answer,
+// and has no second effect.
 func applyOnce(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	tx.At = command.AtNs
 	tx.Request = command.RequestId
@@ -67,10 +75,11 @@ func applyOnce(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	return answer
 }
 
-// runCommand checks a command, applies it and audits it, as its row says.
+// runCommand takes a command through the steps that all commands share. It checks the state's version, the author's
+// rights and the revision, applies the command, and adds a row to the audit log if the state has changed.
 func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	row, body := commands.Find(command)
-	if refused := checkRaised(tx, neededFeature(tx.State, row, body)); refused != nil {
+	if refused := requireFeature(tx, neededFeature(tx.State, row, body)); refused != nil {
 		return refused
 	}
 	if refused := tx.Authorize(row, body); refused != nil {
@@ -96,8 +105,11 @@ func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	return answer
 }
 
-// checkRevision rejects a leader's command that was computed from other named definitions. Writes of jobs check that
-// themselves, as most depend on no definition.
+// checkRevision refuses a command that the leader computed from outdated named definitions, such as a due time that was
+// decided just before a calendar changed. revision is the revision that the leader saw, and basis says which
+// definitions the command depends on. The result is nil if the command may proceed.
+//
+// Commands that write jobs test tx.Revised themselves, because most jobs depend on no named definition.
 func checkRevision(tx *txn.Tx, revision uint64, basis apply.Basis) *orrerypb.Answer {
 	tx.Revised = revision != tx.Meta.Revision
 	switch {

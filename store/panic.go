@@ -17,75 +17,28 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A panic in a command is a bug that every server hits at the same entry, and again at each start.
-// So only that command fails: the entry is rolled back and applied again without it. The answer is
-// Internal, and an event reports where it panicked.
+// A panic in a command is a bug that every server would hit at the same entry, and again after each restart. To keep
+// the cluster alive, only the command fails: the entry is rolled back and applied again without the command. Its answer
+// is Internal, and an event reports where it panicked. If the command is a batch for many jobs or executions, only the
+// items that panic fail.
 //
-// If a command covers many executions, only the executions on which it panics fail.
-//
-// A server that cannot apply its log still stops: see TooOld and apply.UnknownCommand.
+// A server that is too old for its log still stops; see [TooOld] and [apply.UnknownCommand].
 
-// fault describes a panic while an entry was applied.
+// fault describes a panic that was recovered while an entry was applied.
 type fault struct {
-	at     int // index of the command; len(commands) if the panic came while saving
-	reason string
+	at     int    // index of the command; len(commands) if the panic came while saving
+	reason string // the panic's value and source location
 }
 
-// execute executes the commands of an entry as one transaction.
-func (s *State) execute(commands []*orrerypb.Command) ([]*orrerypb.Answer, []*orrerypb.Event) {
-	answers := make([]*orrerypb.Answer, len(commands))
-	tx := txn.New(&s.data, nil)
-	if f := executeAll(tx, commands, answers, false); f != nil {
-		return s.executeAround(commands, f)
-	}
-	return answers, tx.Events
-}
-
-// executeAll executes and saves commands. If one of them panics, the state is unchanged. With saveEach
-// it saves after each command, which shows which command's records cannot be saved.
-func executeAll(tx *txn.Tx, commands []*orrerypb.Command, answers []*orrerypb.Answer, saveEach bool) (f *fault) {
-	tx.Scratch = &tx.State.Scratch
-	defer tx.Scratch.Release()
-	at := 0
-	if tx.State.KV.CanRollBack() { // a bare state cannot be rolled back
-		applied := tx.State.Applied
-		defer func() {
-			switch reason := recover().(type) {
-			case nil:
-			case TooOld, apply.UnknownCommand:
-				panic(reason)
-			default:
-				tx.State.Applied = applied
-				tx.RollBackCaches()
-				f = &fault{at, fmt.Sprintf("%v, at %s", reason, panicLocation())}
-			}
-		}()
-	}
-	tx.State.KV.Update(func(t *kv.Tx) {
-		tx.KV = t
-		for at = range commands {
-			answers[at] = applyOnce(tx, commands[at])
-			if saveEach {
-				tx.Flush()
-			}
-		}
-		at = len(commands)
-		tx.Flush()
-	})
-	tx.State.EndCounts.Settle()
-	tx.State.JobIndex.Streaks.Settle(&tx.State.JobIndex)
-	return nil
-}
-
-// part is a command of an entry, or one item of it: a single job or execution.
+// part is a whole command of an entry, or a command for a single item that was split off a batch.
 type part struct {
-	of      int // index of the command
+	of      int // the index of the original command in the entry
 	command *orrerypb.Command
 }
 
-// executeAround reapplies an entry that was rolled back because of f, without the parts that panic.
-// Each pass finds one more panic, so entries without a bug cost nothing extra.
-func (s *State) executeAround(commands []*orrerypb.Command, f *fault) ([]*orrerypb.Answer, []*orrerypb.Event) {
+// executeWithoutFaults executes an entry again after the fault f has rolled it back. Each pass splits or removes the
+// part that panicked, until a pass succeeds. This is slow, but costs nothing for entries that do not panic.
+func (s *State) executeWithoutFaults(commands []*orrerypb.Command, f *fault) ([]*orrerypb.Answer, []*orrerypb.Event) {
 	parts := make([]part, len(commands))
 	for i, command := range commands {
 		parts[i] = part{i, command}
@@ -94,7 +47,7 @@ func (s *State) executeAround(commands []*orrerypb.Command, f *fault) ([]*orrery
 	var events, faults []*orrerypb.Event
 	for saveEach := false; f != nil; {
 		if f.at == len(parts) && !saveEach {
-			saveEach = true
+			saveEach = true // the final write panicked, so the next pass must find the command to blame
 		} else {
 			i := min(f.at, len(parts)-1)
 			failed := parts[i]
@@ -121,10 +74,13 @@ func (s *State) executeAround(commands []*orrerypb.Command, f *fault) ([]*orrery
 	return answers, events
 }
 
-// faultsKept is how many panics CheckInvariants reports: the first ones.
+// faultsKept is the number of panics that a state remembers for [State.CheckInvariants]. Later panics are only reported
+// as events.
 const faultsKept = 10
 
-// executeParts executes parts of commands, and answers those commands unless a part panics.
+// executeParts executes parts as one transaction, and returns either a fault or the events. On success it fills in
+// answers, which is indexed by original command. Among the parts of one command, the answer of a part that changed the
+// state wins.
 func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, saveEach bool) (*fault, []*orrerypb.Event) {
 	commands := make([]*orrerypb.Command, len(parts))
 	for i, p := range parts {
@@ -142,7 +98,8 @@ func (s *State) executeParts(parts []part, answers []*orrerypb.Answer, saveEach 
 	return nil, tx.Events
 }
 
-// split returns one command for each item of a leader's command, or nil if there is at most one.
+// split divides a batch (Fire, Assign, Finish or Lost) into one command per item. It returns nil if the command is no
+// batch, has fewer than two items, or has a request id.
 func split(whole part) (parts []part) {
 	add := func() *orrerypb.Command {
 		c := &orrerypb.Command{
@@ -178,7 +135,8 @@ func split(whole part) (parts []part) {
 	return parts
 }
 
-// panicEvent returns the event for a command that panicked, with its job or execution.
+// panicEvent returns the event that reports a panic in a command. The event names the command's job or execution where
+// possible.
 func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
 	body := c.ProtoReflect()
 	kind := body.WhichOneof(body.Descriptor().Oneofs().ByName("body")).Name()
@@ -210,7 +168,7 @@ func (s *State) panicEvent(c *orrerypb.Command, reason string) *orrerypb.Event {
 	return e
 }
 
-// panicFrames is how many stack frames locate a panic.
+// panicFrames is the number of stack frames that [panicLocation] reports.
 const panicFrames = 4
 
 // panicLocation returns the source lines that led to the current panic, innermost first. Unlike a full

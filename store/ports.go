@@ -26,8 +26,8 @@ import (
 // entries of earlier terms were delivered, or has two leaders in one term.
 type Log interface {
 	// Propose proposes entry under term. The result is the delivery of the entry itself, which
-	// contains the proposer's ticket, or ProposalFailed with the same seq. A log that does not
-	// lead in term refuses.
+	// contains the proposer's ticket, or ProposalFailed with the same seq. The proposal fails if
+	// this server is not the leader in term.
 	Propose(seq, term uint64, entry []byte)
 
 	// Verify starts a new quorum check: Verified{seq, true} proves that this server led in term
@@ -58,46 +58,46 @@ type Log interface {
 type TargetedLog interface {
 	Log
 
-	// TransferLeadershipTo is like TransferLeadership, to a given follower. It has no effect if
-	// that is not another of Servers.
+	// TransferLeadershipTo is like TransferLeadership, but hands over to the given server. It has no effect unless
+	// that server is a follower listed by Servers.
 	TransferLeadershipTo(server string)
 }
 
-// LocalLog is a Log within one process, such as that of a rehearsal: it takes entries as they
-// are, and returns them as Committed.Local. They must not be modified.
+// LocalLog is a Log within one process, as a rehearsal uses. It takes entries without encoding them, and delivers them
+// in Committed.Local. The entries must not be modified.
 type LocalLog interface {
 	Log
 	ProposeLocal(seq, term uint64, entry *orrerypb.Entry)
 }
 
-// Committed is one entry of the log. (Store)
+// Committed delivers one committed entry of the log. (Store)
 type Committed struct {
 	Index, Term uint64
 	Entry       []byte          // empty for the log's internal entries
-	Local       *orrerypb.Entry // instead, from a LocalLog
+	Local       *orrerypb.Entry // set instead of Entry by a LocalLog
 }
 
-// LeadershipGained: this server leads in Term, and the Store has received all entries committed
+// LeadershipGained reports that this server leads in Term, and that the Store has received all entries committed
 // before. (Store)
 type LeadershipGained struct{ Term uint64 }
 
-// LeadershipLost: this server no longer leads in Term. (Store)
+// LeadershipLost reports that this server no longer leads in Term. (Store)
 type LeadershipLost struct{ Term uint64 }
 
-// LeaderChanged: as far as this server knows, Leader leads in Term; "" means no leader. (Store)
+// LeaderChanged reports that, as far as this server knows, Leader leads in Term; "" means no leader. (Store)
 type LeaderChanged struct {
 	Term   uint64
 	Leader string
 }
 
-// ProposalFailed: the entry was refused and will never be applied, or its outcome is unknown.
-// (Proposer)
+// ProposalFailed reports that the proposal Seq was refused and will never be applied or, if Unknown is set, that it may
+// or may not be committed. (Proposer)
 type ProposalFailed struct {
 	Seq     uint64
 	Unknown bool
 }
 
-// Verified answers Verify. (Dispatcher or Gateway, as returned by VerifierOf(Seq))
+// Verified answers [Log.Verify]. It goes to the actor that [VerifierOf] returns for Seq. (Dispatcher or Gateway)
 type Verified struct {
 	Seq uint64
 	OK  bool
@@ -116,11 +116,11 @@ func VerifySeq(actor uint8, n uint64) uint64 { return uint64(actor)<<56 | n&(1<<
 // VerifierOf returns the actor that started the quorum check seq.
 func VerifierOf(seq uint64) uint8 { return uint8(seq >> 56) }
 
-// SnapshotWanted requests a snapshot of the current state, in pieces. It replaces an unfinished
-// one. (Store)
+// SnapshotWanted requests the first piece of a snapshot of the current state. An earlier snapshot that is unfinished is
+// abandoned. (Store)
 type SnapshotWanted struct{ ID uint64 }
 
-// NextChunk requests the next piece. (Store)
+// NextChunk requests the next piece of the snapshot ID. (Store)
 type NextChunk struct{ ID uint64 }
 
 // Restore replaces the whole state with a snapshot taken at Index in Term. (Store)

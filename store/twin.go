@@ -1,10 +1,7 @@
 package store
 
 import (
-	"maps"
 	"slices"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -16,51 +13,37 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/upgrade"
 )
 
-// The release with version 6 applied some of its rules to earlier entries too. It refused jobs for
-// their texts, and then gave later jobs and executions other ids. Its own entries refer to those
-// ids, so a log that it has continued only fits the state that it computed.
+// Release 1.0.0, which brought version 6 of Apply, wrongly applied some of its new rules to older entries too. When it
+// replayed an old log, it refused some jobs that the earlier release had accepted, and therefore gave different ids to
+// later jobs and executions. The entries that 1.0.0 then appended refer to those ids, so they only fit the state that
+// 1.0.0 computed.
 //
-// Whether that release has continued a log shows only later. So from the first job that it treats
-// differently, a server applies each entry to a second state as well, the twin, by that release's
-// rules, until the version is raised. If that release raised the version, the cluster has been
-// running on the twin, so the twin stays. Confirmed writes that only the discarded state has are
-// reported: see dropped.go.
+// A server that replays an old log learns only later whether 1.0.0 has continued the log. So, from the first job that
+// 1.0.0 treats differently, the server applies each entry twice: to its own state by the correct rules, and to a second
+// state, the twin, by the rules of 1.0.0. The entry that raises the version decides. If 1.0.0 proposed it, the cluster
+// has been running on the twin, which replaces the server's own state. Otherwise the twin is discarded.
+// [State.DroppedWrites] reports the confirmed writes that only the discarded state had.
 
-// executeEntry executes an entry, in the twin as well if there must be one.
-func (s *State) executeEntry(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb.Event) {
-	if s.needsTwin(e) {
-		s.beginTwin()
-	}
-	if s.twin != nil {
-		return s.executeTwice(e)
-	}
-	return s.execute(e.Commands)
-}
-
-// restartReplay forgets the log so far, after a snapshot was restored.
-func (s *State) restartReplay() {
-	s.endTwin()
-	s.data.Dropped = s.recalled
-	s.recalled = nil
-}
-
-// twin is the second state.
+// twin is a second state that replays an old log by the rules of release 1.0.0, with its differences from the server's
+// own state.
 type twin struct {
 	*State
 
-	// When each job was last written in only one of the states, by the state that lacks that write.
+	// ownLacks and twinLacks hold the writes that are missing in the server's own state and in the twin. Each maps the
+	// name of a job to the time of the latest missing write.
 	ownLacks, twinLacks map[string]int64
 
-	// The jobs as their users wrote them, if the first state has them without fields: see State.asProposed.
+	// whole holds, by name, the complete definitions of the jobs from which asProposed has removed fields.
 	whole map[string]*orrerypb.Job
 }
 
-// disputed reports whether the release with version 6 treats a job differently below that version.
+// disputed reports whether release 1.0.0 treats a job in an old log differently than the release that wrote the log
+// did.
 func disputed(j *orrerypb.Job) bool {
 	return edits.FeatureOfTexts(j) != 0 || j.GetStartDeadlineNs() > 0
 }
 
-// hasDisputed reports whether the records contain a disputed version of a job.
+// hasDisputed reports whether any stored version of any job is [disputed].
 func hasDisputed(t *kv.Tx) (found bool) {
 	record := new(orrerypb.JobRecord)
 	t.Scan(records.Definitions.Prefix, "", func(_, value string) bool {
@@ -71,7 +54,8 @@ func hasDisputed(t *kv.Tx) (found bool) {
 	return found
 }
 
-// needsTwin reports whether the second state must begin before an entry.
+// needsTwin reports whether a twin must be created before an entry is applied, because release 1.0.0 may compute a
+// different state from this entry on.
 func (s *State) needsTwin(e *orrerypb.Entry) bool {
 	if s.twin != nil || !feature.Has(s.data.Offers, feature.Replay) || s.data.NoHistory || s.data.Has(feature.Ungated) {
 		return false
@@ -81,7 +65,7 @@ func (s *State) needsTwin(e *orrerypb.Entry) bool {
 	})
 }
 
-// beginTwin copies the state.
+// beginTwin creates the twin as a copy of the current state.
 func (s *State) beginTwin() {
 	content, err := records.NewMap()
 	must(err)
@@ -102,7 +86,7 @@ func (s *State) beginTwin() {
 	s.twin.adopt(content, s.data.Index, s.data.Term)
 }
 
-// endTwin drops the second state, if there is one.
+// endTwin discards the twin, if there is one.
 func (s *State) endTwin() {
 	if s.twin != nil {
 		s.twin.data.KV.Retire()
@@ -110,7 +94,17 @@ func (s *State) endTwin() {
 	}
 }
 
-// executeTwice executes an entry in both states. If it raises them to version 6 or later, one stays.
+// restartReplay discards what was learned from replaying the log, after a snapshot has replaced the state. Only the
+// dropped writes given to [State.RecallDropped] carry over.
+func (s *State) restartReplay() {
+	s.endTwin()
+	s.data.Dropped = s.recalled
+	s.recalled = nil
+}
+
+// executeTwice executes an entry in the server's own state and in the twin, and notes the writes that took effect in
+// only one of them. If the entry raises the version to 6 or later, one of the two states is discarded, and an event
+// reports each write that is lost with it.
 func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb.Event) {
 	t := s.twin
 	t.data.Index = s.data.Index
@@ -121,9 +115,10 @@ func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 		own := s.tookEffect(answers[i])
 		other := s.tookEffect(twinAnswers[i])
 		cut := hasLaterFields(&s.data, c)
-		track(t.twinLacks, c, other, own)
-		// If this state has refused a write for good, so has the earlier release.
-		track(t.ownLacks, c, own, other && orrery.Code(answers[i].Code) == orrery.Unavailable)
+		trackMissingWrites(t.twinLacks, c, other, own)
+		// A write that the own state refuses with any code but Unavailable was refused by the earlier release too, so
+		// it was never confirmed.
+		trackMissingWrites(t.ownLacks, c, own, other && orrery.Code(answers[i].Code) == orrery.Unavailable)
 		for _, name := range upgrade.ReplacedJobs(c) {
 			if own {
 				delete(t.whole, name)
@@ -137,13 +132,13 @@ func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 	if !s.data.Has(feature.Ungated) {
 		return answers, events
 	}
-	dropped := t.compareJobs(s, t.State, t.ownLacks)
+	dropped := t.droppedWrites(s, t.State, t.ownLacks)
 	if slices.ContainsFunc(e.Commands, isRaiseByVersion6) {
-		dropped = t.compareJobs(t.State, s, t.twinLacks)
+		dropped = t.droppedWrites(t.State, s, t.twinLacks)
 		answers, events = twinAnswers, twinEvents
 		own := s.data.KV
 		s.adopt(t.data.KV, s.data.Index, s.data.Term)
-		t.data.KV = own
+		t.data.KV = own // for endTwin to release
 	}
 	s.endTwin()
 	for _, d := range dropped {
@@ -161,57 +156,12 @@ func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 	return answers, events
 }
 
-// tookEffect reports whether a command of the current entry has changed the state.
+// tookEffect reports whether an answer is that of a change made by the current entry, and not the stored answer to a
+// retry.
 func (s *State) tookEffect(a *orrerypb.Answer) bool { return a.Changed && a.Index == s.data.Index }
 
+// isRaiseByVersion6 reports whether release 1.0.0 proposed a command to raise the version to 6. Later releases also set
+// Offered.
 func isRaiseByVersion6(c *orrerypb.Command) bool {
 	return c.GetRaiseVersion().GetVersion() == feature.Ungated.Version() && c.GetRaiseVersion().GetOffered() == 0
-}
-
-// track updates the writes that a state lacks. here says whether the command took effect in that
-// state, and there whether it did in the other.
-func track(lacks map[string]int64, c *orrerypb.Command, here, there bool) {
-	names := upgrade.ReplacedJobs(c)
-	switch {
-	case here:
-		for _, name := range names {
-			delete(lacks, name)
-		}
-	case there && len(lacks) < droppedTracked:
-		if toggle := c.GetSetEnabled(); toggle != nil {
-			names = append(names, toggle.Name)
-		}
-		for _, name := range names {
-			lacks[name] = c.AtNs
-		}
-	}
-}
-
-// compareJobs returns, by job, the writes that the state kept lacks, if they make a difference.
-func (t *twin) compareJobs(kept, other *State, lacks map[string]int64) (dropped []*orrerypb.DroppedWrite) {
-	for _, name := range slices.Sorted(maps.Keys(lacks)) {
-		confirmed := proto.CloneOf(other.currentJob(name))
-		if whole := t.whole[name]; whole != nil {
-			confirmed = whole
-		} else if confirmed != nil && kept == t.State {
-			confirmed.Legacy = true // an earlier release wrote it
-		}
-		if !upgrade.SameDefinition(kept.currentJob(name), confirmed) {
-			dropped = append(dropped, &orrerypb.DroppedWrite{
-				Job:        name,
-				AtNs:       lacks[name],
-				Deleted:    confirmed == nil,
-				Definition: confirmed,
-			})
-		}
-	}
-	return dropped
-}
-
-// currentJob returns the current definition of a job, or nil.
-func (s *State) currentJob(name string) *orrerypb.Job {
-	if def, _ := s.InForce(name); def != nil {
-		return def.Record.Job
-	}
-	return nil
 }

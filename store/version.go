@@ -1,10 +1,14 @@
 package store
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/upgrade"
 )
 
 // Version is the newest version of Apply that this build offers. Every change to the effect of
@@ -25,7 +29,7 @@ import (
 // Version 1 is that of a new state. The package internal/feature lists what each later one has brought.
 const Version = 9
 
-// FormerVersions are the released versions, from which clusters are upgraded.
+// FormerVersions lists the versions of Apply of earlier releases, from which clusters can be upgraded.
 var FormerVersions = []uint32{2, 5, 6, 7, 8}
 
 // FormerVersion is the oldest released version.
@@ -33,22 +37,97 @@ var FormerVersions = []uint32{2, 5, 6, 7, 8}
 // Deprecated: Use [FormerVersions].
 const FormerVersion = 2
 
-// OpenAs is like Open for a release that offered the given version of Apply: the state behaves
-// as it did there, and stops at later versions. The error is Invalid for an unknown version.
-func OpenAs(version uint32) (*State, error) {
-	if !feature.Has(version, feature.Basics) || version > Version {
-		return nil, orrery.Invalidf("open the state: version %d of apply, want %d to %d",
-			version, feature.Basics.Version(), Version)
-	}
-	content, err := records.NewMap()
-	if err != nil {
-		return nil, err
-	}
-	s := &State{data: txn.State{Offers: version}}
-	s.adopt(content, 0, 0)
-	return s, nil
+// Offers returns the newest version of Apply that the state can be raised to. Servers report this version in their
+// heartbeats.
+func (s *State) Offers() uint32 { return s.data.Offers }
+
+// TooOld is the value with which Apply panics if the cluster was raised to a version that this
+// release does not know. This is not a bug: the server stops before it does anything wrong, and
+// a newer release can continue.
+type TooOld = upgrade.TooOld
+
+// NeedsVersion returns the version that the state must have for a command to take effect. The proposer writes this
+// version into the log entry, and Apply relies on the entry's value: a user's text that has a special meaning in this
+// release, such as the name of a new executor, may have had none in the release that accepted the command.
+func NeedsVersion(c *orrerypb.Command) uint32 {
+	row, body := commands.Find(c)
+	return max(row.Since, row.Fields(body), row.Texts(body), row.PassedOn(body)).Version()
 }
 
-// Offers returns the version of Apply that the state can be raised to. Servers report it in
-// their heartbeats.
-func (s *State) Offers() uint32 { return s.data.Offers }
+// CheckRaised returns an error if a command needs a later version than raised, the version that the state has. The code
+// is Conflict, not Unavailable: retrying only helps once the last server runs the newer release, which may be next
+// week.
+func CheckRaised(c *orrerypb.Command, raised uint32) error {
+	return checkVersion(NeedsVersion(c), raised)
+}
+
+func checkVersion(needs, raised uint32) error {
+	if needs > raised {
+		return orrery.Errorf(orrery.Conflict,
+			"the command needs version %d of apply and the cluster is at %d; "+
+				"it is raised once all servers run a release that offers it", needs, raised)
+	}
+	return nil
+}
+
+// neededFeature returns the newest feature that a command of the current entry needs. A feature that only a user's text
+// implies counts only if the version declared in the entry includes it; see [NeedsVersion]. Every release declares a
+// version, so an entry without one was built directly from this release's commands, and its texts count in full.
+func neededFeature(s *txn.State, row *txn.Command, body proto.Message) feature.Feature {
+	needs := max(row.Since, row.Fields(body))
+	if texts := row.Texts(body); s.DeclaredVersion == 0 || s.IsTwin || feature.Has(s.DeclaredVersion, texts) {
+		return max(needs, texts)
+	}
+	return needs
+}
+
+// requireFeature returns a refusal if the state was not yet raised to the feature that a command needs, and otherwise
+// nil. If the state does not even offer the feature, it panics as the release that [OpenAs] imitates would have, which
+// could not decode the command.
+func requireFeature(tx *txn.Tx, needs feature.Feature) *orrerypb.Answer {
+	if tx.Has(needs) {
+		return nil
+	}
+	if !feature.Has(tx.State.Offers, needs) {
+		panic(apply.UnknownCommand{})
+	}
+	err := checkVersion(needs.Version(), tx.Meta.Version)
+	return &orrerypb.Answer{Code: string(orrery.CodeOf(err)), Text: err.Error()}
+}
+
+// asProposed returns a command of the current entry as the leader that proposed it understood it. During an upgrade, a
+// newer member may accept a request with fields of version 6, which an older leader copies into the log without knowing
+// them. The older servers ignored those fields, so they are cleared here, in a copy.
+func asProposed(s *txn.State, command *orrerypb.Command) *orrerypb.Command {
+	if !hasLaterFields(s, command) {
+		return command
+	}
+	command = proto.CloneOf(command) // the entry must not be modified
+	switch body := command.Body.(type) {
+	case *orrerypb.Command_PutJob:
+		j := body.PutJob.Job
+		j.Compat = 0
+		j.Days = nil
+		j.ForDate = 0
+		j.WaitFor = nil
+		j.FinishBy = ""
+		j.Params = nil
+		j.Triggers = nil
+		j.Uses = nil
+		j.PauseAfter = 0
+	case *orrerypb.Command_PutSecret:
+		body.PutSecret.Scope = ""
+	case *orrerypb.Command_SetClusterConfig:
+		body.SetClusterConfig.Config.Compat = 0
+	}
+	return command
+}
+
+// hasLaterFields reports whether a command of the current entry has fields of version 6 that its proposer did not know.
+func hasLaterFields(s *txn.State, command *orrerypb.Command) bool {
+	if s.DeclaredVersion == 0 || feature.Has(s.DeclaredVersion, feature.Ungated) || s.Has(feature.Ungated) {
+		return false
+	}
+	row, body := commands.Find(command)
+	return max(row.Since, row.Fields(body)).Version() == feature.Ungated.Version()
+}

@@ -17,19 +17,23 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A chain stops at a job that has failed or is disabled. The jobs after it get no run that could report this.
+// A chain stops at a job that has failed or is disabled. The jobs downstream are stranded: they get no execution that
+// could show the problem, so the checks in this file start from the job at which the chain stopped.
 
-// strandedBehind adds the jobs that the failures of a job keep from running in their chains: for each piece of
-// owed work, and for the latest of the failed bookings and of the other runs.
-func (in *inspection) strandedBehind(uid uint64) {
-	lazy := &lazy.Job{Query: in.Query, UID: uid}
-	if _, has := records.FirstID(in.KV, records.Edges.Of(lazy.Name())); !has || in.State.JobIndex.Disabled.Contains(uid) {
+// checkStranded adds concerns for the jobs that the failures of the job uid keep from running. A stranded job gets a
+// concern for each piece of owed work, such as each failed date. Failed bookings and failures that are not owed add a
+// concern only if the stranded job has none for this culprit yet.
+func (in *inspection) checkStranded(uid uint64) {
+	stored := &lazy.Job{Query: in.Query, UID: uid}
+	_, hasDependents := records.FirstID(in.KV, records.Edges.Of(stored.Name()))
+	if !hasDependents || in.State.JobIndex.Disabled.Contains(uid) {
 		return
 	}
-	culprit, added := lazy.Brief().State, map[uint64]bool{}
-	behind := func(broken *orrerypb.ExecutionRecord, u *orrerypb.Undone) {
+	culprit, added := stored.Brief().State, map[uint64]bool{}
+	addStranded := func(broken *orrerypb.ExecutionRecord, u *orrerypb.Undone) {
 		hasOwnEntry := u.GetOwed() && facts.BookingKeyOf(broken) == ""
 		for _, s := range owed.StrandedBy(in.Query, culprit.Name, broken) {
+			// If the stranded job has its own record of this work, addLeftBehind reports the work.
 			handedOn := load.Undone(in.KV, s.Job.Uid, owed.WorkKey(broken.Date, broken.Subject)).GetBehind() != 0
 			if !handedOn && (hasOwnEntry || !added[s.Job.Uid]) && !in.HidesJob(s.Job.Uid) {
 				added[s.Job.Uid] = true
@@ -44,20 +48,22 @@ func (in *inspection) strandedBehind(uid uint64) {
 	load.ScanUndone(in.KV, uid, func(u *orrerypb.Undone) bool {
 		x := load.Execution(in.KV, u.Execution)
 		if x != nil && link != nil && !u.Chained && facts.SameWork(link, x) {
-			x = link // it was run again alone, and has failed again
+			x = link // a rerun outside the chain has failed too; only a repair of link continues the chain
 		}
 		if x != nil && !u.Missed && x.RepairedBy == 0 {
-			behind(x, u)
+			addStranded(x, u)
 		}
 		left--
 		return left > 0
 	})
-	if link != nil && !link.Owed && (len(link.Parents) > 0 || !culprit.UndoneKnown) { // owed work is handed on
-		behind(link, nil)
+	// The failure in the chain may have no record of undone work. If it is owed, the stranded jobs have their own.
+	if link != nil && !link.Owed && (len(link.Parents) > 0 || !culprit.UndoneKnown) {
+		addStranded(link, nil)
 	}
 }
 
-// workBehind describes the work of a record for a job that is stranded behind it. It returns nil for nil.
+// workBehind returns the part of a culprit's undone work that the concern of a stranded job shows. The booking key and
+// the values are included only if the reader may see the culprit's run. It returns nil if u is nil.
 func (in *inspection) workBehind(u *orrerypb.Undone) *orrerypb.Undone {
 	if u == nil {
 		return nil
@@ -70,23 +76,8 @@ func (in *inspection) workBehind(u *orrerypb.Undone) *orrerypb.Undone {
 	return work
 }
 
-// brokenLink returns the latest execution of a job within a chain if that has failed and was neither repaired nor
-// dismissed, or else nil. Later runs of the job alone do not count: they began chains of their own.
-func (in *inspection) brokenLink(j *orrerypb.JobState) (broken *orrerypb.ExecutionRecord) {
-	hasNeeds := (&lazy.Job{Query: in.Query, UID: j.Uid}).Text(field.JobNeeds) != ""
-	in.Latest(records.Runs.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
-		if x.Backfill != 0 || (hasNeeds && len(x.Parents) == 0) {
-			return true
-		}
-		if facts.IsFailure(x.Outcome) && x.RepairedBy == 0 && !x.Dismissed {
-			broken = x
-		}
-		return false
-	})
-	return broken
-}
-
-// addLeftBehind adds the concern for owed work that a job has had no run for; see [owed.leaveBehind].
+// addLeftBehind adds the concern "stranded" for owed work that a job never got a run for, because the chain stopped at
+// the execution u.Behind of another job. The other job is the culprit as long as its failure has no repair.
 func (in *inspection) addLeftBehind(j *orrerypb.JobState, u *orrerypb.Undone) *orrerypb.Concern {
 	c := in.add(j, attention.Stranded, u.SinceNs, u.AtNs)
 	c.Undone = pick.If(in.Sees(u.Scope), u, outlineOf(u))
@@ -101,25 +92,27 @@ func (in *inspection) addLeftBehind(j *orrerypb.JobState, u *orrerypb.Undone) *o
 	return c
 }
 
-// isInOpenChain reports whether an execution, or another of its chain, has not ended.
+// isInOpenChain reports whether an execution, or any other execution of the same chain, is still open.
 func (in *inspection) isInOpenChain(id uint64) bool {
 	x := load.Execution(in.KV, id)
 	return x != nil && (x.Outcome == 0 || load.BriefTree(in.KV, x.Root).GetOpen() > 0)
 }
 
-// disabledLink adds a disabled job that stands between enabled jobs of a chain.
-func (in *inspection) disabledLink(uid uint64) {
-	lazy := &lazy.Job{Query: in.Query, UID: uid}
-	if lazy.Text(field.JobNeeds) == "" {
+// checkDisabledLink adds a concern if a disabled job interrupts a chain: it has an enabled parent, and enabled jobs
+// cannot run without it. A reader who may not see the disabled job gets a concern for each visible job that is cut off
+// instead.
+func (in *inspection) checkDisabledLink(uid uint64) {
+	stored := &lazy.Job{Query: in.Query, UID: uid}
+	if stored.Text(field.JobNeeds) == "" {
 		return
 	}
-	j := lazy.Brief().State
+	j := stored.Brief().State
 	def := in.State.Definition(in.KV, uid, j.Version)
-	follows := slices.ContainsFunc(def.Job.Needs, func(n orrery.Need) bool {
+	hasEnabledParent := slices.ContainsFunc(def.Job.Needs, func(n orrery.Need) bool {
 		parent, exists := load.UID(in.KV, n.Job)
 		return exists && !in.State.JobIndex.Disabled.Contains(parent)
 	})
-	if !follows {
+	if !hasEnabledParent {
 		return
 	}
 	var names []string
@@ -138,7 +131,7 @@ func (in *inspection) disabledLink(uid uint64) {
 	}
 }
 
-// cutOffBy returns the enabled jobs that cannot run in a chain unless a job succeeds, nearest first.
+// cutOffBy returns the enabled jobs that no chain can start unless the named job succeeds, nearest first.
 func (in *inspection) cutOffBy(name string) (all []*orrerypb.JobState) {
 	cut := map[string]bool{name: true}
 	isCut := func(n orrery.Need) bool { return cut[n.Job] && n.On == orrery.NeedSuccess }

@@ -24,11 +24,12 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// Whether a run is stuck is derived on request, like all concerns. The state only records that the leader has had it
-// notified, so that this happens once, and a recovery follows.
+// An execution is stuck if it is not expected to end by itself: it hangs, or waits for a job that will not run. Like
+// every concern, this is derived on request. The state records only that a notification was queued, so that receivers
+// are notified once, and later learn of the recovery.
 
-// stuck adds the oldest stuck execution of a job.
-func (in *inspection) stuck(uid uint64) {
+// checkStuck adds a concern for the oldest stuck execution of a job, if there is one.
+func (in *inspection) checkStuck(uid uint64) {
 	if in.HidesJob(uid) {
 		return
 	}
@@ -44,7 +45,7 @@ func (in *inspection) stuck(uid uint64) {
 			j = (&lazy.Job{Query: in.Query, UID: uid}).Brief().State
 		}
 		x := open.Decoded()
-		why := cmp.Or(in.hangs(j, x), in.waitsInVain(j, x))
+		why := cmp.Or(in.whyHanging(j, x), in.whyWaitingInVain(j, x))
 		if why == nil {
 			return left > 0
 		}
@@ -56,14 +57,20 @@ func (in *inspection) stuck(uid uint64) {
 	})
 }
 
-// hangs returns why an execution that runs is stuck, or nil. Each attempt has its own time, so back-offs and items that
-// wait for their turn do not count. The job's current slow_after applies, so that an edit ends a false alarm.
-func (in *inspection) hangs(j *orrerypb.JobState, x *orrerypb.ExecutionRecord) *orrerypb.Stuck {
+// whyHanging returns the evidence that a running execution is stuck, or nil if it is not stuck. Only the age of the
+// oldest running attempt counts, not the time spent in back-offs or on earlier items. slow_after is taken from the
+// job's current version, so that raising it ends a false alarm.
+func (in *inspection) whyHanging(j *orrerypb.JobState, x *orrerypb.ExecutionRecord) *orrerypb.Stuck {
 	if !facts.IsRunning(x) || x.Cancelling != "" {
 		return nil
 	}
 	def := in.State.Definition(in.KV, j.Uid, j.Version)
-	run := attention.Run{Ran: in.age(x.StartedNs), Usual: spans.Quantile(j.Succeeded, 100), SlowAfter: def.Job.Notify.SlowAfter}
+	// Test the age of the whole execution first. No attempt is older, and reading the slots is expensive.
+	run := attention.Run{
+		Ran:       in.age(x.StartedNs),
+		Usual:     spans.Quantile(j.Succeeded, 100),
+		SlowAfter: def.Job.Notify.SlowAfter,
+	}
 	if !run.MayBeStuck() {
 		return nil
 	}
@@ -74,30 +81,23 @@ func (in *inspection) hangs(j *orrerypb.JobState, x *orrerypb.ExecutionRecord) *
 		SlowAfterNs: int64(run.SlowAfter),
 	}
 	run.Ran = in.age(why.SinceNs)
+	// Measure what the execution holds up: first later runs of its own job, then other users of its resources.
 	if !txn.OverlapAllows(j, def, defs.OverlapOf(def, true), index.LaneCurrent) {
 		why.Skips = in.skipsSince(j, why.SinceNs)
 		run.Skips = why.Skips
-		run.Blocked = in.queuedFor(j)
-		if j.SkipsKept == 0 && j.LastSkipNs > why.SinceNs { // it keeps no history to count them in
+		run.Blocked = in.longestQueued(j)
+		if j.SkipsKept == 0 && j.LastSkipNs > why.SinceNs { // the job's history has no skips that could be counted
 			run.Blocked = max(run.Blocked, time.Duration(j.LastSkipNs-why.SinceNs))
 		}
 		why.Queue = run.Blocked > 0
 	}
-	resource, wanted := in.wantedFrom(x)
+	resource, wanted := in.blockedResource(x)
 	why.Resource = resource
 	run.Blocked = min(max(run.Blocked, wanted), run.Ran)
 	if !run.IsStuck() {
 		return nil
 	}
 	return why
-}
-
-// age returns the time since a stamp; 0 for none.
-func (in *inspection) age(ns int64) time.Duration {
-	if ns == 0 {
-		return 0
-	}
-	return in.now.Sub(wire.Time(ns))
 }
 
 // runningSince returns when the oldest running attempt of an execution was assigned.
@@ -111,7 +111,8 @@ func (in *inspection) runningSince(id uint64) int64 {
 	return since
 }
 
-// skipsSince counts the latest runs of a job that were skipped after a time because another occupied it.
+// skipsSince counts the recent runs of a job that were skipped after the instant since, because of the overlap policy
+// or a full queue.
 func (in *inspection) skipsSince(j *orrerypb.JobState, since int64) (n uint64) {
 	in.Latest(records.Skips.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
 		reason := orrery.Reason(x.Reason)
@@ -123,8 +124,9 @@ func (in *inspection) skipsSince(j *orrerypb.JobState, since int64) (n uint64) {
 	return n
 }
 
-// queuedFor returns the longest that a run or a booking has waited for its turn in a job.
-func (in *inspection) queuedFor(j *orrerypb.JobState) (longest time.Duration) {
+// longestQueued returns how long the oldest queued execution or due booking of a job has been waiting, or 0 if none
+// waits.
+func (in *inspection) longestQueued(j *orrerypb.JobState) (longest time.Duration) {
 	for _, lane := range []string{index.LaneCurrent, index.LaneSerial, index.LaneBackfill} {
 		if id, ok := records.FirstID(in.KV, records.Queued.Of(j.Uid, lane)); ok {
 			x := load.Execution(in.KV, id)
@@ -134,15 +136,17 @@ func (in *inspection) queuedFor(j *orrerypb.JobState) (longest time.Duration) {
 	return max(longest, in.age(j.BookedNs))
 }
 
-// wantedFrom returns the resource of the cluster that an execution holds and that has been wanted longest by the
-// first in its line, and for how long; or "".
-func (in *inspection) wantedFrom(x *orrerypb.ExecutionRecord) (resource string, longest time.Duration) {
+// blockedResource returns a cluster-wide resource that x holds and that the first execution in line cannot get, and how
+// long that execution has waited. Of several such resources it returns the one with the longest wait, and "" if there
+// is none.
+func (in *inspection) blockedResource(x *orrerypb.ExecutionRecord) (resource string, longest time.Duration) {
 	for _, name := range slices.Sorted(maps.Keys(defs.UsesOf(x, in.State.Definition(in.KV, x.Uid, x.JobVersion)))) {
 		capacity, ofCluster := in.State.Catalog.Capacity(name)
 		in.KV.Scan(records.Wants.Of(name), "", func(key, amount string) bool {
 			waiter := load.Execution(in.KV, uint64(index.Turn(records.LastNumber(key)).Execution()))
 			waited := in.age(cmp.Or(waiter.ReadyNs, waiter.CreatedNs))
-			if ofCluster && waited > longest && runs.InUse(in.KV, in.State.Meta, name)+int64(records.ParseNumber(amount)) > capacity {
+			if ofCluster && waited > longest &&
+				runs.InUse(in.KV, in.State.Meta, name)+int64(records.ParseNumber(amount)) > capacity {
 				resource, longest = name, waited
 			}
 			return false
@@ -151,9 +155,10 @@ func (in *inspection) wantedFrom(x *orrerypb.ExecutionRecord) (resource string, 
 	return resource, longest
 }
 
-// waitsInVain returns why the wait_for of an execution cannot be met, or nil. One that waits for a failure's repair is
-// stranded instead.
-func (in *inspection) waitsInVain(j *orrerypb.JobState, x *orrerypb.ExecutionRecord) *orrerypb.Stuck {
+// whyWaitingInVain returns the evidence that an execution waits for a job that will not run for the execution's date,
+// or nil. It also returns nil if the cause is a failure that can be repaired: the execution is then reported as
+// stranded.
+func (in *inspection) whyWaitingInVain(j *orrerypb.JobState, x *orrerypb.ExecutionRecord) *orrerypb.Stuck {
 	if !facts.AwaitsJobs(x) || x.Backfill != 0 || j.Disabled {
 		return nil
 	}
@@ -162,7 +167,7 @@ func (in *inspection) waitsInVain(j *orrerypb.JobState, x *orrerypb.ExecutionRec
 		if outlook < notDue {
 			continue
 		}
-		if culprit, _ := in.failedBefore([]string{name}, x); culprit == nil {
+		if culprit, _ := in.failedUpstream([]string{name}, x); culprit == nil {
 			return &orrerypb.Stuck{
 				Execution: x.Id,
 				SinceNs:   x.CreatedNs,
@@ -175,18 +180,19 @@ func (in *inspection) waitsInVain(j *orrerypb.JobState, x *orrerypb.ExecutionRec
 	return nil
 }
 
-// outlook says whether a job will run for a date. The worse is the greater.
+// outlook says whether a job will still run for a date. Greater values are worse for an execution that waits for the
+// job.
 type outlook uint8
 
 const (
-	mayRun outlook = iota
-	hasSucceeded
-	notDue
-	keptDisabled // it is disabled, or a job that it runs after is
+	mayRun       outlook = iota // a run for the date is open or may still come
+	hasSucceeded                // the job has succeeded for the date, and no further run is expected
+	notDue                      // nothing will start the job for the date
+	keptDisabled                // the job is disabled, or runs after a disabled job
 )
 
-// outlookOf returns the outlook of a job. In doubt it may run, as one does that people or triggers start. known has the
-// jobs that were examined.
+// outlookOf predicts whether the named job will still run for a date. In doubt the answer is mayRun, as for a job that
+// people or triggers start. known caches the answers for the jobs visited so far.
 func (in *inspection) outlookOf(name string, date orrery.Date, known map[string]outlook) (o outlook) {
 	uid, exists := load.UID(in.KV, name)
 	if former, seen := known[name]; seen || !exists || len(known) >= txn.MaxLinked {
@@ -208,6 +214,7 @@ func (in *inspection) outlookOf(name string, date orrery.Date, known map[string]
 	case len(def.Job.Needs) == 0:
 		return pick.If(next.IsZero() && j.LastDecidedNs <= def.Record.UpdatedNs, mayRun, notDue)
 	}
+	// Only its parents can start the job, so their outlooks decide.
 	best, worst := keptDisabled, mayRun
 	for _, need := range def.Job.Needs {
 		parent := in.outlookOf(need.Job, date, known)

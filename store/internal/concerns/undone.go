@@ -5,9 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -17,44 +15,21 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// troubled adds what the state of a job says: failed, paused, missed and late. Of a disabled job, only owed work counts.
-func (in *inspection) troubled(uid uint64) {
-	if in.HidesJob(uid) {
-		return
-	}
-	j, first := load.Job(in.KV, uid), len(in.found)
-	in.undone(j)
-	if j.UndoneDropped > 0 {
-		in.add(j, attention.Failed, j.UndoneDroppedNs, j.UndoneDroppedNs).Dropped = j.UndoneDropped
-	}
-	if j.Disabled {
-		return
-	}
-	in.paused(j, in.found[first:])
-	if j.Late != nil && j.Finish != nil {
-		in.late(j)
-	}
-}
+// Package owed keeps a record of undone work for what a job has failed at or missed. This file turns those records into
+// concerns.
 
-// undoneOf returns the records of a job, newest first.
-func (in *inspection) undoneOf(j *orrerypb.JobState) []*orrerypb.Undone {
-	if j.UndoneKnown {
-		return owed.AllUndone(in.KV, j)
-	}
-	return owed.InferUndone(in.KV, j, func(id uint64) *orrerypb.ExecutionRecord { return load.Execution(in.KV, id) })
-}
-
-// undone adds a concern for each record of a job, and one for all its failed bookings.
-func (in *inspection) undone(j *orrerypb.JobState) {
+// addUndoneWork adds one concern for all failed bookings of a job together, and one for each other record of undone
+// work that needs a person, up to perJob. The field More of the newest counts the records beyond that limit.
+func (in *inspection) addUndoneWork(j *orrerypb.JobState) {
 	all := in.undoneOf(j)
 	isBooking := func(u *orrerypb.Undone) bool { return j.BookingsFailed > 0 && owed.IsFailedBooking(in.KV, j.Uid, u) }
 	if i := slices.IndexFunc(all, isBooking); i >= 0 {
-		in.failedBookings(j, all[i])
+		in.addFailedBookings(j, all[i])
 	} else if j.BookingsFailed > 0 {
-		in.failedBookings(j, nil)
+		in.addFailedBookings(j, nil)
 	}
 	all = slices.DeleteFunc(all, isBooking)
-	open := in.openWork(j, txn.MaxInspected*len(all))
+	open := in.readOpenWork(j, txn.MaxInspected*len(all))
 	all = slices.DeleteFunc(all, in.needsNobody(j, all, open))
 	listed := min(len(all), in.perJob)
 	for i, u := range all[:listed] {
@@ -69,14 +44,23 @@ func (in *inspection) undone(j *orrerypb.JobState) {
 	}
 }
 
-// openWork is what the open executions of a job are doing.
-type openWork struct {
-	ids    map[uint64]bool
-	byWork map[string]uint64 // one that is no repair, by the name that the record of its work would have
+// undoneOf returns a job's records of undone work, newest first. For a job whose state predates such records, they are
+// reconstructed from its history.
+func (in *inspection) undoneOf(j *orrerypb.JobState) []*orrerypb.Undone {
+	if j.UndoneKnown {
+		return owed.AllUndone(in.KV, j)
+	}
+	return owed.InferUndone(in.KV, j, func(id uint64) *orrerypb.ExecutionRecord { return load.Execution(in.KV, id) })
 }
 
-// openWork examines up to limit executions.
-func (in *inspection) openWork(j *orrerypb.JobState, limit int) openWork {
+// openWork describes the open executions of a job, which may be making up for undone work.
+type openWork struct {
+	ids    map[uint64]bool   // the ids of the open executions
+	byWork map[string]uint64 // ids by the key of their date and values, as in Undone records; without repairs
+}
+
+// readOpenWork reads the oldest open executions of a job, and stops once it has limit of them.
+func (in *inspection) readOpenWork(j *orrerypb.JobState, limit int) openWork {
 	open := openWork{ids: map[uint64]bool{}, byWork: map[string]uint64{}}
 	in.KV.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
 		x := load.Execution(in.KV, records.LastNumber(key))
@@ -89,35 +73,37 @@ func (in *inspection) openWork(j *orrerypb.JobState, limit int) openWork {
 	return open
 }
 
-// needsNobody returns the test for those records of a job that a run is taking care of, or that another concern reports.
+// needsNobody returns a predicate for the records of undone work that get no concern: an open execution is doing the
+// work, another concern covers it, or the job is disabled and the work is not owed. all lists the job's records.
 func (in *inspection) needsNobody(
 	j *orrerypb.JobState, all []*orrerypb.Undone, open openWork,
 ) func(*orrerypb.Undone) bool {
-	lazy := &lazy.Job{Query: in.Query, UID: j.Uid}
-	dated := map[uint64]bool{} // a gap of due times has a record for each date, besides the shared one
+	stored := &lazy.Job{Query: in.Query, UID: j.Uid}
+	// A span of missed due times has an owed record for each date, which makes its general record redundant.
+	dated := map[uint64]bool{}
 	for _, u := range all {
 		dated[u.Execution] = dated[u.Execution] || u.Owed
 	}
-	var unplaced *orrerypb.ExecutionRecord // waits reports it
-	if !j.Disabled && lazy.Unplaced() {
+	var unplaced *orrerypb.ExecutionRecord // the miss that checkWaits reports
+	if !j.Disabled && stored.Unplaced() {
 		unplaced = load.Execution(in.KV, slices.Max(load.RecentClosedIDs(in.KV, j.Uid)))
 	}
 	return func(u *orrerypb.Undone) bool {
 		switch {
-		case open.ids[u.Execution]: // its member has come back with it
+		case open.ids[u.Execution]: // the execution was lost, and has resumed since its member came back
 			return true
 		case u.Behind != 0 && in.isInOpenChain(u.Behind):
 			return true
 		case u.Owed:
 			return u.Missed && (open.byWork[owed.WorkKeyOf(u)] != 0 || (unplaced.GetOwed() && u.Execution == unplaced.Id))
 		case u.Missed:
-			return j.Disabled || unplaced != nil || dated[u.Execution] || lazy.RunsNow()
+			return j.Disabled || unplaced != nil || dated[u.Execution] || stored.RunsNow()
 		}
 		return j.Disabled
 	}
 }
 
-// addUndone adds the concern for a record.
+// addUndone adds and returns the concern for one record of undone work: "failed", "missed" or "stranded".
 func (in *inspection) addUndone(j *orrerypb.JobState, u *orrerypb.Undone) *orrerypb.Concern {
 	if u.Behind != 0 {
 		return in.addLeftBehind(j, u)
@@ -126,7 +112,7 @@ func (in *inspection) addUndone(j *orrerypb.JobState, u *orrerypb.Undone) *orrer
 	if u.Former && !u.Missed {
 		c.SinceNs = cmp.Or(c.Streak.GetSinceNs(), c.SinceNs)
 	}
-	if !in.Sees(u.Scope) { // the job has moved
+	if !in.Sees(u.Scope) { // the run belongs to a former scope of the job
 		c.Undone = outlineOf(u)
 		in.blame(c, j, nil)
 		return c
@@ -136,11 +122,11 @@ func (in *inspection) addUndone(j *orrerypb.JobState, u *orrerypb.Undone) *orrer
 	c.Execution = x.GetId()
 	in.blame(c, j, x)
 	switch {
-	case len(x.GetWaitsFor()) > 0: // running it again would use what is not there
-		if culprit, broken := in.failedBefore(x.WaitsFor, x); culprit != nil {
+	case len(x.GetWaitsFor()) > 0: // its wait_for was never met, so a retry would lack its input
+		if culprit, broken := in.failedUpstream(x.WaitsFor, x); culprit != nil {
 			in.blame(c, culprit, broken)
 		}
-	case x != nil && !u.Missed && !u.Chained && c.Repairing == 0: // a repair within its chain would do more
+	case x != nil && !u.Missed && !u.Chained && c.Repairing == 0: // prefer a repair that also continues the chain
 		if link := in.brokenLink(j); link != nil && link.Root != link.Id && facts.SameWork(link, x) {
 			in.blame(c, j, link)
 		}
@@ -148,13 +134,21 @@ func (in *inspection) addUndone(j *orrerypb.JobState, u *orrerypb.Undone) *orrer
 	return c
 }
 
-// outlineOf returns a record without what only the scope of its run may see.
+// outlineOf returns a copy of a record of undone work for readers outside the scope of its run. The copy has the date,
+// but not the execution, the booking key or the values.
 func outlineOf(u *orrerypb.Undone) *orrerypb.Undone {
-	return &orrerypb.Undone{Owed: u.Owed, Date: u.Date, Subject: min(u.Subject, 1), Former: u.Former, SinceNs: u.SinceNs}
+	return &orrerypb.Undone{
+		Owed:    u.Owed,
+		Date:    u.Date,
+		Subject: min(u.Subject, 1),
+		Former:  u.Former,
+		SinceNs: u.SinceNs,
+	}
 }
 
-// failedBookings adds that bookings of a job have failed. latest is the record of one of them, or nil.
-func (in *inspection) failedBookings(j *orrerypb.JobState, latest *orrerypb.Undone) {
+// addFailedBookings adds one concern that counts all failed bookings of a job. latest is the newest record of undone
+// work among those bookings, or nil if none has a record.
+func (in *inspection) addFailedBookings(j *orrerypb.JobState, latest *orrerypb.Undone) {
 	since, _ := load.FirstBooking(in.KV, records.FailedBookings, j.Uid)
 	c := in.add(j, attention.Failed, since, cmp.Or(latest.GetAtNs(), j.LastErrorNs, since))
 	c.Bookings = j.BookingsFailed
@@ -162,23 +156,5 @@ func (in *inspection) failedBookings(j *orrerypb.JobState, latest *orrerypb.Undo
 	in.blame(c, j, x)
 	if x != nil && lazy.SeesExecution(in.Query, x) && facts.IsFailure(j.LastOutcome) {
 		c.Execution = x.Id
-	}
-}
-
-// paused turns the latest failure among the concerns of a job into its pause, if pause_after has begun one.
-func (in *inspection) paused(j *orrerypb.JobState, concerns []*orrerypb.Concern) {
-	pause := defs.Current(in.State.Catalog, defs.RefOf(wire.KindPause, facts.FailurePauseName(j))).GetNamed().GetPause()
-	if !j.PausedAfter || pause == nil || pause.ResumedNs != 0 || cmp.Or(pause.Scope, j.Scope) != j.Scope {
-		return
-	}
-	if i := slices.IndexFunc(concerns, func(c *orrerypb.Concern) bool { return c.Kind == attention.Failed }); i >= 0 {
-		concerns[i].Kind = attention.Paused
-		return
-	}
-	at := cmp.Or(j.LastErrorNs, pause.FromNs)
-	c, last := in.add(j, attention.Paused, at, at), load.Execution(in.KV, j.LastFailure)
-	in.blame(c, j, last)
-	if last != nil && lazy.SeesExecution(in.Query, last) {
-		c.Execution = last.Id
 	}
 }

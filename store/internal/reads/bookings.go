@@ -2,18 +2,25 @@ package reads
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
+	"github.com/orrery-scheduler/orrery/store/internal/limits"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// listBookings lists the waiting, held, done or failed bookings of a job by time, or returns one by its key.
+// maxBookingsListed limits the bookings in a response, so that they fit into one message together with their values.
+const maxBookingsListed = 500
+
+// listBookings answers with one page of a job's waiting, held, done or failed bookings, ordered by time, or with the
+// single booking that req.Key names. Only a single booking can include its body.
 func listBookings(q txn.Query, req *orrerypb.ListBookingsRequest, r *orrerypb.Response) error {
 	uid, ok := q.Lookup(req.Job)
 	if !ok {
@@ -33,7 +40,7 @@ func listBookings(q txn.Query, req *orrerypb.ListBookingsRequest, r *orrerypb.Re
 		show(req.Key)
 		return nil
 	}
-	j, limit := load.Job(q.KV, uid), int(min(cmp.Or(req.Limit, bookingsListed), bookingsListed))
+	j, limit := load.Job(q.KV, uid), int(min(cmp.Or(req.Limit, maxBookingsListed), maxBookingsListed))
 	index := records.WaitingBookings
 	r.Total = j.Bookings - j.BookingsHeld
 	switch {
@@ -58,8 +65,9 @@ func listBookings(q txn.Query, req *orrerypb.ListBookingsRequest, r *orrerypb.Re
 	return nil
 }
 
-// getBooking returns a booking that exists. Its key moves with its job, but what a run was given stays in
-// that run's scope.
+// getBooking loads a booking, which must exist, as the reader may see it. When a job moves to another scope, the new
+// team sees the keys of all its bookings. But the values, body and author of a booking that has already become a run
+// stay visible only in the scope of that run.
 func getBooking(q txn.Query, uid uint64, key string) *orrerypb.Booking {
 	b := load.Booking(q.KV, uid, key)
 	if b.DueNs != 0 && !q.Sees(b.Scope) {
@@ -70,13 +78,15 @@ func getBooking(q txn.Query, uid uint64, key string) *orrerypb.Booking {
 	return b
 }
 
-// keysSearched is how many keys a search examines. A search box asks with each keystroke.
-const keysSearched = 100_000
+// maxKeysSearched limits the booking keys that one search examines, because a search box sends a request for each
+// keystroke.
+const maxKeysSearched = 100_000
 
-// SearchBookings answers with the bookings of all visible jobs whose key is the text, followed by those that contain
-// it, ignoring case. For these it examines at most budget keys; if there are more, the answer is cut.
+// SearchBookings searches the booking keys of all visible jobs for req.Search. Exact matches come first, and are always
+// found. Keys that contain the text, ignoring case, follow; to find them, at most budget keys are examined, and r.Cut
+// reports that more keys remain.
 func SearchBookings(q txn.Query, req *orrerypb.ListBookingsRequest, budget int, r *orrerypb.Response) {
-	limit, lower := int(min(cmp.Or(req.Limit, bookingsListed), bookingsListed)), strings.ToLower(req.Search)
+	limit, lower := int(min(cmp.Or(req.Limit, maxBookingsListed), maxBookingsListed)), strings.ToLower(req.Search)
 	found := func(uid uint64, key string) {
 		r.Total++
 		if len(r.Bookings) < limit {
@@ -109,7 +119,8 @@ func SearchBookings(q txn.Query, req *orrerypb.ListBookingsRequest, budget int, 
 	}
 }
 
-// bookedJobs returns the jobs that have bookings, and that the reader sees. It reads one key of each.
+// bookedJobs returns the uids of the visible jobs that have bookings. It reads one booking key per job, and then jumps
+// to the next job.
 func bookedJobs(q txn.Query) (uids []uint64) {
 	for next := uint64(0); ; {
 		uid, more := uint64(0), false
@@ -126,4 +137,29 @@ func bookedJobs(q txn.Query) (uids []uint64) {
 			uids = append(uids, uid)
 		}
 	}
+}
+
+// listBackfills answers with the backfills that match the request, newest first. A reader who does not see the whole
+// cluster gets only the visible jobs of each backfill, and only the dates of its original request.
+func listBackfills(q txn.Query, req *orrerypb.ListBackfillsRequest, r *orrerypb.Response) error {
+	q.KV.ScanDown(records.Backfills.Prefix, "", func(key, value string) bool {
+		if req.Id != 0 && records.LastNumber(key) != req.Id {
+			return true
+		}
+		b := new(orrerypb.BackfillRecord)
+		records.Decode(value, b)
+		if !q.SeesAll() {
+			b.Jobs = slices.DeleteFunc(b.Jobs, func(part *orrerypb.BackfillJob) bool { return q.HidesJob(part.Uid) })
+			b.Request = &orrerypb.StartBackfillRequest{FromDate: b.Request.GetFromDate(), ToDate: b.Request.GetToDate()}
+		}
+		if (req.Job == "" && len(b.Jobs) > 0) ||
+			slices.ContainsFunc(b.Jobs, func(part *orrerypb.BackfillJob) bool { return part.Name == req.Job }) {
+			r.Backfills = append(r.Backfills, b)
+		}
+		return true
+	})
+	if req.Id != 0 && len(r.Backfills) == 0 {
+		return orrery.Errorf(orrery.NotFound, "no backfill %d; the latest %d are kept", req.Id, limits.BackfillsKept)
+	}
+	return nil
 }

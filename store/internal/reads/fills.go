@@ -21,7 +21,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The closed list of shared tables in Fill.of. The first ones drop rows when they are full, and the others refuse them.
+// The values of Fill.of for the tables of limited size that all teams share; package limits has two more. When they are
+// full, the audit log, the history, the notifications and the logins drop old rows. The other tables refuse new rows.
 const (
 	TableAudit         = "audit"
 	TableHistory       = "history" // in bytes
@@ -38,7 +39,7 @@ const (
 	TableBookings      = "bookings"
 )
 
-// quotas lists the quotas of the scopes that the reader sees, with their use at a time.
+// quotas lists each quota of the scopes that the reader sees, with how much of the quota is used at the instant at.
 func quotas(q txn.Query, at int64) (all []*orrerypb.Fill) {
 	for _, name := range slices.Sorted(maps.Keys(defs.DefinedScopes(q.State.Catalog).ByName())) {
 		for _, quota := range orrery.Quotas() {
@@ -46,7 +47,8 @@ func quotas(q txn.Query, at int64) (all []*orrerypb.Fill) {
 			if !ok || !q.Sees(name) {
 				continue
 			}
-			f := &orrerypb.Fill{Of: string(quota), Scope: name, Used: q.State.UsedOf(q.KV, name, quota, at), Limit: limit}
+			used := q.State.UsedOf(q.KV, name, quota, at)
+			f := &orrerypb.Fill{Of: string(quota), Scope: name, Used: used, Limit: limit}
 			if quota == orrery.QuotaRuns {
 				f.Waiting = uint64(len(records.AllIDs(q.KV, records.Wants.Of(orrery.RunsResource(name)))))
 			}
@@ -56,7 +58,8 @@ func quotas(q txn.Query, at int64) (all []*orrerypb.Fill) {
 	return all
 }
 
-// fullTables lists the tables that refuse the reader, or drop rows that the reader sees.
+// fullTables lists the shared tables whose limits affect the reader: tables that refuse new rows of the reader's teams,
+// and tables that drop rows which the reader could see.
 func fullTables(q txn.Query) []*orrerypb.Fill {
 	s, t := q.State, q.KV
 	rows := func(space string) int64 { return int64(s.KV.Count(space)) }
@@ -86,13 +89,19 @@ func fullTables(q txn.Query) []*orrerypb.Fill {
 			f, _ := s.WaitingFill(t, scope)
 			return f
 		}),
-		refusing(q, limits.TableBookingBytes, int64(s.Meta.BookingBytes), txn.BookingBytesKept, func(scope string) teams.Fill {
-			_, f := s.WaitingFill(t, scope)
-			return f
-		}),
+		refusing(
+			q, limits.TableBookingBytes,
+			int64(s.Meta.BookingBytes),
+			txn.BookingBytesKept,
+			func(scope string) teams.Fill {
+				_, f := s.WaitingFill(t, scope)
+				return f
+			},
+		),
 	)
 	if s.Has(feature.JobLimit) {
-		all = append(all, refusing(q, limits.TableJobs, rows(records.Names.Prefix), s.MaxJobs, func(scope string) teams.Fill { return limits.JobFill(s, scope) })...)
+		fillFor := func(scope string) teams.Fill { return limits.JobFill(s, scope) }
+		all = append(all, refusing(q, limits.TableJobs, rows(records.Names.Prefix), s.MaxJobs, fillFor)...)
 	}
 	for _, kind := range slices.Sorted(maps.Keys(limits.MaxNamed)) {
 		limit := int64(limits.MaxNamed[kind])
@@ -110,7 +119,7 @@ func fullTables(q txn.Query) []*orrerypb.Fill {
 		all = append(all, dropping(q, TableNotifications, notices.Table, notices.MaxRows)...)
 	}
 	if limit := s.Config().HistoryMaxBytes; s.Teams().Exist() && s.Meta.HistoryBytes >= limit-limit/100 {
-		// Retention keeps it just below.
+		// Retention keeps the history just below its limit, so 99 % counts as full.
 		all = append(all, dropping(q, TableHistory, limits.HistoryTable, limit)...)
 	}
 	if q.SeesAll() && rows(records.Tokens.Prefix) >= orrery.MaxLogins && access.CountLogins(t) >= orrery.MaxLogins {
@@ -119,8 +128,9 @@ func fullTables(q txn.Query) []*orrerypb.Fill {
 	return all
 }
 
-// refusing reports a table if it is exhausted, or else the reader's teams that have used their share of it. atMost is
-// a bound on its rows, which spares counting them in a table that is far from full.
+// refusing reports on a table that refuses new rows at its limit. It returns one Fill if the whole table is full, and
+// otherwise one for each visible team that has used up its share. atMost is a cheap upper bound on the table's size,
+// which spares the calls of fillFor while the table is far from full.
 func refusing(
 	q txn.Query, name string, atMost, limit int64, fillFor func(scope string) teams.Fill,
 ) (all []*orrerypb.Fill) {
@@ -140,7 +150,8 @@ func refusing(
 	return all
 }
 
-// dropping reports a full table, if the reader sees the team that loses its rows.
+// dropping reports on a full table that drops old rows to make room. The team that uses most of the table loses its
+// rows first, so the result names that team, and is nil if the reader may not see the team.
 func dropping(q txn.Query, name string, of *kv.Table, limit int64) []*orrerypb.Fill {
 	f := &orrerypb.Fill{Of: name, Used: limit, Limit: limit}
 	if q.State.Teams().Exist() {
@@ -154,7 +165,8 @@ func dropping(q txn.Query, name string, of *kv.Table, limit int64) []*orrerypb.F
 	return []*orrerypb.Fill{f}
 }
 
-// fillsOf returns the fill of each scope, from counts that are only made when the first is asked for.
+// fillsOf returns a function that tells how much of a table a scope uses. The expensive count of rows by scope is put
+// off until the function is first called, and then reused.
 func fillsOf(limit int64, count func() map[string]int64) func(scope string) teams.Fill {
 	var byScope map[string]int64
 	return func(scope string) teams.Fill {

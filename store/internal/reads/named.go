@@ -13,13 +13,15 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A list of named definitions is cut so that it fits a message and takes a few milliseconds.
+// A list of named definitions is truncated once it exceeds one of these limits, so that it fits into a message and
+// takes only a few milliseconds.
 const (
-	namedBytesListed = 1 << 20
-	namedJobsListed  = 2000
+	namedBytesListed = 1 << 20 // the encoded size of the list
+	namedJobsListed  = 2000    // the jobs that are listed as users of the definitions
 )
 
-// listNamed lists named definitions by kind and name.
+// listNamed answers with the visible named definitions (calendars, pauses, resources and scopes), ordered by kind and
+// name, or with the single definition that the request names.
 func listNamed(q txn.Query, req *orrerypb.ListNamedRequest, r *orrerypb.Response) error {
 	named := q.State.Catalog
 	hides := func(ref string) bool { return !txn.SeesNamed(q.Rights, defs.Current(named, ref).GetNamed()) }
@@ -28,7 +30,8 @@ func listNamed(q txn.Query, req *orrerypb.ListNamedRequest, r *orrerypb.Response
 	case !known && (req.Kind != "" || req.Name != ""):
 		return orrery.Invalidf("list: unknown kind %q, want calendar, pause, resource or scope", req.Kind)
 	case req.Name != "":
-		if refs = []string{defs.RefOf(req.Kind, req.Name)}; hides(refs[0]) {
+		refs = []string{defs.RefOf(req.Kind, req.Name)}
+		if hides(refs[0]) {
 			return orrery.Errorf(orrery.NotFound, "no %s %q", req.Kind, req.Name)
 		}
 	}
@@ -46,8 +49,8 @@ func listNamed(q txn.Query, req *orrerypb.ListNamedRequest, r *orrerypb.Response
 			}
 		}
 		r.Named = append(r.Named, view)
-		bytes = bytes + proto.Size(view)
-		jobs = jobs + len(view.Jobs)
+		bytes += proto.Size(view)
+		jobs += len(view.Jobs)
 	}
 	return nil
 }

@@ -1,7 +1,11 @@
 package reads
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -14,19 +18,12 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// hidesResource reports whether a resource belongs to a scope that the reader may not see.
-func hidesResource(q txn.Query, name string) bool {
-	scope, isQuota := orrery.ScopeOfRuns(name)
-	if !isQuota {
-		scope = defs.Current(q.State.Catalog, defs.RefOf(wire.KindResource, name)).GetNamed().GetScope()
-	}
-	return scope != "" && !q.Sees(scope)
-}
-
-// MaxResourcesAsked is how many resources one request may ask for, so that their holders and waiters fit a message.
+// MaxResourcesAsked is the most resources that one request may ask about, so that the lists of their holders and
+// waiters fit into one message.
 const MaxResourcesAsked = 100
 
-// resourceUse lists who holds and who waits for resources, of the cluster or of members.
+// resourceUse answers with the executions that hold each requested resource, and the executions that wait for it. A
+// resource that the reader may not see is returned with only its name.
 func resourceUse(q txn.Query, req *orrerypb.ResourceUseRequest, r *orrerypb.Response) error {
 	if len(req.Names) > MaxResourcesAsked {
 		return orrery.Invalidf("use of %d resources: at most %d can be asked for at once",
@@ -65,6 +62,17 @@ func resourceUse(q txn.Query, req *orrerypb.ResourceUseRequest, r *orrerypb.Resp
 	return nil
 }
 
+// hidesResource reports whether a resource belongs to a scope that the reader may not see.
+func hidesResource(q txn.Query, name string) bool {
+	scope, isQuota := orrery.ScopeOfRuns(name)
+	if !isQuota {
+		scope = defs.Current(q.State.Catalog, defs.RefOf(wire.KindResource, name)).GetNamed().GetScope()
+	}
+	return scope != "" && !q.Sees(scope)
+}
+
+// resourceUser describes the execution in one row of the index of a resource's holders or waiters. If the reader may
+// not see the execution, only its scope and the amount are shown.
 func resourceUser(q txn.Query, key, amount string) *orrerypb.ResourceUser {
 	x := load.Execution(q.KV, uint64(index.Turn(records.LastNumber(key)).Execution()))
 	if !q.Sees(x.Scope) {
@@ -77,4 +85,72 @@ func resourceUser(q txn.Query, key, amount string) *orrerypb.ResourceUser {
 		}
 	}
 	return user
+}
+
+// addTestHolders adds the test runs that hold a resource to use. Test runs are not executions, so the index of holders
+// lacks them.
+func addTestHolders(q txn.Query, use *orrerypb.ResourceUse) {
+	for _, h := range q.State.Meta.TestHolds {
+		if h.Uses[use.Name] == 0 {
+			continue
+		}
+		user := &orrerypb.ResourceUser{Job: answers.ForeignJob(h.Scope), Amount: h.Uses[use.Name], Test: true}
+		if q.Sees(h.Scope) {
+			user.Job = h.Job
+			user.Members = []string{h.Member}
+		}
+		use.Holding++
+		if use.Holding <= catalog.JobsShown {
+			use.Holders = append(use.Holders, user)
+		}
+	}
+}
+
+// slotUse lists the executions that occupy the slots, that is the capacity, of the given members, largest user first.
+// Amounts are rounded down to whole slots, so a single call counts as 0.
+func slotUse(q txn.Query, members []string) *orrerypb.ResourceUse {
+	asked := map[string]bool{}
+	for _, name := range members {
+		asked[name] = true
+	}
+	var holders []*orrerypb.ResourceUser
+	var total int64
+	q.KV.Scan(records.Assigned.Prefix, "", func(key, _ string) bool {
+		x := txn.LoadSlots(q.KV, load.Execution(q.KV, records.LastNumber(key)))
+		cost := heldCost(q, x, asked)
+		if cost == 0 {
+			return true
+		}
+		total += cost
+		user := &orrerypb.ResourceUser{Job: answers.ForeignJob(x.Scope), Amount: cost / jobs.ProcessCost}
+		if q.Sees(x.Scope) {
+			user.Job = x.JobName
+			user.Execution = x.Id
+		}
+		holders = append(holders, user)
+		return true
+	})
+	slices.SortStableFunc(holders, func(a, b *orrerypb.ResourceUser) int { return cmp.Compare(b.Amount, a.Amount) })
+	return &orrerypb.ResourceUse{
+		Name:    orrery.ResourceSlots,
+		Used:    total / jobs.ProcessCost,
+		Holders: holders[:min(len(holders), catalog.JobsShown)],
+		Holding: uint64(len(holders)),
+	}
+}
+
+// heldCost returns how much capacity the running attempts of an execution use on the given members; [jobs.ProcessCost]
+// is one slot. The result may be too high: calls cost less on some members, and only the leader knows on which.
+func heldCost(q txn.Query, x *orrerypb.ExecutionRecord, members map[string]bool) int64 {
+	var attempts int64
+	for _, slot := range x.Slots {
+		if slot.State == uint32(orrery.StateRunning) && members[slot.Member] && !x.Elsewhere {
+			attempts++
+		}
+	}
+	if attempts == 0 {
+		return 0
+	}
+	job := &q.State.Definition(q.KV, x.Uid, x.JobVersion).Job
+	return attempts * int64(jobs.Cost(job))
 }

@@ -13,10 +13,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// An object that a reader may not see is treated as missing. Where it affects a visible object, such as a
-// dependent of one of the reader's jobs, it is named only by its scope.
-
-// Hides reports whether an author has no role in a scope, and so must learn nothing about its contents.
+// Hides reports whether an author has no role in a scope, and so must learn nothing about the scope's contents. It is
+// false for a nil author, which stands for the cluster itself.
 func Hides(s *txn.State, author *orrerypb.Author, scope string) (hides bool) {
 	if author.GetWay() != "" {
 		s.KV.View(func(t *kv.Tx) {
@@ -27,7 +25,15 @@ func Hides(s *txn.State, author *orrerypb.Author, scope string) (hides bool) {
 	return hides
 }
 
-// visibleJobs leaves the jobs that the reader may not see out of an iteration.
+// ShowsEvent reports whether a reader with the given rights may see an event. The reader needs the role read in the
+// event's scope, except for events about the cluster that cannot name a job, which everyone may see.
+func ShowsEvent(rights orrery.Rights, e *orrerypb.Event) bool {
+	mayNameJobs := e.Job != "" || e.Kind == event.PausePut ||
+		e.Kind == event.PauseDeleted || e.Kind == event.CommandPanicked
+	return rights.May(orrery.RoleRead, e.Scope) || (e.Scope == "" && !mayNameJobs)
+}
+
+// visibleJobs returns an iterator like each that skips the jobs which the reader may not see.
 func visibleJobs(q txn.Query, each eachJob) eachJob {
 	if q.SeesAll() {
 		return each
@@ -48,7 +54,8 @@ func countJobs(q txn.Query) (n int) {
 	return n
 }
 
-// countExecutions returns how many executions the reader sees in an index, among the keys that contain a text.
+// countExecutions counts the visible executions in the index with the key prefix space. Only keys that contain text
+// count, which selects one lane of the queue; "" selects all keys.
 func countExecutions(q txn.Query, space, text string) (n uint64) {
 	q.KV.Scan(space, "", func(key, _ string) bool {
 		id := records.LastNumber(key)
@@ -63,11 +70,5 @@ func countExecutions(q txn.Query, space, text string) (n uint64) {
 	return n
 }
 
+// shownName returns the name of a job or, if the reader may not see the job, a placeholder that names its scope.
 func shownName(j *lazy.Job) string { return j.Query.ShownName(*j.Row()) }
-
-// ShowsEvent is like Shows, for an event. Events about the cluster are for everyone.
-func ShowsEvent(rights orrery.Rights, e *orrerypb.Event) bool {
-	mayNameJobs := e.Job != "" || e.Kind == event.PausePut ||
-		e.Kind == event.PauseDeleted || e.Kind == event.CommandPanicked
-	return rights.May(orrery.RoleRead, e.Scope) || (e.Scope == "" && !mayNameJobs)
-}

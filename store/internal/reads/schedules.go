@@ -24,48 +24,25 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// There are far fewer schedules than jobs, so due times are counted by groups of jobs.
+// A cluster has far fewer distinct schedules than jobs. To let clients count upcoming due times cheaply, the jobs are
+// returned in groups that have the same due times and the same pauses.
+//
+// Jobs are grouped first by timing, a hash of the fields that determine their due times. Jobs with equal timing can
+// still differ: a schedule may derive its minute from the job's name or count from the job's creation, and a pause may
+// name only some of the jobs. These differences are a job's variant.
 
-// maxScheduleGroups bounds an answer. It exceeds the seconds of a day.
+// maxScheduleGroups limits the groups in a response. It leaves room for a daily schedule at each of the 86,400 seconds
+// of a day.
 const maxScheduleGroups = 100_000
 
-// grouping sorts jobs into groups with the same due times and the same pauses.
-type grouping struct {
-	txn.Query
-	config   orrery.ClusterConfig
-	names    int             // to keep of each group
-	paused   map[string]bool // the names that pauses list
-	patterns []string        // those with wildcards
-
-	timings map[uint64]*timingGroups
-	groups  []*scheduleGroup
-	variant []byte // a buffer
-}
-
-// timingGroups are the groups of the jobs with one timing. They differ in what follows from a job's name and creation.
-type timingGroups struct {
-	draws    schedule.Draws
-	anchored bool
-	byRules  bool           // the due times depend on the rules of a job's record
-	plain    *scheduleGroup // that of the empty variant
-	variants map[string]*scheduleGroup
-}
-
-type scheduleGroup struct {
-	example cache.JobRow
-	jobs    uint64
-	names   []string // include the first ones, in no order
-	beyond  string   // a name from this one on is not among the first; "": not known yet
-}
-
-// listSchedules lists the enabled jobs in groups, by their first names. If there are too many groups, the answer is cut
-// and has none.
+// listSchedules answers with the groups of the enabled jobs that match the request, ordered by the first job name in
+// each group. If there are too many groups, it sets r.Cut and returns none.
 func listSchedules(q txn.Query, req *orrerypb.SchedulesRequest, r *orrerypb.Response) error {
 	if _, err := path.Match(req.Job, ""); err != nil {
 		return orrery.Invalidf("schedules: job %q, want a name, in which * and ? are wildcards", req.Job)
 	}
 	g, search := newGrouping(q, max(1, int(req.Names))), newJobSearch(req.Search, req.Masked)
-	visibleJobs(q, func(descending bool, fn func(j *lazy.Job) bool) { jobsByUID(q, descending, fn) })(false, func(j *lazy.Job) bool {
+	visibleJobs(q, jobsByUID(q))(false, func(j *lazy.Job) bool {
 		if j.Timing != 0 && j.Name() != req.Except && (req.Job == "" || matchesName(req.Job, j.Name())) &&
 			(req.Search == "" || search.matches(j)) {
 			g.add(j)
@@ -91,6 +68,37 @@ func matchesName(pattern, name string) bool {
 	return matches
 }
 
+// grouping sorts jobs into groups with the same due times and the same pauses.
+type grouping struct {
+	txn.Query
+	config   orrery.ClusterConfig
+	names    int             // how many job names to list for each group
+	paused   map[string]bool // the job names that pauses list literally
+	patterns []string        // the job names with wildcards that pauses list
+
+	timings map[uint64]*timingGroups // the groups, by the timing of their jobs
+	groups  []*scheduleGroup         // all groups, in the order of their creation
+	variant []byte                   // the buffer that variantOf reuses
+}
+
+// timingGroups holds the groups of the jobs that have the same timing, one group for each variant.
+type timingGroups struct {
+	draws    schedule.Draws // the values that the schedule derives from a job's name
+	anchored bool           // the schedule counts from a job's creation
+	byRules  bool           // the due times may depend on which release's rules a job follows
+	plain    *scheduleGroup // the group of the jobs whose variant is empty
+	variants map[string]*scheduleGroup
+}
+
+// scheduleGroup is a set of jobs with the same due times and the same pauses.
+type scheduleGroup struct {
+	example cache.JobRow // the first job that was added
+	jobs    uint64       // the number of jobs in the group
+	names   []string     // unsorted candidates for the alphabetically first job names
+	beyond  string       // names from this one on sort too late to be listed; "" until names are first trimmed
+}
+
+// newGrouping returns an empty grouping that lists up to names job names for each group.
 func newGrouping(q txn.Query, names int) *grouping {
 	g := &grouping{
 		Query:   q,
@@ -112,6 +120,7 @@ func newGrouping(q txn.Query, names int) *grouping {
 	return g
 }
 
+// add counts a job in its group, and keeps the job's name if it may be among the alphabetically first.
 func (g *grouping) add(j *lazy.Job) {
 	name := j.Name()
 	group := g.groupOf(j, name)
@@ -121,18 +130,19 @@ func (g *grouping) add(j *lazy.Job) {
 	}
 	group.names = append(group.names, name)
 	if len(group.names) == 2*g.names {
-		g.trim(group)
+		g.trimNames(group)
 	}
 }
 
-// trim keeps the first names of a group, in order.
-func (g *grouping) trim(group *scheduleGroup) {
+// trimNames sorts the job names of a group, and drops all but the first g.names.
+func (g *grouping) trimNames(group *scheduleGroup) {
 	load.SortInSteps(g.KV, group.names)
 	if len(group.names) > g.names {
 		group.names, group.beyond = group.names[:g.names], group.names[g.names]
 	}
 }
 
+// groupOf returns the group of a job, and creates the group if the job is its first.
 func (g *grouping) groupOf(j *lazy.Job, name string) *scheduleGroup {
 	alike := g.timings[j.Timing]
 	if alike == nil {
@@ -160,6 +170,7 @@ func (g *grouping) groupOf(j *lazy.Job, name string) *scheduleGroup {
 	return group
 }
 
+// newTiming examines the first job with a new timing, to learn in which ways jobs with that timing can differ.
 func (g *grouping) newTiming(j *lazy.Job) *timingGroups {
 	alike := new(timingGroups)
 	alike.byRules = cache.HasForDate(j.JobRow)
@@ -173,7 +184,8 @@ func (g *grouping) newTiming(j *lazy.Job) *timingGroups {
 	return alike
 }
 
-// variantOf returns what sets a job apart among those of its timing. It is valid until the next call.
+// variantOf encodes what distinguishes a job's due times and pauses from those of other jobs with the same timing. The
+// returned bytes are valid until the next call.
 func (g *grouping) variantOf(alike *timingGroups, j *lazy.Job, name string) []byte {
 	g.KV.Spend(len(alike.draws) + len(g.patterns))
 	variant := alike.draws.Append(g.variant[:0], name)
@@ -194,9 +206,10 @@ func (g *grouping) variantOf(alike *timingGroups, j *lazy.Job, name string) []by
 	return variant
 }
 
+// show converts a group into its form in the response.
 func (g *grouping) show(group *scheduleGroup) *orrerypb.ScheduleGroup {
 	g.KV.Spend(kv.WorkOfDecoding(group.example.Definition))
-	g.trim(group)
+	g.trimNames(group)
 	return &orrerypb.ScheduleGroup{
 		Example: g.timingRecord(group.example),
 		Scope:   group.example.ScopeName(),
@@ -209,7 +222,8 @@ func (g *grouping) show(group *scheduleGroup) *orrerypb.ScheduleGroup {
 func (g *grouping) timingRecord(row cache.JobRow) *orrerypb.JobRecord {
 	job, record := peek.Bytes(row.Definition, field.RecordJob), &orrerypb.JobRecord{Job: new(orrerypb.Job)}
 	records.Decode(cache.OnlyFields(job, cache.TimingFields), record.Job)
-	record.Job.Name, record.CreatedNs = peek.Bytes(job, field.JobName), int64(peek.Number(row.Definition, field.RecordCreated))
+	record.Job.Name = peek.Bytes(job, field.JobName)
+	record.CreatedNs = int64(peek.Number(row.Definition, field.RecordCreated))
 	if cache.HasForDate(row) && jobs.CountsWorkingDates(wire.ToJob(record.Job)) {
 		whole := new(orrerypb.JobRecord)
 		records.Decode(row.Definition, whole)

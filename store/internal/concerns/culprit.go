@@ -1,0 +1,137 @@
+package concerns
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/answers"
+	"github.com/orrery-scheduler/orrery/store/internal/edits"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/field"
+	"github.com/orrery-scheduler/orrery/store/internal/lazy"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// blame names the culprit in a concern, and the culprit's execution to repair; broken may be nil. If a repair of broken
+// is already open, the concern names the repair instead. A culprit that the reader may not see is named only by its
+// scope.
+func (in *inspection) blame(c *orrerypb.Concern, culprit *orrerypb.JobState, broken *orrerypb.ExecutionRecord) {
+	// An execution that only lacks items from its parent is not the cause, so follow the chain upwards.
+	for range txn.MaxLinked {
+		awaited := awaitedParent(in.Query, broken)
+		if awaited == nil {
+			break
+		}
+		culprit, broken = load.Job(in.KV, awaited.Uid), awaited
+	}
+	c.Foreign = in.HidesJob(culprit.Uid)
+	if c.Foreign {
+		c.Culprit = answers.ForeignJob(culprit.Scope)
+		return
+	}
+	c.Elsewhere = (&lazy.Job{Query: in.Query, UID: culprit.Uid}).Text(field.JobExecutor) == orrery.ExecutorElsewhere
+	c.Culprit = culprit.Name
+	switch {
+	case broken == nil || broken.SkippedToNs != 0 || !lazy.SeesExecution(in.Query, broken):
+	case broken.RepairedBy == 0:
+		c.Broken = broken.Id
+	case slices.Contains(load.OpenIDs(in.KV, culprit.Uid), broken.RepairedBy):
+		c.Repairing = broken.RepairedBy
+	}
+}
+
+// awaitedParent returns the parent execution to blame for the failure of x: x has finished every item that it received,
+// and only lacks items that the parent did not complete. It returns nil if x is nil, was repaired, or did not fail in
+// this way.
+func awaitedParent(q txn.Query, x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord {
+	if !items.OnlyAwaits(x.GetProgress()) || x.RepairedBy != 0 || !facts.IsFailure(x.Outcome) {
+		return nil
+	}
+	j := load.Job(q.KV, x.Uid)
+	if j.Deleted {
+		return nil
+	}
+	name := jobs.Followed(&q.State.Definition(q.KV, j.Uid, j.Version).Job)
+	parent := load.Execution(q.KV, facts.ParentNamed(load.BriefTree(q.KV, x.Root).GetEnded(), name).GetExecution())
+	if parent.GetRoot() != x.Root || parent.Outcome == uint32(orrery.OutcomeSucceeded) ||
+		load.Job(q.KV, parent.Uid).Deleted {
+		return nil
+	}
+	return parent
+}
+
+// failedUpstream finds the failure that keeps the execution waiter waiting for the named jobs. It searches those jobs,
+// and then their parents, for a job that has failed for the waiter's date and is not due again for that date. It
+// returns the job and its failed execution, or nil, nil.
+func (in *inspection) failedUpstream(
+	names []string, waiter *orrerypb.ExecutionRecord,
+) (*orrerypb.JobState, *orrerypb.ExecutionRecord) {
+	seen := map[string]bool{}
+	for names = slices.Clone(names); len(names) > 0 && len(seen) < txn.MaxLinked; names = names[1:] {
+		uid, ok := load.UID(in.KV, names[0])
+		if !ok || seen[names[0]] {
+			continue
+		}
+		seen[names[0]] = true
+		j := load.Job(in.KV, uid)
+		def, next := in.State.WithSchedule(in.KV, uid, j.Version), wire.Time(facts.NextDue(j))
+		if !next.IsZero() && def.Schedule != nil && def.Schedule.DateOf(next) == orrery.Date(waiter.Date) {
+			continue
+		}
+		if x := in.failureOn(j, waiter.Date); x != nil {
+			return j, x
+		}
+		// A job that has not run for the date at all may itself be waiting for a failed parent.
+		if j.Open == 0 && facts.EndOn(j.Ends, orrery.Date(waiter.Date)) == orrery.OutcomeNone {
+			names = append(names, edits.NamesOfNeeds(def.Record.Job.Needs)...)
+		}
+	}
+	return nil, nil
+}
+
+// failureOn returns the execution to repair if a job has failed for a date. It returns nil if there is no such failure,
+// or if the job has an open execution, which may still do the work.
+func (in *inspection) failureOn(j *orrerypb.JobState, date int32) (failure *orrerypb.ExecutionRecord) {
+	if j.Open > 0 {
+		return nil
+	}
+	if x := in.brokenLink(j); x != nil && x.Date == date && x.Subject == 0 {
+		return x
+	}
+	if u := load.Undone(in.KV, j.Uid, owed.WorkKey(date, 0)); u != nil && !u.Missed {
+		return load.Execution(in.KV, u.Execution)
+	}
+	if facts.IsFailure(uint32(facts.EndOn(j.Ends, orrery.Date(date)))) {
+		in.Latest(records.Runs.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
+			if x.Date == date && facts.IsFailure(x.Outcome) {
+				failure = x
+			}
+			return failure == nil
+		})
+	}
+	return failure
+}
+
+// brokenLink returns a job's latest closed execution within a chain if that execution failed and was neither repaired
+// nor dismissed, and otherwise nil. It ignores backfills, and runs that were started without the job's parents: such a
+// run begins a new chain, and does not continue the broken one.
+func (in *inspection) brokenLink(j *orrerypb.JobState) (broken *orrerypb.ExecutionRecord) {
+	hasNeeds := (&lazy.Job{Query: in.Query, UID: j.Uid}).Text(field.JobNeeds) != ""
+	in.Latest(records.Runs.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
+		if x.Backfill != 0 || (hasNeeds && len(x.Parents) == 0) {
+			return true
+		}
+		if facts.IsFailure(x.Outcome) && x.RepairedBy == 0 && !x.Dismissed {
+			broken = x
+		}
+		return false
+	})
+	return broken
+}

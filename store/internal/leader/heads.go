@@ -1,0 +1,112 @@
+package leader
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// NextDue is a job's first undecided due time, with what the leader needs to compute that time again.
+type NextDue struct {
+	*defs.Definition           // the job's current version
+	Head             time.Time // the first undecided due time; zero if there is none
+	Last             time.Time // the latest due time that was fired or skipped; zero if there is none
+	Moved            bool      // Head was moved since Last was decided
+
+	// State is the input for [defs.Catalog.Timeline]. It is nil if the cluster has never had a named definition, such
+	// as a calendar or a pause, unless Last is in the future.
+	State *orrerypb.JobState
+}
+
+func nextDue(s *txn.State, t *kv.Tx, j *orrerypb.JobState) NextDue {
+	d := NextDue{
+		Definition: s.WithSchedule(t, j.Uid, j.Version),
+		Head:       wire.Time(j.NextNs),
+		Last:       wire.Time(j.LastDecidedNs),
+		Moved:      j.MovedNs == j.NextNs,
+	}
+	if s.Catalog != nil || j.LastDecidedNs > s.Meta.LastAtNs {
+		d.State = j
+	}
+	return d
+}
+
+// NextDues pages through all jobs, so that the leader can compute their next due times again. It examines up to limit
+// jobs with uids greater than after. It returns the jobs that have or should have a next due time, that a pause holds,
+// or that have decided a due time which is still in the future. last is the value of after for the next page, or 0 at
+// the end.
+func NextDues(s *txn.State, after orrery.UID, limit int) (found []NextDue, last orrery.UID) {
+	examined := 0
+	s.KV.View(func(t *kv.Tx) {
+		t.Scan(records.Jobs.Prefix, records.Jobs.Key(uint64(after)+1), func(key, value string) bool {
+			j := new(orrerypb.JobState)
+			records.Decode(value, j)
+			if facts.NextDue(j) != 0 || j.PausedBy != "" ||
+				(facts.IsEnabled(j) && (j.LastDecidedNs > s.Meta.LastAtNs || lacksHead(s, t, j))) {
+				found = append(found, nextDue(s, t, j))
+			}
+			examined, last = examined+1, orrery.UID(j.Uid)
+			return examined < limit
+		})
+	})
+	if examined < limit {
+		last = 0
+	}
+	return found, last
+}
+
+// lacksHead reports whether the schedule of a job without a head still has a due time in the future. This happens if a
+// job for 12:00 was written while the clock wrongly showed 13:00, and the clock was then set back to 11:00.
+func lacksHead(s *txn.State, t *kv.Tx, j *orrerypb.JobState) bool {
+	schedule := s.WithSchedule(t, j.Uid, j.Version).Schedule
+	return schedule != nil && !schedule.Next(wire.Time(s.Meta.LastAtNs)).IsZero()
+}
+
+// FollowsZones reports whether the next due times of all jobs were computed with the given release of the time zone
+// database. It also returns true if the state's version is too old to record the release.
+func FollowsZones(s *txn.State, release string) bool {
+	meta := s.Meta
+	return !feature.Has(meta.GetVersion(), feature.MoveDue) || meta.GetZones() == release
+}
+
+// Walk is one page of the jobs whose next due times must be computed again, because a named definition that affects
+// them, such as a calendar or a pause, has changed.
+type Walk struct {
+	Ref  string    // the kind and name of the changed definition, as the command MoveDue takes them
+	Jobs []NextDue // the jobs of the page, except jobs that are disabled or will never run again
+	Last uint64    // the highest uid on the page; 0 on the final page
+}
+
+// NextWalk returns the next page of up to limit jobs that a changed calendar or pause affects, or nil if no change is
+// pending. Changed pauses come first, because the jobs that they held are already due.
+func NextWalk(s *txn.State, limit int) (page *Walk) {
+	if s.KV.Count(records.Walks.Prefix) == 0 {
+		return nil
+	}
+	s.KV.View(func(t *kv.Tx) {
+		var uids []uint64
+		t.ScanDown(records.Walks.Prefix, "", func(key, value string) bool {
+			page = &Walk{Ref: records.Walks.Name(key)}
+			uids = load.UsersAfter(t, page.Ref, records.ParseNumber(value), limit)
+			return false
+		})
+		for _, uid := range uids {
+			if j := load.Job(t, uid); facts.IsEnabled(j) {
+				page.Jobs = append(page.Jobs, nextDue(s, t, j))
+			}
+		}
+		if len(uids) == limit {
+			page.Last = uids[limit-1]
+		}
+	})
+	return page
+}
