@@ -55,10 +55,10 @@ func applyOnce(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	tx.At = command.AtNs
 	tx.Request = command.RequestId
 	tx.Author = command.Author
-	tx.Touched = nil
+	tx.Affected = nil
 	history.FinishRecovery(tx)
 	tx.Meta.LastAtNs = max(tx.Meta.LastAtNs, tx.At)
-	tx.State.Applied++
+	tx.State.CommandsApplied++
 	repeatable := command.RequestId != "" && !tx.Knob("forget-requests")
 	if repeatable {
 		if answer := requests.Answered(&tx.Context, command.IssuedNs); answer != nil {
@@ -95,7 +95,7 @@ func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	}
 	answer.Index = tx.Index
 	upgrade.ResolveDropped(tx, command)
-	if !tx.Audits() {
+	if !tx.IsAudited() {
 		return answer
 	}
 	if entry := row.Audit(tx, body, answer); entry != nil {
@@ -111,9 +111,9 @@ func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 //
 // Commands that write jobs test tx.Revised themselves, because most jobs depend on no named definition.
 func checkRevision(tx *txn.Tx, revision uint64, basis apply.Basis) *orrerypb.Answer {
-	tx.Revised = revision != tx.Meta.Revision
+	tx.CatalogChanged = revision != tx.Meta.Revision
 	switch {
-	case basis == apply.AllDefinitions && tx.Revised:
+	case basis == apply.AllDefinitions && tx.CatalogChanged:
 		return answers.OutdatedByRevision()
 	case basis == apply.MemberDefinitions && revision < tx.Meta.MembersRevision:
 		return answers.OutdatedByRevision()

@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/leader"
-	"github.com/orrery-scheduler/orrery/store/internal/life"
 )
 
 // JobExecution is an execution together with the version of the job that it runs under. Definition is nil for a closed
@@ -96,4 +95,4 @@ func CurrentParents(
 // ReasonOver is an older name of [orrery.ReasonOver].
 //
 // Deprecated: Use [orrery.ReasonOver].
-const ReasonOver = life.ReasonOver
+const ReasonOver = orrery.ReasonOver

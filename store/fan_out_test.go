@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/backup"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 )
@@ -165,7 +164,7 @@ func TestARestoredRunContinuesWhereItIs(t *testing.T) {
 		saved := written(s.state, 100)
 		s.run(since)
 		var raised bytes.Buffer
-		err := Raise(&raised, bytes.NewReader(saved), Raised{Index: 500, Term: 2, Work: backup.WorkOf(&s.state.data), Floor: epoch})
+		err := Raise(&raised, bytes.NewReader(saved), Raised{Index: 500, Term: 2, Work: s.asReplaced(), Floor: epoch})
 		if err != nil {
 			t.Fatal(err)
 		}

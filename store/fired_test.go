@@ -3,8 +3,6 @@ package store
 import (
 	"testing"
 	"time"
-
-	"github.com/orrery-scheduler/orrery/store/internal/backup"
 )
 
 func TestTheFiresOfAnOlderVersionAreKnown(t *testing.T) {
@@ -35,7 +33,7 @@ func TestARestoreKeepsEarlyRuns(t *testing.T) {
 			saved.run(line)
 		}
 	}
-	saved.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(40 * time.Minute), Work: backup.WorkOf(&replaced.state.data)})
+	saved.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(40 * time.Minute), Work: replaced.asReplaced()})
 	if _, j := saved.state.InForce("a"); !HasFired(j, ns(time.Hour)) || !RanEarly(j, ns(time.Hour)) {
 		t.Errorf("the restored job is %v", j)
 	}

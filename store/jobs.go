@@ -36,7 +36,7 @@ func HadName(state *orrerypb.JobState, name string) bool { return facts.HadName(
 
 // PredatesRelease1 reports whether a job record from a query is known to have been written before release 1.0.0, or is
 // marked as legacy. Unlike the field Legacy, it is also true for old jobs whose options mean the same in every release.
-func PredatesRelease1(record *orrerypb.JobRecord) bool { return edits.PredatesRelease1(record) }
+func PredatesRelease1(record *orrerypb.JobRecord) bool { return facts.PredatesRelease1(record) }
 
 // WritesPausedText is the text of the error that a write of a job gets while writes are paused. The error has the code
 // Unavailable and the mark writes_paused, because retrying only helps after the pause. Clients of Dkron recognize this

@@ -238,7 +238,7 @@ func TestDivergingServersHaveOtherHashes(t *testing.T) {
 		s.run("put a")
 		s.run("run a")
 		if restarted {
-			s.state.data.Applied = 0 // as after a snapshot
+			s.state.data.CommandsApplied = 0 // as after a snapshot
 		}
 		s.run("assign 1 on=m1")
 		return s.state.Hash()

@@ -86,10 +86,10 @@ func TestNamedDefinitionsAreBoundedAndPaged(t *testing.T) {
 
 func TestAPanicUndoesTheCatalog(t *testing.T) {
 	s := scripted(t, "calendar holidays 12-25", "put a except=holidays")
-	s.state.data.Bug = func(*orrerypb.Event) { panic("a planted bug") }
+	s.state.data.OnEvent = func(*orrerypb.Event) { panic("a planted bug") }
 	s.run("calendar holidays 12-26")
-	s.state.data.Bug = nil
-	s.state.data.Faults = nil
+	s.state.data.OnEvent = nil
+	s.state.data.Panics = nil
 	if c, _ := s.state.Config().Calendars.Get("holidays"); c.Dates[0] != "12-25" || s.state.Walk(1) != nil {
 		t.Errorf("the calendar is %v, and the walk at %v", c, s.state.Walk(1))
 	}
@@ -116,7 +116,7 @@ func TestARestoreDropsHeldDueTimesThatHaveRun(t *testing.T) {
 		Index: 100,
 		Term:  1,
 		Floor: epoch.Add(time.Minute),
-		Work:  backup.WorkOf(&replaced.state.data),
+		Work:  replaced.asReplaced(),
 	})
 	if _, j := s.state.InForce("a"); j.LastDecidedNs != ns(10*time.Second) || j.PausedBy != "" {
 		t.Errorf("the job is %v", j)
@@ -127,7 +127,7 @@ func TestARestoreKeepsNamedPauses(t *testing.T) {
 	origin := scripted(
 		t, "calendar holidays 12-25", "calendar unused 12-26", "blackout both except=holidays by=ann", "blackout now",
 	)
-	replaced := backup.WorkOf(&origin.state.data)
+	replaced := origin.asReplaced()
 	s := scripted(t, "blackout both members=web", "blackout old")
 	s.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch.Add(time.Minute), Work: replaced})
 	both := defs.Current(s.state.data.Catalog, "pause/both")

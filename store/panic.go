@@ -67,8 +67,8 @@ func (s *State) executeWithoutFaults(commands []*orrerypb.Command, f *fault) ([]
 	for _, e := range faults {
 		e.Nth = uint32(len(events))
 		events = append(events, e)
-		if len(s.data.Faults) < faultsKept {
-			s.data.Faults = append(s.data.Faults, fmt.Sprintf("a command of entry %d panicked: %s", e.Index, e.Reason))
+		if len(s.data.Panics) < faultsKept {
+			s.data.Panics = append(s.data.Panics, fmt.Sprintf("a command of entry %d panicked: %s", e.Index, e.Reason))
 		}
 	}
 	return answers, events

@@ -29,7 +29,8 @@ func TestBookingsAreFoundByPartOfTheirKey(t *testing.T) {
 		r, got := &orrerypb.Response{}, ""
 		s.state.data.KV.View(func(t *kv.Tx) {
 			reads.SearchBookings(
-				txn.Query{State: &s.state.data, KV: t, Rights: access.AllRights}, &orrerypb.ListBookingsRequest{Search: c.search, Limit: uint64(c.limit)}, c.budget, r,
+				txn.Query{State: &s.state.data, KV: t, Rights: access.AllRights},
+				&orrerypb.ListBookingsRequest{Search: c.search, Limit: uint64(c.limit)}, c.budget, r,
 			)
 		})
 		for _, b := range r.Bookings {

@@ -12,7 +12,6 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
-	"github.com/orrery-scheduler/orrery/store/internal/backup"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -155,7 +154,7 @@ func TestARestoreKeepsTheQuotas(t *testing.T) {
 	} {
 		saved.run(line)
 	}
-	saved.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch, Above: Counters{UID: 2}, Work: backup.WorkOf(&now.state.data)})
+	saved.state.Adapt(Raised{Index: 100, Term: 1, Floor: epoch, Above: Counters{UID: 2}, Work: now.asReplaced()})
 	saved.wantFills(t, nil, "busy jobs 2/1, busy runs 0/0+1")
 	if err := saved.state.CheckInvariants(); err != nil || !feature.Has(saved.state.Meta().Version, feature.Quotas) {
 		t.Errorf("version %d: %v", saved.state.Meta().Version, err)

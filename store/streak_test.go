@@ -63,7 +63,7 @@ func TestStreaks(t *testing.T) {
 			if got := failingJobs(s.state); got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
-			if got, want := len(s.state.data.JobIndex.Streaks.Of), strings.Count(test.want, "since"); got != want {
+			if got, want := len(s.state.data.JobIndex.Streaks.ByJob), strings.Count(test.want, "since"); got != want {
 				t.Errorf("%d streaks are kept, want %d", got, want)
 			}
 			if err := s.state.Restore(bytes.NewReader(written(s.state, 1<<20))); err != nil {

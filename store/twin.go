@@ -98,7 +98,7 @@ func (s *State) endTwin() {
 // dropped writes given to [State.RecallDropped] carry over.
 func (s *State) restartReplay() {
 	s.endTwin()
-	s.data.Dropped = s.recalled
+	s.data.DroppedWrites = s.recalled
 	s.recalled = nil
 }
 
@@ -151,7 +151,7 @@ func (s *State) executeTwice(e *orrerypb.Entry) ([]*orrerypb.Answer, []*orrerypb
 		})
 	}
 	if !s.data.Has(feature.Replay) {
-		s.data.Dropped = bounded(dropped)
+		s.data.DroppedWrites = bounded(dropped)
 	}
 	return answers, events
 }

@@ -92,7 +92,7 @@ func decisionsBelow(all []reach.Count, paths []string) ([]reach.Count, error) {
 	}
 	for _, path := range paths {
 		if !slices.ContainsFunc(all, func(d reach.Count) bool { return below(d, path) }) {
-			return nil, fmt.Errorf("%s has no decisions: want a path such as actors or store/fire.go", path)
+			return nil, fmt.Errorf("%s has no decisions: want a path such as actors or store/internal/life", path)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(d reach.Count) bool {

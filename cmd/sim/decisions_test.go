@@ -45,7 +45,7 @@ func TestDecisionsAddUpOverSearches_soak(t *testing.T) {
 		if got.code != exitKept {
 			t.Fatalf("%+v", got)
 		}
-		return call(t, "", "decisions", file, "store/ping").out
+		return call(t, "", "decisions", file, "store/internal/starts/ping").out
 	}
 	without := pingsAfter("job a every 5s\n")
 	with := pingsAfter("job a every 5s elsewhere\nat 11s ping a\n")

@@ -1,5 +1,5 @@
 // Package attention names the reasons why a job needs a person, and says when an acknowledgement covers one. The state
-// finds most of them (store/attention.go), and the leader adds what only it knows.
+// finds most of them (store/internal/concerns), and the leader adds what only it knows.
 package attention
 
 import (

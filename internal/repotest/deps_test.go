@@ -81,8 +81,8 @@ var mayImport = map[string][]string{
 	"store/internal/audit":    forSubject("listing", "teams", "archive"),
 	"store/internal/access":   append(forSubject("teams", "audit"), "internal/placement"),
 	"store/internal/secrets":  append(forSubject("teams", "access"), "internal/receiver"),
-	"store/logtest":   {".", "proto", "proto/orrerypb", "store"},
-	"store/storetest": {".", "proto", "proto/orrerypb", "store"},
+	"store/logtest":           {".", "proto", "proto/orrerypb", "store"},
+	"store/storetest":         {".", "proto", "proto/orrerypb", "store"},
 	"actors": {
 		"internal/codec", "internal/execution", "internal/gate",
 		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
@@ -445,7 +445,10 @@ func TestPlantedBreachesAreFound(t *testing.T) {
 		},
 		"chance of the old package": {"netsim/x.go", in("", `"math/rand"`), "only cmd may import math/rand"},
 		"secret chance":             {"store/x.go", in("", `"crypto/rand"`), "only cmd may import crypto/rand"},
-		"a lock":                    {"store/x.go", in("", `"sync"`), "only cmd may import sync"},
+		"a close below life": {
+			"store/internal/owed/x.go", in("", `"`+module+`/store/internal/life"`), "owed may not import",
+		},
+		"a lock": {"store/x.go", in("", `"sync"`), "only cmd may import sync"},
 		"protoactor in an actor": {
 			"actors/scheduler.go", in("", `"github.com/asynkron/protoactor-go/actor"`), "only cmd may import",
 		},

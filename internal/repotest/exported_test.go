@@ -39,36 +39,46 @@ type publicAPI struct {
 // loadAPI reads the public packages of the module in a folder from the compiler's export data.
 func loadAPI(t *testing.T, root string) *publicAPI {
 	t.Helper()
-	folders := publicFolders(t, root)
-	args := []string{"list", "-export", "-f", "{{.Module.Path}}\t{{.ImportPath}}\t{{.Export}}"}
-	for _, folder := range folders {
-		args = append(args, "./"+folder)
+	var patterns []string
+	for _, folder := range publicFolders(t, root) {
+		patterns = append(patterns, "./"+folder)
 	}
-	var stderr bytes.Buffer
-	list := exec.Command("go", args...)
-	list.Dir = root
-	list.Stderr = &stderr
-	out, err := list.Output()
-	if err != nil {
-		t.Fatalf("go list: %v\n%s", err, &stderr)
-	}
-	var modulePath string
+	from, modulePath, paths := compile(t, token.NewFileSet(), root, patterns...)
 	var packages []*types.Package
-	exports := map[string]string{}
-	from := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
-		return os.Open(exports[path])
-	})
-	for line := range strings.Lines(string(out)) {
-		columns := strings.Split(strings.TrimSpace(line), "\t")
-		modulePath = columns[0]
-		exports[columns[1]] = columns[2]
-		p, err := from.Import(columns[1])
+	for _, path := range paths {
+		p, err := from.Import(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		packages = append(packages, p)
 	}
 	return newAPI(modulePath, packages)
+}
+
+// compile builds the packages that go list selects in a folder. It returns an importer for them, the module of the last
+// package, and their import paths.
+func compile(
+	t *testing.T, fset *token.FileSet, root string, args ...string,
+) (from types.Importer, modulePath string, paths []string) {
+	t.Helper()
+	const format = "{{with .Module}}{{.Path}}{{end}}\t{{.ImportPath}}\t{{.Export}}"
+	var stderr bytes.Buffer
+	list := exec.Command("go", append([]string{"list", "-export", "-f", format}, args...)...)
+	list.Dir = root
+	list.Stderr = &stderr
+	out, err := list.Output()
+	if err != nil {
+		t.Fatalf("go list: %v\n%s", err, &stderr)
+	}
+	exports := map[string]string{}
+	for line := range strings.Lines(string(out)) {
+		columns := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
+		modulePath = columns[0]
+		paths = append(paths, columns[1])
+		exports[columns[1]] = columns[2]
+	}
+	open := func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) }
+	return importer.ForCompiler(fset, "gc", open), modulePath, paths
 }
 
 // publicFolders lists the packages that other modules may import, except the generated one. It walks the internal

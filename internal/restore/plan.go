@@ -1,5 +1,5 @@
 // Package restore has the terms of restoring a snapshot: what the operator chooses, what the archive knows of the time
-// since the snapshot, and the plan that names all effects. The store does the work, in store/backup*.go.
+// since the snapshot, and the plan that names all effects. The store does the work, in store/internal/backup.
 package restore
 
 import (

@@ -1,7 +1,10 @@
 package alerts
 
 import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -13,11 +16,11 @@ import (
 func RenewFinishCheck(tx *txn.Tx, j *txn.Job) {
 	switch wanted := !j.Deleted && !j.Disabled && j.Def.Job.FinishBy != ""; {
 	case wanted && j.Finish == nil:
-		tx.SetCheck(j, &orrerypb.FinishCheck{AfterNs: tx.At})
+		tx.SetFinishCheck(j, &orrerypb.FinishCheck{AfterNs: tx.At})
 	case !wanted && j.Finish != nil:
-		tx.SetCheck(j, nil)
+		tx.SetFinishCheck(j, nil)
 	}
-	tx.CheckSoon(j, 0)
+	tx.RecheckFinishBy(j, 0)
 }
 
 // ScheduleFinishChecks asks the leader to check the finish_by deadlines of all jobs at the given time, in Unix
@@ -32,6 +35,44 @@ func ScheduleFinishChecks(tx *txn.Tx, at int64) {
 		return uint64(len(uids)) < tx.Meta.FinishChecks
 	})
 	for _, uid := range uids {
-		tx.CheckAt(tx.Job(uid), at)
+		tx.RescheduleFinishCheck(tx.Job(uid), at)
+	}
+}
+
+// ReportLate records that a job will miss its finish_by, emits the event, and queues the notifications: one for the
+// job's own webhook and one for the receivers that the members have configured, if they subscribe to late jobs.
+func ReportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
+	j.Late = late
+	// An earlier acknowledgement of lateness was for another promise, and must not silence this report.
+	Unacknowledge(j, func(kind attention.Kind) bool { return kind == attention.Late })
+	addTrouble(tx, j, orrery.NewsLate)
+	tx.EmitJob(j, &orrerypb.Event{
+		Kind:   event.Late,
+		Date:   late.Date,
+		DueNs:  late.ByNs,
+		NextNs: late.ExpectedNs,
+		Reason: late.Path[0],
+	})
+	own, members := j.Def.Job.Notify.Receivers(Subscriptions(tx, j.Scope), orrery.Occasion{News: orrery.NewsLate})
+	if own {
+		Outbox(tx).Add(&orrerypb.Notification{
+			Kind:     NotificationLate,
+			Job:      j.Name,
+			Uid:      j.Uid,
+			Scope:    j.Scope,
+			Forecast: late,
+			Webhook:  j.Def.Record.Job.Notify.After,
+			Admin:    j.Def.Record.Admin,
+		})
+	}
+	if members != orrery.AudienceNone {
+		Outbox(tx).Add(&orrerypb.Notification{
+			Kind:     NotificationLate,
+			Job:      j.Name,
+			Uid:      j.Uid,
+			Scope:    j.Scope,
+			Forecast: late,
+			Audience: uint32(members),
+		})
 	}
 }

@@ -45,8 +45,8 @@ func reportSlow(tx *txn.Tx, command *orrerypb.Slow) *orrerypb.Answer {
 		return apply.Unchanged()
 	}
 	x.Watch.Slow = true
-	tx.Save(x)
-	AddTrouble(tx, tx.Job(x.Uid), orrery.NewsSlow)
+	tx.SaveExecution(x)
+	addTrouble(tx, tx.Job(x.Uid), orrery.NewsSlow)
 	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Slow, ForNs: x.Watch.ForNs})
 	notifyOccasion(tx, x, NotificationSlow, "", orrery.Occasion{News: orrery.NewsSlow})
 	return apply.Changed()

@@ -40,7 +40,7 @@ func reportStuck(tx *txn.Tx, command *orrerypb.Stuck) *orrerypb.Answer {
 		return apply.Unchanged()
 	}
 	j.Stuck = command
-	AddTrouble(tx, j, jobs.NewsStuck)
+	addTrouble(tx, j, jobs.NewsStuck)
 	tx.EmitExecution(x, &orrerypb.Event{Kind: attention.EventStuck})
 	Enqueue(tx, x, &orrerypb.Notification{Kind: attention.EventStuck, Stuck: command})
 	return apply.Changed()

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
 // maxNoticeSlots is the number of slots at which a notification stops listing more. Only the slot that decided the
@@ -102,7 +103,7 @@ func addOrigin(tx *txn.Tx, summary *orrerypb.ExecutionRecord, x *txn.Execution) 
 	}
 	summary.Booking = facts.BookingKeyOf(first.ExecutionRecord)
 	summary.Source = first.Source
-	summary.Given = WithoutSecrets(x.Given)
+	summary.Given = values.WithoutSecrets(x.Given)
 }
 
 // SummarizeAbsent adds to a summary the members that a run on all members has left out because they were absent: their
@@ -110,19 +111,6 @@ func addOrigin(tx *txn.Tx, summary *orrerypb.ExecutionRecord, x *txn.Execution) 
 func SummarizeAbsent(summary *orrerypb.ExecutionRecord, x *txn.Execution) {
 	summary.Absent = x.Absent[:min(len(x.Absent), MaxNoticeAbsent)]
 	summary.AbsentCount = x.AbsentCount
-}
-
-// WithoutSecrets returns a copy of values in which each secret has its name but no value. The copy shares the map of
-// plain values. The result is nil if values is nil.
-func WithoutSecrets(values *orrerypb.Values) *orrerypb.Values {
-	if values == nil {
-		return nil
-	}
-	shown := &orrerypb.Values{Plain: values.Plain, Sealed: map[string][]byte{}}
-	for name := range values.Sealed {
-		shown.Sealed[name] = nil
-	}
-	return shown
 }
 
 // withoutOutput returns a copy of an attempt that says only where and when the attempt ran, and how it ended.

@@ -37,20 +37,20 @@ func RecordEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled bool) orrery.Oc
 		if len(x.Slots) == 0 && x.Progress == nil && !x.Missed && x.Problem == "" {
 			o.News |= orrery.NewsMissed // the execution failed without ever starting
 		}
-		AddTrouble(tx, j, o.News)
+		addTrouble(tx, j, o.News)
 	case x.Backfill != 0 && tx.Has(feature.Holds) && !settled:
 		// A backfill's run for one date is no recovery from a problem on another date.
-		AddTrouble(tx, j, 0)
+		addTrouble(tx, j, 0)
 	case o.Ended == orrery.OutcomeSucceeded && !otherIsSlowOrStuck(tx, j, x) && !tx.Knob("forget-trouble"):
 		o.Recovers = tryRecover(tx, j)
 	}
 	return o
 }
 
-// AddTrouble adds problems to a job's trouble, and saves the job. A new problem also ends the job's status as
+// addTrouble adds problems to a job's trouble, and saves the job. A new problem also ends the job's status as
 // dismissed. With news 0, it only stores the trouble that the job's latest outcome implies, so that the trouble
 // survives the next outcome.
-func AddTrouble(tx *txn.Tx, j *txn.Job, news orrery.News) {
+func addTrouble(tx *txn.Tx, j *txn.Job, news orrery.News) {
 	j.Trouble = uint32(facts.TroubleOf(j.JobState) | news)
 	j.Dismissed = j.Dismissed && news == 0
 	tx.SaveJob(j)
@@ -64,7 +64,7 @@ func tryRecover(tx *txn.Tx, j *txn.Job) (problems orrery.News) {
 	}
 	unacknowledgeCured(tx, j)
 	if j.Late != nil || HasUndoneRuns(tx, j) {
-		AddTrouble(tx, j, 0)
+		addTrouble(tx, j, 0)
 		return 0
 	}
 	problems = facts.TroubleOf(j.JobState)
@@ -105,7 +105,7 @@ func ReportMissed(tx *txn.Tx, j *txn.Job, x *txn.Execution, reason orrery.Reason
 		return
 	}
 	x.Missed = true
-	AddTrouble(tx, j, orrery.NewsMissed)
+	addTrouble(tx, j, orrery.NewsMissed)
 	tx.EmitExecution(x, &orrerypb.Event{
 		Kind:        event.Missed,
 		Reason:      string(reason),

@@ -82,7 +82,7 @@ func AssignNext(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) 
 		beginAttempt(tx, x, int(s.Slot), s.Place)
 		changed = true
 		if x.Progress != nil {
-			tx.Save(x) // updates the resources in use, which ResourcesFit reads for the next slot
+			tx.SaveExecution(x) // updates the resources in use, which ResourcesFit reads for the next slot
 		}
 	}
 	if !changed {
@@ -92,7 +92,7 @@ func AssignNext(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) 
 		markStarted(tx, x)
 	}
 	AdvanceSlots(tx, x)
-	tx.Save(x)
+	tx.SaveExecution(x)
 	return true
 }
 
@@ -147,7 +147,7 @@ func nextFence(tx *txn.Tx, slot *orrerypb.SlotRecord) uint64 {
 	case tx.Knob("fence-reuse"):
 		return uint64(slot.N)
 	case tx.Knob("diverge"):
-		tx.Meta.LastFence = max(tx.Meta.LastFence, tx.State.Applied)
+		tx.Meta.LastFence = max(tx.Meta.LastFence, tx.State.CommandsApplied)
 	}
 	tx.Meta.LastFence++
 	return tx.Meta.LastFence

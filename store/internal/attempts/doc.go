@@ -17,4 +17,9 @@
 // the execution closes is decided by package life.
 //
 // Begin with [CreateSlots] and [AssignNext], and then read [AdvanceSlots] for fan-outs.
+//
+// The package assigns these fields of ExecutionRecord, in stored records or in copies:
+//
+//	Absent AbsentCount ByIndex HandOver OfMembers Others Progress Ready ReadyNs
+//	Reason Rerun Revision Slots StartedNs Total Watch
 package attempts

@@ -130,7 +130,7 @@ func DeferSurplus(tx *txn.Tx, x *txn.Execution) {
 // FinishFanOut completes the record of a fan-out whose slots have all closed, so that the execution can close. The
 // slots, which were stored separately, return to the execution's record.
 func FinishFanOut(tx *txn.Tx, x *txn.Execution) {
-	tx.Gather(x)
+	tx.GatherSlots(x)
 	chains.RecallRows(tx, x)
 	// Awaited items have no slot, because they have not yet succeeded in the parent job. stop_after and the canary
 	// apply to these items too. Stopped is computed afresh: the losses that set it at an earlier end of the execution
@@ -162,7 +162,7 @@ func SetHold(tx *txn.Tx, x *txn.Execution, wait gate.Wait, pause string) {
 		}
 	}
 	AdvanceSlots(tx, x)
-	tx.Save(x)
+	tx.SaveExecution(x)
 }
 
 // SlotsHeld reports whether a fan-out has slots that wait for the end of a pause, or for the job to be enabled.
@@ -187,6 +187,6 @@ func syncDeadlineWithHold(tx *txn.Tx, x *txn.Execution) {
 		p.HeldSinceNs = 0
 	}
 	x.Revision++ // invalidates the leader's timer for the previous deadline
-	tx.Save(x)
+	tx.SaveExecution(x)
 	tx.EmitExecution(x, e)
 }

@@ -36,7 +36,7 @@ func createWaitingSlots(tx *txn.Tx, x *txn.Execution, members, away []string) {
 	for _, carried := range x.Carried {
 		x.Progress.ResultBytes += uint64(len(records.Encode(carried)))
 	}
-	tx.SetApart(x, slots)
+	tx.CreateSlotRecords(x, slots)
 }
 
 // planRoll returns the plan of a roll with the given number of slots. Each member in away gets a row instead of a slot,

@@ -63,7 +63,7 @@ func archiveOfBackup(s *txn.State) backupArchive {
 func archiveAbove(tx *txn.Tx, lastID uint64) {
 	for id := lastID + 1; id <= tx.Meta.LastExecution; id++ {
 		if x := tx.Execution(id); x != nil && x.ArchiveRow == 0 {
-			tx.Save(x)
+			tx.SaveExecution(x)
 			history.Archive(tx, x)
 		}
 	}
@@ -92,7 +92,7 @@ func adoptQueuedRows(tx *txn.Tx, w *witnesses) {
 		}
 		if x := survivorOf(tx, row.GetExecution()); x != nil && x.ArchiveRow != 0 && x.ArchiveRow < row.Number {
 			x.ArchiveRow = row.Number
-			tx.Save(x)
+			tx.SaveExecution(x)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func accountForOpen(tx *txn.Tx, w *witnesses) {
 	for _, run := range w.replaced.open {
 		switch x := survivorOf(tx, run.ExecutionRecord); {
 		case x != nil && outbox.IsOn():
-			tx.Save(x)
+			tx.SaveExecution(x)
 			history.Archive(tx, x)
 		case x == nil || history.IsEndedByRestore(x.ExecutionRecord):
 			g := gap.OfExecution(gap.Lost, run.ExecutionRecord)

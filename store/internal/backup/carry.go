@@ -10,7 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/edits"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
-	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -92,14 +91,14 @@ func carry(tx *txn.Tx, run openRun, j *txn.Job, earlier *txn.Execution) *txn.Exe
 	}
 	tx.Executions[x.Id] = x
 	for i, slot := range run.apart {
-		x.Keep(&txn.StoredSlot{SlotRecord: proto.CloneOf(slot), Number: i, Counted: txn.SlotCountOf(slot)})
+		x.AddLoadedSlot(&txn.StoredSlot{SlotRecord: proto.CloneOf(slot), Number: i, Counted: txn.SlotCountOf(slot)})
 		tx.SaveSlot(x, i)
 	}
 	if run.large != "" {
 		tx.KV.Put(records.LargeFields.Key(x.Id), run.large)
 	}
 	j.LastSkip = 0
-	tx.Save(x)
+	tx.SaveExecution(x)
 	if earlier != nil {
 		history.DropVersionIfUnused(tx, j, earlier.JobVersion)
 	}
@@ -110,8 +109,7 @@ func carry(tx *txn.Tx, run openRun, j *txn.Job, earlier *txn.Execution) *txn.Exe
 // stores another record under the same id.
 func vacate(tx *txn.Tx, x *txn.Execution) {
 	dropSlots(tx, x)
-	tx.Reindex(x, nil)
-	tx.SetCounts(x, index.Counts{})
+	tx.Unindex(x)
 	x.Gone = true
 }
 

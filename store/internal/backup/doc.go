@@ -26,4 +26,12 @@
 //
 // The package applies no log entry, and reads neither files nor the archive: the caller provides both states and the
 // archive's evidence.
+//
+// The package assigns these fields of ExecutionRecord, in stored records or in copies:
+//
+//	ArchiveRow Aside Author Backfill ByIndex ByMember Carried CarriedOver Chosen
+//	Completes CreatedNs Date DueNs FirstCreatedNs FollowUp Forced FormerOutcome Given
+//	Inherited JobName JobVersion Members OfMembers Others Parallel Parents RepairedBy
+//	RepairsBooking Rerun Root SharedGiven Total Uid UnderQuota Undone Values
+//	Waiver
 package backup

@@ -155,9 +155,9 @@ func dropSlots(tx *txn.Tx, x *txn.Execution) {
 		return
 	}
 	for i := range tx.Slots(x) {
-		tx.KV.Del(x.Stored[i].Timer.Key)
+		tx.KV.Del(x.LoadedSlots[i].Timer.Key)
 	}
-	tx.Gather(x)
+	tx.GatherSlots(x)
 }
 
 // isFreeID reports whether an execution id is unused. The id of an execution that this transaction has trimmed from the

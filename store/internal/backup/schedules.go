@@ -68,9 +68,7 @@ func (r *restorer) settleDueTimes(tx *txn.Tx, uid uint64) {
 	if r.as.SkipMissed {
 		ran = all
 	}
-	if d := wire.FromDecision(ran); starts.HasDueTimes(d) {
-		starts.ApplyDecision(tx, j, d, nil)
-	}
+	starts.Settle(tx, j, wire.FromDecision(ran))
 }
 
 // OnlyDue returns the due time of a schedule that has exactly one, such as @at. For any other schedule it returns the

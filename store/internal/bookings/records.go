@@ -66,7 +66,7 @@ func DropOldest(tx *txn.Tx, j *txn.Job) {
 	_, held := load.FirstBooking(tx.KV, records.HeldBookings, j.Uid)
 	owed.CountForgottenBooking(tx, j, done)
 	Set(tx, j, cmp.Or(done, waiting, held), nil)
-	tx.MarkBookings(j)
+	tx.ReindexBookings(j)
 	tx.DropJobIfUnused(j)
 }
 

@@ -124,12 +124,6 @@ func UnacknowledgeHeld(j *txn.Job) {
 // old. old then counts as repaired, and cannot be retried.
 func Supersede(tx *txn.Tx, old *txn.Execution, by uint64) {
 	old.RepairedBy = by
-	tx.Save(old)
+	tx.SaveExecution(old)
 	history.ForgetBroken(tx, old)
-}
-
-// HasDoneParts reports whether some items or members of a closed execution have already succeeded, either in x itself
-// or in an earlier run that x continues. A run that continues x must not repeat them.
-func HasDoneParts(x *orrerypb.ExecutionRecord) bool {
-	return x.Progress.GetSucceeded() > 0 || (facts.HasSlots(x) && len(x.Slots) < int(x.Total))
 }

@@ -21,9 +21,9 @@ const (
 // The counts come from the log entries that this server has applied. For the time before a snapshot, only the
 // executions that are still in a history can be counted. All times are timestamps of commands, in Unix nanoseconds.
 type EndCounts struct {
-	Minutes [endMinutes + 4]endCount // a ring buffer; the four extra minutes allow for differences between clocks
-	Cut     int64                    // counts before this time may be incomplete; 0: all are complete
-	Fresh   []end                    // the changes of the log entry being applied, which may still be rolled back
+	Minutes       [endMinutes + 4]endCount // a ring buffer; the four extra minutes allow for differences between clocks
+	CompleteSince int64                    // counts before this time may be incomplete; 0: all are complete
+	Pending       []end                    // the changes of the log entry being applied, which may still be rolled back
 }
 
 // EndKind is what the ends of executions are grouped by.
@@ -45,23 +45,23 @@ type endCount struct {
 	by    map[EndKind]uint64
 }
 
-// Add notes that an execution ended at the given time. The end is not counted until [EndCounts.Settle] is called.
-func (e *EndCounts) Add(at int64, kind EndKind) { e.Fresh = append(e.Fresh, end{at, kind, 1}) }
+// Add notes that an execution ended at the given time. The end is not counted until [EndCounts.Commit] is called.
+func (e *EndCounts) Add(at int64, kind EndKind) { e.Pending = append(e.Pending, end{at, kind, 1}) }
 
 // TakeBack cancels an earlier [EndCounts.Add] with the same arguments, for an execution that is reopened.
-func (e *EndCounts) TakeBack(at int64, kind EndKind) { e.Fresh = append(e.Fresh, end{at, kind, 0}) }
+func (e *EndCounts) TakeBack(at int64, kind EndKind) { e.Pending = append(e.Pending, end{at, kind, 0}) }
 
-// Settle commits the pending changes. Call it when a log entry has been applied and can no longer be rolled back.
-func (e *EndCounts) Settle() {
-	for _, change := range e.Fresh {
+// Commit commits the pending changes. Call it when a log entry has been applied and can no longer be rolled back.
+func (e *EndCounts) Commit() {
+	for _, change := range e.Pending {
 		e.count(change)
 	}
-	e.Fresh = e.Fresh[:0]
+	e.Pending = e.Pending[:0]
 }
 
-// Recall counts one encoded execution of a snapshot, if the execution ended in the hour before last, the time of the
-// snapshot's last command. A record that stands for several skips counts as that many ends.
-func (e *EndCounts) Recall(execution string, last int64) {
+// AddFromSnapshot counts one encoded execution of a snapshot, if the execution ended in the hour before last, the time
+// of the snapshot's last command. A record that stands for several skips counts as that many ends.
+func (e *EndCounts) AddFromSnapshot(execution string, last int64) {
 	outcome := orrery.Outcome(peek.Number(execution, field.ExecutionOutcome))
 	closed := int64(peek.Number(execution, field.ExecutionClosed))
 	if outcome != orrery.OutcomeNone && closed > last-(endMinutes+1)*minute {
@@ -92,10 +92,10 @@ func (e *EndCounts) count(change end) {
 	}
 }
 
-// Before returns how many executions ended in the hour before now, including the current minute, indexed by outcome.
+// LastHour returns how many executions ended in the hour before now, including the current minute, indexed by outcome.
 // includes selects the scopes to count. cut says that the counts may be too low, because part of the hour lies before
 // the snapshot that this server started from.
-func (e *EndCounts) Before(now int64, includes func(scope string) bool) (by []uint64, cut bool) {
+func (e *EndCounts) LastHour(now int64, includes func(scope string) bool) (by []uint64, cut bool) {
 	by = make([]uint64, orrery.OutcomeSkipped+1)
 	for _, c := range e.Minutes {
 		for kind, n := range c.by {
@@ -104,13 +104,13 @@ func (e *EndCounts) Before(now int64, includes func(scope string) bool) (by []ui
 			}
 		}
 	}
-	return by, e.Cut > now-endMinutes*minute
+	return by, e.CompleteSince > now-endMinutes*minute
 }
 
-// FailuresBefore returns how many executions failed or were lost in each minute of the hour before now, the current
+// FailuresByMinute returns how many executions failed or were lost in each minute of the hour before now, the current
 // minute first. includes selects the scopes to count. Ends that lie slightly in the future count for the current
 // minute.
-func (e *EndCounts) FailuresBefore(now int64, includes func(scope string) bool) []uint64 {
+func (e *EndCounts) FailuresByMinute(now int64, includes func(scope string) bool) []uint64 {
 	by := make([]uint64, endMinutes)
 	for _, c := range e.Minutes {
 		for kind, n := range c.by {

@@ -19,17 +19,17 @@ import (
 // every job. Deleted jobs are in none of the sets. The index reflects the written records, so it lags behind a
 // transaction until the transaction is flushed.
 type JobIndex struct {
-	Disabled      btree.Set[uint64]
-	Failing       btree.Set[uint64] // the job's last run failed or was lost
-	HasFailed     btree.Set[uint64] // the job has a failed or lost run on record, or undone work
-	Troubled      btree.Set[uint64] // the job has had a problem since its last recovery, or has undone work
-	Holding       btree.Set[uint64] // some of the job's bookings wait for a person's decision after a restore
-	MaybeUnplaced btree.Set[uint64] // the job's latest due time may have found no member to run on
-	Refusing      btree.Set[uint64] // many calls of the job's triggers were refused in a row
-	StrayPinged   btree.Set[uint64] // a ping has reported a run elsewhere, although members run the job
-	Early         btree.Set[uint64] // the job has fired while the cluster's time was ahead; kept for a day
-	OnBoot        btree.Set[uint64] // the job is enabled, and its schedule contains @reboot
-	Streaks       Streaks
+	Disabled        btree.Set[uint64]
+	Failing         btree.Set[uint64] // the job's last run failed or was lost
+	HasFailed       btree.Set[uint64] // the job has a failed or lost run on record, or undone work
+	Troubled        btree.Set[uint64] // the job has had a problem since its last recovery, or has undone work
+	HasHeldBookings btree.Set[uint64] // some of the job's bookings wait for a person's decision after a restore
+	MaybeUnplaced   btree.Set[uint64] // the job's latest due time may have found no member to run on
+	RefusingCalls   btree.Set[uint64] // many calls of the job's triggers were refused in a row
+	StrayPinged     btree.Set[uint64] // a ping has reported a run elsewhere, although members run the job
+	RanEarly        btree.Set[uint64] // the job has fired while the cluster's time was ahead; kept for a day
+	OnBoot          btree.Set[uint64] // the job is enabled, and its schedule contains @reboot
+	Streaks         Streaks
 
 	Rows   JobTable
 	scopes btree.Map[string, scopeUse] // the scopes that have at least one job, by name
@@ -48,9 +48,9 @@ type scopeUse struct {
 // ScopeOf returns the scope of a job, or "" if the job has no scope or is deleted.
 func (ix *JobIndex) ScopeOf(uid uint64) string { return ix.Rows.Get(uid).ScopeName() }
 
-// StateOf returns the encoded JobState of a job, or "" if there is no record. It only searches t for jobs that have no
-// row, such as deleted jobs.
-func (ix *JobIndex) StateOf(t *kv.Tx, uid uint64) string {
+// EncodedState returns the encoded JobState of a job, or "" if there is no record. It only searches t for jobs that
+// have no row, such as deleted jobs.
+func (ix *JobIndex) EncodedState(t *kv.Tx, uid uint64) string {
 	state := ix.Rows.Get(uid).State
 	if state == "" {
 		state, _ = t.Get(records.Jobs.Key(uid))
@@ -58,8 +58,8 @@ func (ix *JobIndex) StateOf(t *kv.Tx, uid uint64) string {
 	return state
 }
 
-// InScope returns the number of jobs in a scope.
-func (ix *JobIndex) InScope(scope string) int {
+// JobsInScope returns the number of jobs in a scope.
+func (ix *JobIndex) JobsInScope(scope string) int {
 	use, _ := ix.scopes.Get(scope)
 	return use.jobs
 }
@@ -74,12 +74,12 @@ func (ix *JobIndex) Update(t *kv.Tx, j *orrerypb.JobState) {
 	SetMembership(
 		&ix.MaybeUnplaced, j.Uid, (j.Open > 0 || j.LastSkipNs > max(j.LastSuccessNs, j.LastErrorNs)) && !j.Deleted,
 	)
-	SetMembership(&ix.Holding, j.Uid, j.BookingsHeld > 0 && !j.Deleted)
+	SetMembership(&ix.HasHeldBookings, j.Uid, j.BookingsHeld > 0 && !j.Deleted)
 	SetMembership(&ix.StrayPinged, j.Uid, j.StrayPingNs != 0 && !j.Deleted)
-	SetMembership(&ix.Refusing, j.Uid, j.RefusedCalls.GetCount() >= attention.ManyRefused && !j.Deleted)
-	SetMembership(&ix.Early, j.Uid, len(j.Early) > 0 && !j.Deleted)
+	SetMembership(&ix.RefusingCalls, j.Uid, j.RefusedCalls.GetCount() >= attention.ManyRefused && !j.Deleted)
+	SetMembership(&ix.RanEarly, j.Uid, len(j.Early) > 0 && !j.Deleted)
 	if !facts.IsFailure(j.LastOutcome) || j.Deleted {
-		delete(ix.Streaks.Of, j.Uid)
+		delete(ix.Streaks.ByJob, j.Uid)
 	}
 	ix.updateRow(t, j)
 }
@@ -100,11 +100,11 @@ func (ix *JobIndex) updateRow(t *kv.Tx, j *orrerypb.JobState) {
 	}
 	switch {
 	case !facts.IsEnabled(j):
-		row.Timing = 0
+		row.TimingHash = 0
 		ix.OnBoot.Delete(j.Uid)
-	case row.Timing == 0, row.Definition != former.Definition, row.Scope != former.Scope:
+	case row.TimingHash == 0, row.Definition != former.Definition, row.Scope != former.Scope:
 		job := peek.Bytes(row.Definition, field.RecordJob)
-		row.Timing = timingOf(job, j.Scope)
+		row.TimingHash = timingOf(job, j.Scope)
 		SetMembership(&ix.OnBoot, j.Uid, strings.Contains(peek.Bytes(job, field.JobSchedule), onBootText))
 	}
 	ix.Rows.Set(j.Uid, row)
@@ -133,8 +133,8 @@ func (ix *JobIndex) countInScope(scope string, by int) *string {
 // copies. A long query thus keeps a consistent view while log entries apply. Streaks is not protected.
 func (ix *JobIndex) CopyOnWrite() {
 	for _, set := range []*btree.Set[uint64]{
-		&ix.Disabled, &ix.Failing, &ix.HasFailed, &ix.Troubled, &ix.Holding, &ix.MaybeUnplaced, &ix.StrayPinged,
-		&ix.Early, &ix.OnBoot, &ix.Refusing,
+		&ix.Disabled, &ix.Failing, &ix.HasFailed, &ix.Troubled, &ix.HasHeldBookings, &ix.MaybeUnplaced, &ix.StrayPinged,
+		&ix.RanEarly, &ix.OnBoot, &ix.RefusingCalls,
 	} {
 		// Copy is called for its side effect: from now on, the set copies each node before changing it.
 		set.Copy()

@@ -1,11 +1,7 @@
 package cache
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/tidwall/btree"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -84,7 +80,7 @@ type JobRow struct {
 	State      string  // the encoded JobState
 	Definition string  // the encoded JobRecord of the current version
 	Scope      *string // nil if the job has no scope
-	Timing     uint64  // a hash of the job's scope and TimingFields; 0 if the job is not enabled
+	TimingHash uint64  // a hash of the job's scope and TimingFields; 0 if the job is not enabled
 }
 
 // ScopeName returns the job's scope, or "" if the job has none.
@@ -112,18 +108,5 @@ var TimingFields = peek.FieldsOf((*orrerypb.Job)(nil), "schedule", "timezone",
 // timingOf returns a hash of the scope and the TimingFields of an encoded job, which is never 0. Queries group jobs by
 // this hash, so that they need not parse the same schedule for each job.
 func timingOf(job, scope string) uint64 {
-	return snapshotfile.RecordHash(scope, OnlyFields(job, TimingFields)) | 1
-}
-
-// OnlyFields returns a copy of an encoded record that contains only the wanted fields.
-func OnlyFields(record string, wanted []protowire.Number) string {
-	var kept strings.Builder
-	for record != "" {
-		f, rest := peek.Next(record)
-		if slices.Contains(wanted, f.At) {
-			kept.WriteString(record[:len(record)-len(rest)])
-		}
-		record = rest
-	}
-	return kept.String()
+	return snapshotfile.RecordHash(scope, peek.Only(job, TimingFields)) | 1
 }

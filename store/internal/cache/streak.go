@@ -14,36 +14,36 @@ import (
 // tell. The streaks come from the log entries that this server has applied; for the time before a snapshot, only the
 // failures that are still in the history are known.
 type Streaks struct {
-	Of    map[uint64]Streak // the streak of each failing job, by uid
-	Fresh []Failure         // the changes of the log entry being applied, which may still be rolled back
+	ByJob   map[uint64]Streak // the streak of each failing job, by uid
+	Pending []Failure         // the changes of the log entry being applied, which may still be rolled back
 }
 
 // Streak describes a job's consecutive failed or lost runs, up to its latest run.
 type Streak struct {
-	Since    int64 // when the first of the runs ended, in Unix nanoseconds
-	Failures uint64
-	Cut      bool // the streak may have begun earlier than this server knows
+	Since      int64 // when the first of the runs ended, in Unix nanoseconds
+	Failures   uint64
+	Incomplete bool // the streak may have begun earlier than this server knows
 }
 
 // Failure is one change of the streak of the job with the given UID.
 type Failure struct {
-	UID   uint64
-	At    int64 // when the failed run ended, in Unix nanoseconds
-	First bool  // the job's previous run did not fail, so a new streak begins
-	Void  bool  // subtract the latest failure instead, because its execution was reopened
+	UID      uint64
+	At       int64 // when the failed run ended, in Unix nanoseconds
+	First    bool  // the job's previous run did not fail, so a new streak begins
+	TakeBack bool  // subtract the latest failure instead, because its execution was reopened
 }
 
-// Add notes a failure. The failure is not counted until [Streaks.Settle] is called.
-func (s *Streaks) Add(f Failure) { s.Fresh = append(s.Fresh, f) }
+// Add notes a failure. The failure is not counted until [Streaks.Commit] is called.
+func (s *Streaks) Add(f Failure) { s.Pending = append(s.Pending, f) }
 
-// Settle commits the pending failures. Call it when a log entry has been applied, and jobs is up to date.
-func (s *Streaks) Settle(jobs *JobIndex) {
-	for _, f := range s.Fresh {
+// Commit commits the pending failures. Call it when a log entry has been applied, and jobs is up to date.
+func (s *Streaks) Commit(jobs *JobIndex) {
+	for _, f := range s.Pending {
 		if !jobs.Failing.Contains(f.UID) {
 			continue // the job succeeded or was deleted later in the entry
 		}
-		streak, known := s.Of[f.UID]
-		if f.Void {
+		streak, known := s.ByJob[f.UID]
+		if f.TakeBack {
 			if streak.Failures > 0 {
 				streak.Failures--
 				s.set(f.UID, streak)
@@ -51,17 +51,17 @@ func (s *Streaks) Settle(jobs *JobIndex) {
 			continue
 		}
 		if f.First || !known {
-			streak = Streak{Since: f.At, Cut: !f.First}
+			streak = Streak{Since: f.At, Incomplete: !f.First}
 		}
 		streak.Failures++
 		s.set(f.UID, streak)
 	}
-	s.Fresh = s.Fresh[:0]
+	s.Pending = s.Pending[:0]
 }
 
-// Recall reconstructs the streak of a failing job from the job's history, after a snapshot was restored.
-func (s *Streaks) Recall(t *kv.Tx, j *orrerypb.JobState) {
-	found := Streak{Since: j.LastErrorNs, Cut: true}
+// AddFromSnapshot reconstructs the streak of a failing job from the job's history, after a snapshot was restored.
+func (s *Streaks) AddFromSnapshot(t *kv.Tx, j *orrerypb.JobState) {
+	found := Streak{Since: j.LastErrorNs, Incomplete: true}
 	t.ScanDown(records.Runs.Of(j.Uid), "", func(key, _ string) bool {
 		x, _ := t.Get(records.Executions.Key(records.LastNumber(key)))
 		switch outcome := uint32(peek.Number(x, field.ExecutionOutcome)); {
@@ -69,18 +69,18 @@ func (s *Streaks) Recall(t *kv.Tx, j *orrerypb.JobState) {
 			found.Since = min(found.Since, int64(peek.Number(x, field.ExecutionClosed)))
 			found.Failures++
 		case orrery.Outcome(outcome) != orrery.OutcomeSkipped:
-			found.Cut = false
+			found.Incomplete = false
 		}
-		return found.Cut
+		return found.Incomplete
 	})
 	found.Failures = max(found.Failures, 1)
-	found.Cut = found.Cut && found.Failures < j.ErrorCount
+	found.Incomplete = found.Incomplete && found.Failures < j.ErrorCount
 	s.set(j.Uid, found)
 }
 
 func (s *Streaks) set(uid uint64, to Streak) {
-	if s.Of == nil {
-		s.Of = map[uint64]Streak{}
+	if s.ByJob == nil {
+		s.ByJob = map[uint64]Streak{}
 	}
-	s.Of[uid] = to
+	s.ByJob[uid] = to
 }

@@ -82,7 +82,7 @@ func recordScopeDeletion(tx *txn.Tx, name string) {
 	former := &orrerypb.FormerScope{
 		Name: name, LastExecution: tx.Meta.LastExecution, LastAudit: tx.Meta.LastAudit, DeletedNs: tx.At,
 	}
-	if tx.Audits() {
+	if tx.IsAudited() {
 		former.LastAudit++ // also hide the audit entry of this deletion, which is not written yet
 	}
 	PutFormerScope(tx, former)

@@ -25,7 +25,7 @@ func ReindexJob(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 			tx.KV.Del(records.SecretUsers.Key(secret, j.Uid))
 		}
 		for _, ref := range defs.RefsUsedBy(former) {
-			tx.SetUser(ref, j.Uid, false)
+			tx.SetUserOfNamed(ref, j.Uid, false)
 		}
 	}
 	if j.Deleted {
@@ -38,7 +38,7 @@ func ReindexJob(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 		tx.KV.Put(records.SecretUsers.Key(secret, j.Uid), "")
 	}
 	for _, ref := range defs.RefsUsedBy(j.Def) {
-		tx.SetUser(ref, j.Uid, true)
+		tx.SetUserOfNamed(ref, j.Uid, true)
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 // number. former is the current record, or nil for a new definition. The caller has validated the definition and
 // checked the author's rights.
 func PutNamed(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord) *orrerypb.Answer {
-	if named.Kind == wire.KindScope && former == nil && !tx.Trial {
+	if named.Kind == wire.KindScope && former == nil && !tx.IsTrial {
 		inheritDroppedDeletion(tx, named.Name)
 	}
 	return PutVersion(tx, named, former, access.Addresses(&tx.Context, named, former), rulesOfNamed(tx, named, former))
@@ -46,7 +46,7 @@ func PutVersion(
 		Rules:         rules,
 		ReservesUsers: named.Kind == wire.KindScope && tx.Has(feature.ReservedUsers) && !tx.Meta.SharesUsers,
 	}
-	if tx.Trial {
+	if tx.IsTrial {
 		return putInTrial(tx, record)
 	}
 	versions := append(slices.Clone(defs.VersionsOf(tx.State.Catalog, defs.RefOf(named.Kind, named.Name))),
@@ -171,4 +171,16 @@ func NamedView(q txn.Query, ref string) *orrerypb.NamedView {
 		view.Jobs = append(view.Jobs, q.ShownName(q.State.JobRow(q.KV, uid)))
 	}
 	return view
+}
+
+// WithResumption returns a copy of the pause named that records its resumption: at is the time in Unix nanoseconds, or
+// 0 for none, and missed is the policy for the due times that passed during the pause. If named is another kind of
+// definition, it is returned unchanged.
+func WithResumption(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
+	if named.Pause != nil {
+		named = proto.CloneOf(named)
+		named.Pause.ResumedNs = at
+		named.Pause.ResumedMissed = missed
+	}
+	return named
 }

@@ -21,7 +21,7 @@ import (
 func JobsIn(tx *txn.Tx, scope string) []uint64 {
 	tx.Flush() // brings the job index up to date
 	var uids []uint64
-	wanted := tx.State.JobIndex.InScope(scope)
+	wanted := tx.State.JobIndex.JobsInScope(scope)
 	tx.State.JobIndex.Rows.Each(false, func(uid uint64, row *cache.JobRow) bool {
 		tx.KV.Spend(1)
 		if row.Scope != nil && *row.Scope == scope {
@@ -75,10 +75,10 @@ func applyRunQuota(tx *txn.Tx, scope string) {
 		x := tx.Execution(id)
 		changesLine := x.Ready && !x.Elsewhere && len(x.Def.Job.Uses) == 0
 		if changesLine {
-			tx.LeaveLine(x)
+			tx.EmitLeftLine(x)
 		}
 		x.UnderQuota = tx.IsUnderQuota(x)
-		tx.Save(x)
+		tx.SaveExecution(x)
 		if changesLine {
 			tx.EmitReady(x)
 		}

@@ -23,4 +23,10 @@
 // queued child into an execution. [NewRepair] creates repairs, and [PlanItems] selects the items of a fan-out.
 //
 // The package neither admits nor closes executions. Callers pass each new execution on to package life.
+//
+// The package assigns these fields of ExecutionRecord, in stored records or in copies:
+//
+//	Author ByIndex ByMember Carried Completes Date DueNs Given HandOver
+//	Inherited LeftOut Members OfMembers Others Outputs Parent Parents Partial
+//	Prefers RepairedBy Repairs RequestId Rerun Root SeenBy Total
 package chains

@@ -25,7 +25,7 @@ import (
 //
 //   - When the execution gets its slots, [HandOver] computes what the children ask for. The request travels to the
 //     member with each attempt.
-//   - When an attempt ends, [StoreHanded] stores the member's answer in the slot's field Handed.
+//   - When an attempt ends, [storeHanded] stores the member's answer in the slot's field Handed.
 //   - When the execution closes, [TakeHandedOutput] removes the output from the slots, for use in the execution's end.
 
 // HandOver returns what the children of x ask of its attempts: which results must be sealed, and whether a result may
@@ -109,9 +109,9 @@ func handOverFeatures(h *orrerypb.HandOver, def *defs.Definition) (needs orrery.
 	return needs
 }
 
-// StoreHanded stores in slot.Handed the output and the sealed results that an attempt has reported for the children of
+// storeHanded stores in slot.Handed the output and the sealed results that an attempt has reported for the children of
 // x. It does nothing if x has no hand-over, or if the result has nothing beyond what the attempt's record keeps anyway.
-func StoreHanded(x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
+func storeHanded(x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
 	if x.HandOver == nil || (result.GetHanded() == nil && len(result.GetOutput()) <= orrery.MaxOutputTail) {
 		return
 	}
@@ -171,4 +171,11 @@ func makeExact(p *orrerypb.Parent, x *orrerypb.ExecutionRecord, stdout handedStd
 // the results does not depend on the size of the cluster.
 func runsOnSeveral(def *defs.Definition, x *orrerypb.ExecutionRecord) bool {
 	return len(x.Slots) > 1 || x.Progress != nil || def.Job.Placement(orrery.ClusterConfig{}).Count() != 1
+}
+
+// StoreResult keeps in a slot what its last attempt hands on to child jobs: the results and the output. The attempt's
+// record must already contain the result.
+func StoreResult(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, result *orrerypb.Result) {
+	keepLatestResults(tx, x, slot)
+	storeHanded(x, slot, result)
 }

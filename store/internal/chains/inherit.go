@@ -137,7 +137,7 @@ func propagateRepair(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution) {
 			other := tx.Execution(id)
 			if other.Root == tree.Root && !other.Closed() && !facts.HasSlots(other.ExecutionRecord) {
 				refreshValues(tx, tree, other)
-				tx.Save(other)
+				tx.SaveExecution(other)
 			}
 		}
 	}

@@ -66,8 +66,8 @@ func RanOn(x *orrerypb.ExecutionRecord) []string {
 // PlaceAgain asks the leader to choose members again for x, which is waiting for members. It takes x out of its waiting
 // line, saves x, and announces x as ready once more.
 func PlaceAgain(tx *txn.Tx, x *txn.Execution) {
-	tx.LeaveLine(x)
-	tx.Save(x)
+	tx.EmitLeftLine(x)
+	tx.SaveExecution(x)
 	tx.EmitReady(x)
 }
 

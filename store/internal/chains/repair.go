@@ -69,7 +69,7 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	bookings.FollowRepair(tx, old, x)
 	old.RepairedBy = x.Id
 	if !old.Gone {
-		tx.Save(old)
+		tx.SaveExecution(old)
 		history.Archive(tx, old)
 	}
 	ReopenTree(tx, old)
@@ -77,7 +77,7 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 		// The job may have moved to another scope since old ran, so the secrets are filtered again.
 		x.Parents = ParentsFor(tx, tx.Job(x.Uid), x.Parents)
 		x.Inherited = Inherit(tx, tx.Job(x.Uid), x.Inherited)
-		refreshValues(tx, tx.TreeOf(x.Root), x)
+		refreshValues(tx, tx.MustLoadTree(x.Root), x)
 	}
 	return x
 }
@@ -113,7 +113,7 @@ func ContinueInterrupted(tx *txn.Tx, x *txn.Execution, b *orrerypb.Booking) {
 	}
 	bookings.Supersede(tx, old, x.Id)
 	switch {
-	case bookings.HasDoneParts(old.ExecutionRecord), len(old.Others) > 0:
+	case hasDoneParts(old.ExecutionRecord), len(old.Others) > 0:
 		rerunFailed(tx, x, old.ExecutionRecord)
 	case !facts.HasSlots(old.ExecutionRecord) && len(old.Rerun) > 0: // old is a repair that never started
 		x.Members = old.Members
@@ -205,4 +205,10 @@ func RecallRows(tx *txn.Tx, x *txn.Execution) {
 	}
 	items.Sort(x.Others)
 	items.CountOthers(x.Progress, x.Others)
+}
+
+// hasDoneParts reports whether some items or members of a closed execution have already succeeded, either in x itself
+// or in an earlier run that x continues. A run that continues x must not repeat them.
+func hasDoneParts(x *orrerypb.ExecutionRecord) bool {
+	return x.Progress.GetSucceeded() > 0 || (facts.HasSlots(x) && len(x.Slots) < int(x.Total))
 }

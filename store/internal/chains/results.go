@@ -22,10 +22,10 @@ import (
 // lists its partial results, so that a child which takes such a result fails, instead of running with incomplete data
 // or with the parameter's default.
 
-// KeepLatestResults drops the results of all attempts of a slot except the latest, because only the latest attempt's
+// keepLatestResults drops the results of all attempts of a slot except the latest, because only the latest attempt's
 // results are handed on. If that attempt has results and x runs on several members or items, it also marks the results
 // of x as keyed by member or item.
-func KeepLatestResults(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) {
+func keepLatestResults(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) {
 	last := facts.LastAttempt(slot)
 	if !tx.Has(feature.Values) {
 		// Servers of older releases preserve all results as an unknown protobuf field, and every server must store the
@@ -43,13 +43,13 @@ func KeepLatestResults(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) 
 	x.ByMember = x.ByMember || (len(last.Result.GetResults()) > 0 && runsOnSeveral(x.Def, x.ExecutionRecord))
 }
 
-// TrimSlot shrinks a slot of a fan-out to its share of the size limits, after one of the slot's attempts has ended. p
+// trimSlot shrinks a slot of a fan-out to its share of the size limits, after one of the slot's attempts has ended. p
 // is the progress of the execution. final says that no retry follows, so the slot's results are charged to
 // p.ResultBytes.
 //
 // Results that do not fit are dropped entirely, and slot.ResultsCut is set. Trimming does not affect the members'
 // spools, which keep the output of each attempt.
-func TrimSlot(p *orrerypb.Progress, slot *orrerypb.SlotRecord, final bool) {
+func trimSlot(p *orrerypb.Progress, slot *orrerypb.SlotRecord, final bool) {
 	last := facts.LastAttempt(slot)
 	results := proto.Size(&orrerypb.Values{Plain: last.Result.GetResults(), Sealed: slot.Handed.GetSealed()})
 	fits := p.ResultBytes+uint64(results) <= values.MaxResultBytes
@@ -104,8 +104,8 @@ func SealedResults(x *orrerypb.ExecutionRecord, leftOut []string) map[string][]b
 	return all
 }
 
-// NoteCutResults adds the names of results to x.Partial, after [TrimSlot] has dropped their values for lack of room.
-func NoteCutResults(tx *txn.Tx, x *txn.Execution, results map[string]string) {
+// noteCutResults adds the names of results to x.Partial, after [trimSlot] has dropped their values for lack of room.
+func noteCutResults(tx *txn.Tx, x *txn.Execution, results map[string]string) {
 	if tx.Has(feature.CurrentValues) {
 		names := newNameSet(x.Partial)
 		names.add(maps.Keys(results))
@@ -180,3 +180,13 @@ func (s *nameSet) add(names iter.Seq[string]) {
 }
 
 func (s *nameSet) sorted() []string { return slices.Sorted(maps.Keys(s.names)) }
+
+// FitSlot shrinks the slot of a fan-out after an attempt, so that all slots fit into the execution's record, and notes
+// the names of any results that were dropped for that. final means that no retry follows.
+func FitSlot(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, final bool) {
+	results := facts.LastAttempt(slot).Result.GetResults() // trimSlot may drop them
+	trimSlot(x.Progress, slot, final)
+	if slot.ResultsCut {
+		noteCutResults(tx, x, results)
+	}
+}

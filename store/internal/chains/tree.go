@@ -30,7 +30,7 @@ import (
 // the outbox. handed is what [TakeHandedOutput] returned for x. A root without children has no tree, and nothing
 // happens for such an execution.
 func ContinueAfter(tx *txn.Tx, x *txn.Execution, handed HandedOutput) {
-	tree, dependents := tx.Tree(x)
+	tree, dependents := tx.TreeAndChildren(x)
 	if tree == nil {
 		return
 	}
@@ -212,7 +212,7 @@ func TakeFromOutbox(tx *txn.Tx, key *orrerypb.OutboxKey) (*txn.Job, *txn.Executi
 	}
 	j := tx.Job(row.Key.Child)
 	if tx.Knob("keep-outbox-row") {
-		tree := tx.TreeOf(row.Root)
+		tree := tx.MustLoadTree(row.Root)
 		tree.Open++
 		tx.KV.Put(records.Trees.Key(row.Root), records.Encode(tree))
 	} else {
@@ -226,7 +226,7 @@ func TakeFromOutbox(tx *txn.Tx, key *orrerypb.OutboxKey) (*txn.Job, *txn.Executi
 	x.Date = row.Date
 	x.Inherited = Inherit(tx, j, row.Inherited)
 	// A repair may have replaced a parent's end while the row waited in the outbox.
-	refreshValues(tx, tx.TreeOf(row.Root), x)
+	refreshValues(tx, tx.MustLoadTree(row.Root), x)
 	if tx.Knob("chain-takes-today") {
 		x.Date = int32(tx.Date())
 	}

@@ -9,7 +9,6 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
-	"github.com/orrery-scheduler/orrery/store/internal/edits"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
@@ -90,7 +89,7 @@ func (in *inspection) failedUpstream(
 		}
 		// A job that has not run for the date at all may itself be waiting for a failed parent.
 		if j.Open == 0 && facts.EndOn(j.Ends, orrery.Date(waiter.Date)) == orrery.OutcomeNone {
-			names = append(names, edits.NamesOfNeeds(def.Record.Job.Needs)...)
+			names = append(names, facts.NamesOfNeeds(def.Record.Job.Needs)...)
 		}
 	}
 	return nil, nil
@@ -109,7 +108,7 @@ func (in *inspection) failureOn(j *orrerypb.JobState, date int32) (failure *orre
 		return load.Execution(in.KV, u.Execution)
 	}
 	if facts.IsFailure(uint32(facts.EndOn(j.Ends, orrery.Date(date)))) {
-		in.Latest(records.Runs.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
+		in.ScanLatest(records.Runs.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
 			if x.Date == date && facts.IsFailure(x.Outcome) {
 				failure = x
 			}
@@ -124,7 +123,7 @@ func (in *inspection) failureOn(j *orrerypb.JobState, date int32) (failure *orre
 // run begins a new chain, and does not continue the broken one.
 func (in *inspection) brokenLink(j *orrerypb.JobState) (broken *orrerypb.ExecutionRecord) {
 	hasNeeds := (&lazy.Job{Query: in.Query, UID: j.Uid}).Text(field.JobNeeds) != ""
-	in.Latest(records.Runs.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
+	in.ScanLatest(records.Runs.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
 		if x.Backfill != 0 || (hasNeeds && len(x.Parents) == 0) {
 			return true
 		}

@@ -61,7 +61,7 @@ func List(q txn.Query, req *orrerypb.AttentionRequest, r *orrerypb.Response) err
 		})
 	}
 	each(&index.Troubled, in.checkTrouble)
-	each(&index.Holding, in.checkHeldBookings)
+	each(&index.HasHeldBookings, in.checkHeldBookings)
 	if q.State.KV.Count(records.Edges.Prefix) > 0 {
 		each(&index.Disabled, in.checkDisabledLink)
 	}
@@ -69,7 +69,7 @@ func List(q txn.Query, req *orrerypb.AttentionRequest, r *orrerypb.Response) err
 	each(&index.MaybeUnplaced, in.checkWaits)
 	each(&index.MaybeUnplaced, in.checkStuck)
 	each(&index.MaybeUnplaced, in.checkApprovals)
-	each(&index.Refusing, in.checkRefusedCalls)
+	each(&index.RefusingCalls, in.checkRefusedCalls)
 	in.addMissingSecrets(related)
 	if q.State.KV.Count(records.Trees.Prefix) > 0 {
 		each(&index.HasFailed, in.checkStranded)
@@ -84,7 +84,7 @@ func relatedTo(q txn.Query, name string) ([]uint64, error) {
 	if name == "" {
 		return nil, nil
 	}
-	uid, ok := q.Lookup(name)
+	uid, ok := q.VisibleUID(name)
 	if !ok {
 		return nil, answers.NoJob(name)
 	}

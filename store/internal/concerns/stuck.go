@@ -12,6 +12,7 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -19,7 +20,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
-	"github.com/orrery-scheduler/orrery/store/internal/runs"
 	"github.com/orrery-scheduler/orrery/store/internal/spans"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -114,7 +114,7 @@ func (in *inspection) runningSince(id uint64) int64 {
 // skipsSince counts the recent runs of a job that were skipped after the instant since, because of the overlap policy
 // or a full queue.
 func (in *inspection) skipsSince(j *orrerypb.JobState, since int64) (n uint64) {
-	in.Latest(records.Skips.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
+	in.ScanLatest(records.Skips.Of(j.Uid), func(x *orrerypb.ExecutionRecord) bool {
 		reason := orrery.Reason(x.Reason)
 		if x.ClosedNs > since && (reason == orrery.ReasonOverlap || reason == orrery.ReasonQueueFull) {
 			n += max(x.Skips, 1)
@@ -146,7 +146,7 @@ func (in *inspection) blockedResource(x *orrerypb.ExecutionRecord) (resource str
 			waiter := load.Execution(in.KV, uint64(index.Turn(records.LastNumber(key)).Execution()))
 			waited := in.age(cmp.Or(waiter.ReadyNs, waiter.CreatedNs))
 			if ofCluster && waited > longest &&
-				runs.InUse(in.KV, in.State.Meta, name)+int64(records.ParseNumber(amount)) > capacity {
+				attempts.ResourceInUse(in.KV, in.State.Meta, name)+int64(records.ParseNumber(amount)) > capacity {
 				resource, longest = name, waited
 			}
 			return false

@@ -36,7 +36,7 @@ func overtakeClaim(tx *txn.Tx, j *txn.Job) {
 	initFired(tx, j)
 	for _, x := range decidedAhead(tx, j) {
 		x.Overtaken = true
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 	j.LastDecidedNs = tx.At
 }

@@ -60,7 +60,7 @@ func RecordEarlyRuns(tx *txn.Tx, j *txn.Job) bool {
 func MarkEarly(tx *txn.Tx, j *txn.Job) {
 	for _, x := range decidedAhead(tx, j) {
 		x.Early = true
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 }
 
@@ -94,7 +94,7 @@ func RecentlyEarly(j *orrerypb.JobState, now int64) bool {
 // over a job's last early due time, the job forgets its early runs: the preceding step back was the error, and the
 // runs were on time.
 func DismissEarly(tx *txn.Tx, now int64) {
-	for _, uid := range tx.State.JobIndex.Early.Keys() {
+	for _, uid := range tx.State.JobIndex.RanEarly.Keys() {
 		if j := tx.Job(uid); j != nil {
 			if last := fired.Spans(j.Early).Last(); tx.At < last && last <= now {
 				j.Early = nil

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -74,7 +75,7 @@ func checkListDependencies(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.An
 type afterWrite func(name string) *orrerypb.Job
 
 // needs returns the names of the jobs that the named job would list in needs.
-func (w afterWrite) needs(name string) []string { return NamesOfNeeds(w(name).GetNeeds()) }
+func (w afterWrite) needs(name string) []string { return facts.NamesOfNeeds(w(name).GetNeeds()) }
 
 // checkParents refuses a job whose needs or wait_for name a job that would not exist after the write.
 func checkParents(job *orrerypb.Job, after afterWrite) *orrerypb.Answer {
@@ -98,7 +99,7 @@ func checkCycle(tx *txn.Tx, name string, after afterWrite) *orrerypb.Answer {
 			name, joinShownNames(tx, cycle, " needs "))
 	}
 	both := func(name string) []string {
-		return append(after.needs(name), NamesOfNeeds(after(name).GetWaitFor())...)
+		return append(after.needs(name), facts.NamesOfNeeds(after(name).GetWaitFor())...)
 	}
 	if cycle := orrery.FindCycle(name, both); cycle != nil {
 		return apply.Refuse(orrery.Invalid, "job %q would wait for itself: %s",
@@ -126,14 +127,6 @@ func checkRoots(tx *txn.Tx, names []string, after afterWrite) *orrerypb.Answer {
 		}
 	}
 	return nil
-}
-
-// NamesOfNeeds returns the job names in a list of needs or wait_for entries, in order, or nil for an empty list.
-func NamesOfNeeds(needs []*orrerypb.Need) (names []string) {
-	for _, need := range needs {
-		names = append(names, need.Job)
-	}
-	return names
 }
 
 // withoutJobs returns a copy of needs that lacks the entries for the named jobs.

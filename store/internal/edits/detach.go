@@ -91,7 +91,7 @@ func describeScopes(tx *txn.Tx, uids []uint64) string {
 func dropParent(tx *txn.Tx, j *txn.Job, parent string) {
 	was := j.Def.Record.Job
 	optional := j.Def.Job.Join == orrery.JoinAny && len(was.Needs) > 1 &&
-		!slices.Contains(NamesOfNeeds(was.WaitFor), parent)
+		!slices.Contains(facts.NamesOfNeeds(was.WaitFor), parent)
 	if !optional {
 		for _, id := range records.AllIDs(tx.KV, records.Queued.Of(j.Uid, index.LaneAwaiting)) {
 			if x := tx.Execution(id); x != nil && !x.Closed() {

@@ -62,7 +62,7 @@ func confinementError(tx *txn.Tx, job *orrerypb.Job, secretNames []string, defin
 // a calendar changed before the command was committed. It also refuses calendars that the job may not use. j is nil for
 // a new job.
 func checkDueTimes(tx *txn.Tx, j *txn.Job, put *orrerypb.PutJob) *orrerypb.Answer {
-	if tx.Revised && (put.KeepsDue || len(defs.CalendarsOf(put.Job.GetDays())) > 0) {
+	if tx.CatalogChanged && (put.KeepsDue || len(defs.CalendarsOf(put.Job.GetDays())) > 0) {
 		return answers.OutdatedByRevision()
 	}
 	if refused := checkCalendars(tx, put.Job.GetDays(), facts.ScopeOfJob(put.Job)); refused != nil || j == nil {

@@ -54,8 +54,8 @@ func writeJobs(tx *txn.Tx, command *orrerypb.WriteJobs) *orrerypb.Answer {
 			life.ReviewWaitsAfterEdit(tx, j)
 		}
 	}
-	life.DeleteUnneeded(tx, tx.Deferred)
-	tx.Deferred = nil
+	life.DeleteUnneeded(tx, tx.DeferredDeletes)
+	tx.DeferredDeletes = nil
 	return answer
 }
 

@@ -81,8 +81,8 @@ func addedNeeds(tx *txn.Tx, job *orrerypb.Job) []*orrerypb.Need {
 		stored = nil
 	}
 	return slices.Concat(
-		withoutJobs(job.GetNeeds(), NamesOfNeeds(stored.GetNeeds())...),
-		withoutJobs(job.GetWaitFor(), NamesOfNeeds(stored.GetWaitFor())...),
+		withoutJobs(job.GetNeeds(), facts.NamesOfNeeds(stored.GetNeeds())...),
+		withoutJobs(job.GetWaitFor(), facts.NamesOfNeeds(stored.GetWaitFor())...),
 	)
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/limits"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
-	"github.com/orrery-scheduler/orrery/store/internal/starts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -86,7 +85,7 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	case command.Delete:
 		return catalog.DeleteNamed(tx, former, orrery.ReasonNone)
 	case command.Resume:
-		resumed := starts.WithResumption(former.Named, tx.At, command.Named.Pause.GetMissed())
+		resumed := catalog.WithResumption(former.Named, tx.At, command.Named.Pause.GetMissed())
 		return catalog.PutVersion(tx, resumed, former, nil, former.Rules)
 	case former == nil && len(defs.Refs(tx.State.Catalog, kind)) >= limits.MaxNamed[kind]:
 		return apply.Refuse(orrery.Conflict, "%s %q: the cluster has %d, which is the most it keeps; remove one first",
@@ -105,7 +104,7 @@ func writeNamed(tx *txn.Tx, command *orrerypb.WriteNamed) *orrerypb.Answer {
 	// A pause that was resumed stays resumed if the same definition is written again, or if the pause is recurring
 	// before and after the edit. Any other edit puts the pause back in force.
 	was := former.GetNamed().GetPause()
-	named := starts.WithResumption(command.Named, was.GetResumedNs(), was.GetResumedMissed())
+	named := catalog.WithResumption(command.Named, was.GetResumedNs(), was.GetResumedMissed())
 	if proto.Equal(named, former.GetNamed()) || proto.Equal(named, asWritten(former)) {
 		return &orrerypb.Answer{Version: former.Version}
 	}

@@ -225,7 +225,7 @@ func renameInRuns(tx *txn.Tx, j *txn.Job, from string) {
 		isLeft := tx.Has(feature.LeftNames) && x.Closed() && x.Scope != j.Scope
 		if !isLeft && mayWrite(tx, x.Scope) {
 			x.JobName = j.Name
-			tx.Save(x)
+			tx.SaveExecution(x)
 		}
 	}
 	for _, root := range idsContaining(tx.KV, records.Trees.Prefix, from) {

@@ -187,7 +187,7 @@ func renameInWaivers(tx *txn.Tx, j *txn.Job, from, to string) {
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		if x := tx.Execution(id); x.Waiver != nil {
 			replaceName(x.Waiver.Pauses, from, to)
-			tx.Save(x)
+			tx.SaveExecution(x)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func Trial(q txn.Query, req *orrerypb.TrialRequest, author *orrerypb.Author) []*
 	// catalog, which stands in for the real catalog until the trial ends.
 	defer func(stored *defs.Catalog) { q.State.Catalog = stored }(q.State.Catalog)
 	tx := txn.New(q.State, q.KV)
-	tx.Trial = true
+	tx.IsTrial = true
 	tx.Meta = proto.CloneOf(tx.Meta)
 	tx.Meta.WritesPaused = false
 

@@ -80,3 +80,19 @@ func WithDisabled(definition *orrerypb.Job, disabled bool) *orrerypb.Job {
 	changed.Disabled = disabled
 	return changed
 }
+
+// NamesOfNeeds returns the job names in a list of needs or wait_for entries, in order, or nil for an empty list.
+func NamesOfNeeds(needs []*orrerypb.Need) (names []string) {
+	for _, need := range needs {
+		names = append(names, need.Job)
+	}
+	return names
+}
+
+// PredatesRelease1 reports whether a job record, as a query returns it, is known to have been written before release
+// 1.0.0. Unlike the job's Legacy field, it is also true if the job's options mean the same in all releases. It returns
+// false for nil.
+func PredatesRelease1(record *orrerypb.JobRecord) bool {
+	return record.GetJob().GetLegacy() || record.GetLegacyKept() ||
+		(record.GetAuthor() != nil && record.Author.Way == "" && !record.LegacyKnown)
+}

@@ -23,7 +23,7 @@ const maxForecasts = 20
 // have a finish_by. A promise that was reported as late stays listed until the next promise is due. The error is
 // NotFound if the job does not exist or the reader may not see it.
 func List(q txn.Query, req *orrerypb.ForecastRequest, r *orrerypb.Response) error {
-	uid, ok := q.Lookup(req.Name)
+	uid, ok := q.VisibleUID(req.Name)
 	if !ok {
 		return answers.NoJob(req.Name)
 	}
@@ -62,7 +62,7 @@ func Mask(q txn.Query, f *orrerypb.Forecast) {
 	if q.SeesAll() {
 		return
 	}
-	hidden := func(name string) bool { _, ok := q.Lookup(name); return !ok }
+	hidden := func(name string) bool { _, ok := q.VisibleUID(name); return !ok }
 	f.Steps = slices.DeleteFunc(f.Steps, func(step *orrerypb.ForecastStep) bool { return hidden(step.Job) })
 	f.Unmeasured = slices.DeleteFunc(f.Unmeasured, hidden)
 	for i, name := range f.Path {

@@ -6,13 +6,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
-	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -79,8 +77,8 @@ func checkFinish(tx *txn.Tx, command *orrerypb.CheckFinish) *orrerypb.Answer {
 			reportLate(tx, j, late)
 		}
 	}
-	next := command.Next // copied, because SetCheck modifies its argument and the log entry is shared
-	tx.SetCheck(j, &orrerypb.FinishCheck{
+	next := command.Next // copied, because SetFinishCheck modifies its argument and the log entry is shared
+	tx.SetFinishCheck(j, &orrerypb.FinishCheck{
 		AtNs:    next.GetAtNs(),
 		AfterNs: next.GetAfterNs(),
 		DueNs:   next.GetDueNs(),
@@ -90,8 +88,7 @@ func checkFinish(tx *txn.Tx, command *orrerypb.CheckFinish) *orrerypb.Answer {
 	return apply.Changed()
 }
 
-// reportLate records that a job will miss its finish_by, emits the event, and queues the notifications: one for the
-// job's own webhook and one for the receivers that the members have configured, as far as they want it.
+// reportLate reports that a job will miss its finish_by, with as much of the forecast as its team may see.
 func reportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
 	// The report goes to the job's team, which must not learn the names of other teams' jobs in the chain.
 	if tx.State.Catalog.Scope(j.Scope) != nil {
@@ -99,37 +96,5 @@ func reportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
 		late = proto.CloneOf(late)
 		Mask(txn.Query{State: tx.State, KV: tx.KV, Rights: orrery.Rights{j.Scope: orrery.RoleRead}}, late)
 	}
-	j.Late = late
-	// An earlier acknowledgement of lateness was for another promise, and must not silence this report.
-	alerts.Unacknowledge(j, func(kind attention.Kind) bool { return kind == attention.Late })
-	alerts.AddTrouble(tx, j, orrery.NewsLate)
-	tx.EmitJob(j, &orrerypb.Event{
-		Kind:   event.Late,
-		Date:   late.Date,
-		DueNs:  late.ByNs,
-		NextNs: late.ExpectedNs,
-		Reason: late.Path[0],
-	})
-	own, members := j.Def.Job.Notify.Receivers(alerts.Subscriptions(tx, j.Scope), orrery.Occasion{News: orrery.NewsLate})
-	if own {
-		alerts.Outbox(tx).Add(&orrerypb.Notification{
-			Kind:     alerts.NotificationLate,
-			Job:      j.Name,
-			Uid:      j.Uid,
-			Scope:    j.Scope,
-			Forecast: late,
-			Webhook:  j.Def.Record.Job.Notify.After,
-			Admin:    j.Def.Record.Admin,
-		})
-	}
-	if members != orrery.AudienceNone {
-		alerts.Outbox(tx).Add(&orrerypb.Notification{
-			Kind:     alerts.NotificationLate,
-			Job:      j.Name,
-			Uid:      j.Uid,
-			Scope:    j.Scope,
-			Forecast: late,
-			Audience: uint32(members),
-		})
-	}
+	alerts.ReportLate(tx, j, late)
 }

@@ -93,7 +93,7 @@ func ArchiveWriter(tx *txn.Tx) archive.Writer {
 // the execution's latest row. It implements [archive.Writer.CopyExecution].
 func copyToArchive(tx *txn.Tx, id uint64, lacks func(row uint64) bool) {
 	if x := tx.Execution(id); lacks(x.ArchiveRow) && canCopy(tx, id) {
-		tx.Save(x)
+		tx.SaveExecution(x)
 		Archive(tx, x)
 	}
 }

@@ -19,4 +19,9 @@
 // cluster's limits of age and size are in package retention, and the archive's outbox is in package archive.
 //
 // Begin with [Trim] and [Drop].
+//
+// The package assigns these fields of ExecutionRecord, in stored records or in copies:
+//
+//	ArchiveRow Aside ClosedIndex ClosedNs JobName Outputs SealedResults SkippedToNs Skips
+//	Values
 package history

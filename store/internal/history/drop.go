@@ -3,7 +3,6 @@ package history
 import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
-	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -28,9 +27,8 @@ func Drop(tx *txn.Tx, x *txn.Execution) {
 		j.LastSkip = 0
 	}
 	ForgetBroken(tx, x)
-	tx.Reindex(x, nil)
-	tx.SetCounts(x, index.Counts{})
-	tx.Meta.HistoryBytes -= x.Counted
+	tx.Unindex(x)
+	tx.Meta.HistoryBytes -= x.HistoryBytes
 	tx.KV.Del(records.Executions.Key(x.Id))
 	tx.State.Unsuccessful.Delete(x.Id)
 	x.Gone = true
@@ -75,7 +73,7 @@ func preserveValues(tx *txn.Tx, j *txn.Job, version uint64) {
 		if jobVersionOf(tx, id) == version {
 			x := tx.Execution(id)
 			x.Values = values.ForLists(def, x.ExecutionRecord)
-			tx.Save(x)
+			tx.SaveExecution(x)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -34,11 +33,6 @@ func FinishRecovery(tx *txn.Tx) {
 		ArchiveWriter(tx).FinishRecovery()
 	}
 }
-
-// IsBehindArchive reports whether a file in the active archive was sealed by a state that was newer than this one, and
-// has been lost. List the file before reading a from the state: otherwise a file that was sealed in between would give
-// a false alarm.
-func IsBehindArchive(a *orrerypb.ArchiveState, file string) bool { return archive.IsBehind(a, file) }
 
 // ArchiveSpansRestore reports whether a snapshot has been restored since an archive was first configured. The archive
 // may then have executions that the state does not know. a may be nil.

@@ -30,13 +30,13 @@ func AddSkip(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		last.ClosedNs = x.ClosedNs
 		last.ClosedIndex = x.ClosedIndex
 		x.Gone = true
-		tx.Save(last)
+		tx.SaveExecution(last)
 		Archive(tx, last)
 		tx.SaveJob(j)
 		return
 	}
 	x.Skips = 1
-	tx.Save(x)
+	tx.SaveExecution(x)
 	Archive(tx, x)
 	if isNew {
 		j.LastSkip = x.Id
@@ -67,7 +67,7 @@ func MigrateSkips(tx *txn.Tx, j *txn.Job) {
 		switch orrery.Outcome(x.Outcome) {
 		case orrery.OutcomeSkipped:
 			x.Skips = 1
-			tx.Save(x)
+			tx.SaveExecution(x)
 			j.SkipCount++
 			j.LastSkipNs = max(j.LastSkipNs, x.ClosedNs)
 		case orrery.OutcomeFailed, orrery.OutcomeLost:

@@ -114,7 +114,7 @@ func dropOrSetAside(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		return
 	}
 	x.Aside = true
-	tx.Save(x)
+	tx.SaveExecution(x)
 }
 
 // trimInScope is [Trim] for a job that has moved to another scope. Only the executions in the job's current scope are

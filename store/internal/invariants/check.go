@@ -150,7 +150,7 @@ func (c *checker) expectRequestKeys() {
 // index, commands that have panicked, and executions or outbox rows whose job has no record.
 func (c *checker) checkMeta() {
 	c.checkJobIndex()
-	for _, fault := range c.state.Faults {
+	for _, fault := range c.state.Panics {
 		c.fail("%s", fault)
 	}
 	m := c.state.Meta

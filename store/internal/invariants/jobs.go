@@ -272,9 +272,9 @@ func (c *checker) checkBookings(j *orrerypb.JobState) {
 	c.must(m == txn.BookingMarksOf(c.kv, j, c.state.Definition(c.kv, j.Uid, j.Version)),
 		"job %q has the wrong positions for its bookings: %+v", j.Name, m)
 	for key, at := range map[string]int64{
-		records.BookingWakes.Key(m.Wake, j.Uid): m.Wake,
-		records.OldestDone.Key(m.Forget, j.Uid): m.Forget,
-		records.DoneCounts.Key(m.Done, j.Uid):   m.Done,
+		records.BookingWakes.Key(m.Wake, j.Uid):     m.Wake,
+		records.OldestDone.Key(m.OldestDone, j.Uid): m.OldestDone,
+		records.DoneCounts.Key(m.Done, j.Uid):       m.Done,
 	} {
 		if at != 0 {
 			c.wantKeys[key] = ""
@@ -314,7 +314,7 @@ func (c *checker) checkJobIndex() {
 	for name, sets := range map[string][2][]uint64{
 		"disabled": {is.Disabled.Keys(), want.Disabled.Keys()},
 		"failing":  {is.Failing.Keys(), want.Failing.Keys()},
-		"holding":  {is.Holding.Keys(), want.Holding.Keys()},
+		"holding":  {is.HasHeldBookings.Keys(), want.HasHeldBookings.Keys()},
 		"unsure":   {is.MaybeUnplaced.Keys(), want.MaybeUnplaced.Keys()},
 	} {
 		c.must(slices.Equal(sets[0], sets[1]), "the index of %s jobs has %v, want %v", name, sets[0], sets[1])
@@ -324,7 +324,7 @@ func (c *checker) checkJobIndex() {
 		wanted := want.Rows.Get(uid)
 		c.must(
 			row.State == wanted.State && row.Definition == wanted.Definition &&
-				row.Timing == wanted.Timing && row.ScopeName() == wanted.ScopeName(),
+				row.TimingHash == wanted.TimingHash && row.ScopeName() == wanted.ScopeName(),
 			"job %d has a stale row",
 			uid,
 		)

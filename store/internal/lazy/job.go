@@ -109,9 +109,9 @@ func (j *Job) Streak() (s cache.Streak, ok bool) {
 	if !all.Failing.Contains(j.UID) {
 		return s, false
 	}
-	s, ok = all.Streaks.Of[j.UID]
+	s, ok = all.Streaks.ByJob[j.UID]
 	if !ok { // the job was imported as failing, so this server has seen none of its runs
-		s = cache.Streak{Since: j.Number(field.StateLastError), Failures: 1, Cut: true}
+		s = cache.Streak{Since: j.Number(field.StateLastError), Failures: 1, Incomplete: true}
 	}
 	return s, true
 }
@@ -122,5 +122,5 @@ func (j *Job) StreakRecord() *orrerypb.Streak {
 	if !ok {
 		return nil
 	}
-	return &orrerypb.Streak{SinceNs: s.Since, Failures: s.Failures, Cut: s.Cut}
+	return &orrerypb.Streak{SinceNs: s.Since, Failures: s.Failures, Cut: s.Incomplete}
 }

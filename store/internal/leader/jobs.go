@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
-	"github.com/orrery-scheduler/orrery/store/internal/starts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -61,7 +60,7 @@ func NewStarts(s *txn.State, boots map[string]string) (news map[string]bool, job
 	}
 	s.KV.View(func(t *kv.Tx) {
 		for member, boot := range boots {
-			if starts.LastBoot(t, records.Boots.Key(member)) != boot {
+			if load.LastBoot(t, records.Boots.Key(member)) != boot {
 				news[member] = true
 			}
 		}

@@ -148,7 +148,7 @@ func revokeTurn(tx *txn.Tx, x *txn.Execution) {
 	x.Reason = ""
 	x.Replacing = 0
 	x.Revision++
-	tx.Save(x)
+	tx.SaveExecution(x)
 }
 
 // MarkReleased records that an execution's deadline counts from now, because a wait has ended that does not count

@@ -111,7 +111,7 @@ func awaitApproval(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		}
 		former.Rule = rule
 		setApprovalTerms(tx, j, x)
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 	return true
 }

@@ -20,7 +20,7 @@ import (
 // are skipped first: only an end within the same backfill could release them, and none can come. An id of 0 is ignored.
 func ReviewBackfill(tx *txn.Tx, id uint64) {
 	b := load.Backfill(tx.KV, id)
-	if b == nil || b.Open > b.Awaiting || b.ClosedNs != 0 || tx.Stopping == id {
+	if b == nil || b.Open > b.Awaiting || b.ClosedNs != 0 || tx.StoppingBackfill == id {
 		return
 	}
 	if b.Open > 0 {
@@ -96,8 +96,8 @@ func stopBackfillOnFailure(tx *txn.Tx, x *txn.Execution) {
 func stopBackfill(tx *txn.Tx, b *orrerypb.BackfillRecord, stop func(*txn.Execution)) {
 	// Each execution that closes would pass its turn to the backfill's next execution. Stopping prevents that. The
 	// outer value is restored, because this call may be nested in the stopping of another backfill.
-	outer := tx.Stopping
-	tx.Stopping = b.Id
+	outer := tx.StoppingBackfill
+	tx.StoppingBackfill = b.Id
 	for _, part := range b.Jobs {
 		for _, id := range load.OpenIDs(tx.KV, part.Uid) {
 			if x := tx.Execution(id); x != nil && x.Backfill == b.Id && !x.Closed() {
@@ -105,7 +105,7 @@ func stopBackfill(tx *txn.Tx, b *orrerypb.BackfillRecord, stop func(*txn.Executi
 			}
 		}
 	}
-	tx.Stopping = outer
+	tx.StoppingBackfill = outer
 	for _, part := range b.Jobs {
 		if j := tx.Job(part.Uid); j != nil {
 			StartQueued(tx, j) // another backfill may be next

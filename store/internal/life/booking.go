@@ -13,8 +13,8 @@ import (
 )
 
 // StartBookings turns up to limit due bookings of an enabled job into executions, earliest first, and reports whether
-// it has created any. It stops when the job has no room for another execution; see [txn.HasRoomForBooking]. A booking past the
-// job's start_deadline needs no room, because its execution is skipped at once.
+// it has created any. It stops when the job has no room for another execution; see [txn.HasRoomForBooking]. A booking
+// past the job's start_deadline needs no room, because its execution is skipped at once.
 func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (started bool) {
 	for ; limit > 0 && facts.IsEnabled(j.JobState) &&
 		(facts.IsDue(j.BookedNs, tx.At) || (j.BookedNs != 0 && tx.Knob("book-early"))); limit-- {

@@ -62,8 +62,8 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	}
 
 	// 3. Update the due time, the job's count for pause_after and the booking, and take the output for child jobs out
-	// of the slots. CountFailures and TakeHanded both change the execution, so they must precede phase 4, which copies
-	// the execution for the archive.
+	// of the slots. ApplyPauseAfter and TakeHandedOutput both change the execution, so they must precede phase 4, which
+	// copies the execution for the archive.
 	if outcome == orrery.OutcomeSkipped {
 		dues.Unfire(tx, j, x)
 	}
@@ -79,12 +79,12 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	case outcome == orrery.OutcomeSkipped && tx.Has(feature.SkipsApart):
 		history.AddSkip(tx, j, x)
 	default:
-		tx.Save(x)
+		tx.SaveExecution(x)
 		history.Archive(tx, x)
 	}
 
 	// 5. Count and announce the end. Undone work comes first, because it decides whether a success is notified as a
-	// recovery. EndOf reads the job's previous outcome, which CountEnd overwrites. Nothing so far starts or closes
+	// recovery. RecordEnd reads the job's previous outcome, which CountEnd overwrites. Nothing so far starts or closes
 	// another execution, so this end is counted and announced before any end that it causes.
 	didUndoneWork := owed.Track(tx, j, x)
 	end := alerts.RecordEnd(tx, j, x, didUndoneWork)

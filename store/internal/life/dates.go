@@ -44,7 +44,7 @@ func recordDateOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	}
 	if x.Outcome != uint32(orrery.OutcomeSucceeded) || j.Finish != nil {
 		// Have finish_by checked. Even a skip matters: the execution might have made up for an earlier failure.
-		tx.CheckSoon(j, x.Date)
+		tx.RecheckFinishBy(j, x.Date)
 	}
 	// Waiters are rechecked even if no outcome is stored, because the execution may have kept the date open.
 	defer ReviewWaitersOf(tx, j, x.Date)
@@ -91,7 +91,7 @@ func isDateOpen(tx *txn.Tx, awaited *txn.Job, waiter *txn.Execution) bool {
 	for chain, seen := []*txn.Job{awaited}, []*txn.Job{}; len(chain) > 0; chain = chain[1:] {
 		j := chain[0]
 		if waiter.Backfill == 0 && (j.Admitting > 0 || facts.IsDue(facts.NextDue(j.JobState), due)) {
-			j.ReviewAfter = j.Admitting > 0
+			j.ReviewWaitersAfter = j.Admitting > 0
 			return true
 		}
 		for _, id := range load.OpenIDs(tx.KV, j.Uid) {
@@ -122,8 +122,8 @@ func KeepDatesOpen(tx *txn.Tx, j *txn.Job) (done func()) {
 	j.Admitting++
 	return func() {
 		j.Admitting--
-		if j.Admitting == 0 && j.ReviewAfter {
-			j.ReviewAfter = false
+		if j.Admitting == 0 && j.ReviewWaitersAfter {
+			j.ReviewWaitersAfter = false
 			ReviewWaitersOf(tx, j, 0)
 		}
 	}

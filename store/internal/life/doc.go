@@ -34,4 +34,13 @@
 // each execution up again.
 //
 // Begin with [Admit], [Assign], [AfterAttempt] and [Close].
+//
+// The package assigns these fields of ExecutionRecord, in stored records or in copies:
+//
+//	Approval Author Blocker Booking ByIndex ByMember Cancelling Carried Cause
+//	ClosedIndex ClosedNs Date DueNs FollowUp Forced Given Held HeldBy
+//	Inherited JobVersion Members OfMembers Others Outcome Parent Parents Pause
+//	Problem Rank Ready ReadyNs Reason ReleasedNs ReleasedTerm Replacing RequestId
+//	Rerun Revision Scope Slots Source StartedNs TookNs Total UnderQuota
+//	WaitsFor Waiver WasHeld
 package life

@@ -57,7 +57,7 @@ func moveToCurrentVersion(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if losesChoice(x, j.Def) {
 		return false
 	}
-	tx.LeaveLine(x) // reads the resources of the old version, so it must come first
+	tx.EmitLeftLine(x) // reads the resources of the old version, so it must come first
 	x.Inherited = chains.Inherit(tx, j, x.Inherited)
 	x.Def = j.Def
 	x.JobVersion = j.Version
@@ -69,7 +69,7 @@ func moveToCurrentVersion(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if x.Backfill == 0 {
 		x.Rank = index.RankOf(j.Def.Job.Priority)
 	}
-	tx.Save(x)
+	tx.SaveExecution(x)
 	history.DropVersionIfUnused(tx, j, former)
 	tx.EmitExecution(x, &orrerypb.Event{Kind: event.ExecutionUpdated})
 	return true

@@ -36,7 +36,7 @@ func admitElsewhere(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		Skip(tx, x, orrery.ReasonElsewhere, 0)
 	default:
 		x.Ready = true
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 	return true
 }

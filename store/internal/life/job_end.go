@@ -29,11 +29,6 @@ import (
 // succeed. Only an edit of its work or its schedule restarts it; a restore does not, nor does disabling and enabling
 // it.
 
-// ReasonOver is the reason of an execution that ends because its job is over.
-//
-// Deprecated: Use [orrery.ReasonOver].
-const ReasonOver = orrery.ReasonOver
-
 // IsOver reports whether a job has expired, or is ephemeral and has succeeded. Such a job no longer runs for its
 // parents or its bookings.
 func IsOver(tx *txn.Tx, j *txn.Job) bool {
@@ -100,14 +95,14 @@ func retireEphemeral(tx *txn.Tx, j *txn.Job) {
 	}
 	j.Over = true
 	j.NextNs = 0
-	j.Blocked = true // cancelling one execution must not start the next
+	j.QueueBlocked = true // cancelling one execution must not start the next
 	tx.SaveJob(j)
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		if x := tx.Execution(id); x != nil && !x.Closed() && !facts.IsRunning(x.ExecutionRecord) {
 			StopAttempts(tx, x, orrery.ReasonOver)
 		}
 	}
-	j.Blocked = false
+	j.QueueBlocked = false
 	if tx.Has(feature.Rechecks) { // waiters may have waited for the due time that was dropped above
 		ReviewWaitersOf(tx, j, 0)
 	}
@@ -118,7 +113,7 @@ func retireEphemeral(tx *txn.Tx, j *txn.Job) {
 // them.
 func DeleteUnneeded(tx *txn.Tx, needs []orrery.Need) {
 	if tx.DeferDeletes {
-		tx.Deferred = append(tx.Deferred, needs...)
+		tx.DeferredDeletes = append(tx.DeferredDeletes, needs...)
 		return
 	}
 	for _, need := range needs {

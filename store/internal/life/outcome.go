@@ -16,7 +16,7 @@ func CloseIfDone(tx *txn.Tx, x *txn.Execution) {
 	attempts.AdvanceSlots(tx, x)
 	if x.Progress != nil {
 		if facts.HasOpenSlots(x.Progress) {
-			tx.Save(x)
+			tx.SaveExecution(x)
 			return
 		}
 		attempts.FinishFanOut(tx, x)
@@ -24,7 +24,7 @@ func CloseIfDone(tx *txn.Tx, x *txn.Execution) {
 	var worst *orrerypb.SlotRecord // stays nil if every slot was cancelled individually
 	for _, slot := range x.Slots {
 		if slot.State != uint32(orrery.StateClosed) {
-			tx.Save(x)
+			tx.SaveExecution(x)
 			return
 		}
 		if !isCancelledAlone(x, slot) && (worst == nil || severity(slot) > severity(worst)) {

@@ -27,7 +27,7 @@ func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.
 	lane := index.LaneOf(x.ExecutionRecord)
 	// A backfill always goes through its lane, so that its executions start in order and after all others.
 	if lane == index.LaneBackfill {
-		tx.Save(x)
+		tx.SaveExecution(x)
 		StartQueued(tx, j)
 		return false
 	}
@@ -42,16 +42,16 @@ func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.
 		// A free turn means that nobody waits for it: StartQueued hands out each turn as soon as it is free.
 		return start(tx, x, members)
 	case lane == index.LaneSerial, x.Booking != "" && x.WasHeld: // no policy drops a catch-up, a repair or a booking
-		tx.Save(x)
+		tx.SaveExecution(x)
 	case IsApproved(x) && policy != orrery.OverlapReplace: // only replace drops approved work
-		tx.Save(x)
+		tx.SaveExecution(x)
 	case policy == orrery.OverlapSkip && onlyBackfillsAhead(j) && !tx.Knob("backfill-before-tonight"):
-		tx.Save(x)
+		tx.SaveExecution(x)
 	case policy == orrery.OverlapSkip && owed.KeepsTurn(tx, x):
 		if other := owed.OpenDuplicate(tx, j, x); other != 0 {
 			Skip(tx, x, orrery.ReasonOverlap, other)
 		} else {
-			tx.Save(x)
+			tx.SaveExecution(x)
 		}
 	case policy == orrery.OverlapSkip:
 		Skip(tx, x, orrery.ReasonOverlap, oldestOpen(tx, j))
@@ -100,15 +100,15 @@ func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb
 		Skip(tx, tx.Execution(id), orrery.ReasonReplaced, x.Id)
 	}
 	// Block the job, or each rival that closes would start a queued execution, which this loop would cancel too.
-	j.Blocked = tx.Has(feature.KeptWaiters)
+	j.QueueBlocked = tx.Has(feature.KeptWaiters)
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		other := tx.Execution(id)
 		if !facts.WaitsInLane(other.ExecutionRecord) && other.Backfill == 0 && owed.AreRivals(tx, x, other) {
 			StopAttempts(tx, other, orrery.ReasonReplaced)
 		}
 	}
-	if j.Blocked {
-		j.Blocked = false
+	if j.QueueBlocked {
+		j.QueueBlocked = false
 		// Do not offer the turn to a backfill: a due booking would take it, ahead of x.
 		if next := nextQueued(tx, j); next == nil || next.Backfill == 0 || !tx.Has(feature.ReplacerFirst) {
 			StartQueued(tx, j)
@@ -122,7 +122,7 @@ func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb
 	if blocker := tx.Execution(x.Replacing); blocker != nil && !owed.AreRivals(tx, x, blocker) {
 		x.Replacing = 0
 	}
-	tx.Save(x)
+	tx.SaveExecution(x)
 	return false
 }
 
@@ -132,7 +132,7 @@ func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb
 func ReclaimTurn(tx *txn.Tx, x *txn.Execution) {
 	if x.Progress != nil {
 		attempts.DeferSurplus(tx, x)
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 	j := tx.Job(x.Uid)
 	for _, id := range slices.Backward(load.OpenIDs(tx.KV, j.Uid)) {

@@ -13,7 +13,7 @@ import (
 // StartQueued gives queued executions of a job their turn, as far as the current overlap policy allows. It must follow
 // every change that may free a turn. It does nothing while j.Blocked is set, or if the job is deleted.
 func StartQueued(tx *txn.Tx, j *txn.Job) {
-	for !j.Deleted && !j.Blocked && j.Waiting > 0 {
+	for !j.Deleted && !j.QueueBlocked && j.Waiting > 0 {
 		x := nextQueued(tx, j)
 		if x == nil {
 			return
@@ -50,7 +50,7 @@ func nextQueued(tx *txn.Tx, j *txn.Job) *txn.Execution {
 		next, _ = records.LastID(tx.KV, records.Queued.Of(j.Uid, index.LaneBackfill))
 	}
 	x := tx.Execution(next)
-	if x.Backfill == tx.Stopping ||
+	if x.Backfill == tx.StoppingBackfill ||
 		(j.Backfills-j.BackfillsWaiting >= uint64(x.Parallel) && !tx.Knob("backfill-all-at-once")) {
 		return nil
 	}
@@ -73,7 +73,7 @@ func enqueue(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 			skipForQueue(tx, j, other, x.Id)
 		}
 	}
-	tx.Save(x)
+	tx.SaveExecution(x)
 }
 
 // headOfFullQueue returns the id of the oldest execution in the queue that x is about to join, or 0 if the queue has
@@ -107,8 +107,8 @@ func skipForQueue(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
 
 // returnToLane queues an execution without slots in its lane, and takes away its turn if it had one.
 func returnToLane(tx *txn.Tx, x *txn.Execution) {
-	tx.LeaveLine(x)
+	tx.EmitLeftLine(x)
 	x.Ready = false
 	x.Reason = ""
-	tx.Save(x)
+	tx.SaveExecution(x)
 }

@@ -70,5 +70,5 @@ func expireWaiver(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	w.Pauses = slices.DeleteFunc(w.Pauses, func(name string) bool { return !slices.Contains(inForce, name) })
 	w.Disabled = w.Disabled && j.Disabled
 	w.SchedulePaused = w.SchedulePaused && tx.Meta.Paused
-	tx.Save(x)
+	tx.SaveExecution(x)
 }

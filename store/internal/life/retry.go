@@ -17,17 +17,12 @@ func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
 	slot := tx.Slot(x, i)
 	again := shouldRetry(tx, x, slot, outcome)
 	if x.Progress != nil {
-		// Bound may drop results that do not fit into the execution's record, so read them first.
-		results := facts.LastAttempt(slot).Result.GetResults()
-		chains.TrimSlot(x.Progress, slot, !again)
-		if slot.ResultsCut {
-			chains.NoteCutResults(tx, x, results)
-		}
+		chains.FitSlot(tx, x, slot, !again)
 	}
 	if again {
 		attempts.BackOff(tx, x, i)
-		tx.Save(x)
-		tx.CheckSoon(tx.Job(x.Uid), x.Date) // the delay may put a finish_by at risk
+		tx.SaveExecution(x)
+		tx.RecheckFinishBy(tx.Job(x.Uid), x.Date) // the delay may put a finish_by at risk
 		return
 	}
 	if outcome != orrery.OutcomeSucceeded && (x.Cancelling != "" || slot.Cancelling) {
@@ -76,12 +71,12 @@ func WithdrawAttempt(tx *txn.Tx, x *txn.Execution, i int, reason string) {
 		attempts.CloseWaiting(tx, x, facts.StoppedOutcome(x.Cancelling))
 		CloseIfDone(tx, x)
 	case tx.Job(x.Uid).Deleted:
-		tx.Save(x)
+		tx.SaveExecution(x)
 		abandon(tx, x)
 	case !facts.HasStarted(x.ExecutionRecord) && orrery.CauseKind(x.Cause) != orrery.CauseBoot && len(x.Members) == 0:
 		requeue(tx, x, since)
 	default:
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 }
 
@@ -106,7 +101,7 @@ func requeue(tx *txn.Tx, x *txn.Execution, since int64) {
 		StartQueued(tx, j)
 		return
 	}
-	tx.Save(x)
+	tx.SaveExecution(x)
 	if txn.HasDueTime(x) && x.Def.Job.StartDeadline == 0 && tx.At-since >= int64(tx.State.Config().MisfireAfter) {
 		applyMisfire(tx, j, x, 0)
 		return

@@ -29,13 +29,13 @@ func start(tx *txn.Tx, x *txn.Execution, members []*orrerypb.Place) bool {
 		// Leave the closing to a later Assign, so that the consequences of that end do not interrupt the caller.
 		members = nil
 	}
-	if tx.Job(x.Uid).NoMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
+	if tx.Job(x.Uid).FoundNoMember && orrery.CauseKind(x.Cause) == orrery.CauseCatchUp {
 		x.Reason = string(orrery.ReasonUnplaced) // this catch-up lacks a member, as the due time just missed did
 	}
 	if len(members) > 0 {
 		attempts.CreateSlots(tx, x, members)
 	}
-	tx.Save(x)
+	tx.SaveExecution(x)
 	if len(members) == 0 {
 		tx.EmitReady(x)
 	}
@@ -48,7 +48,7 @@ func startPinned(tx *txn.Tx, x *txn.Execution) {
 	attempts.PinSlots(tx, x)
 	MarkReleased(tx, x)
 	attempts.AdvanceSlots(tx, x)
-	tx.Save(x)
+	tx.SaveExecution(x)
 }
 
 // Assign applies the leader's placement of an open execution, and reports whether the execution has changed. The form
@@ -104,7 +104,7 @@ func assignFirst(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment)
 		return false
 	default:
 		attempts.CreateSlots(tx, x, places)
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 	return true
 }

@@ -24,7 +24,7 @@ func Skip(tx *txn.Tx, x *txn.Execution, reason orrery.Reason, blocker uint64) {
 func SkipLate(tx *txn.Tx, x *txn.Execution) {
 	if x.Progress != nil {
 		attempts.CloseWaiting(tx, x, orrery.OutcomeSkipped)
-		tx.Gather(x)
+		tx.GatherSlots(x)
 	}
 	reason := orrery.ReasonStartDeadline
 	switch {

@@ -33,7 +33,7 @@ func strand(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment, paus
 		return false
 	}
 	x.Reason = string(orrery.ReasonUnplaced)
-	tx.Save(x)
+	tx.SaveExecution(x)
 	return true
 }
 

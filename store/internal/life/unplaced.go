@@ -35,7 +35,7 @@ func handleUnplaced(tx *txn.Tx, x *txn.Execution) bool {
 		alerts.ReportMissed(tx, j, x, orrery.ReasonUnplaced)
 	}
 	x.Reason = string(orrery.ReasonUnplaced)
-	tx.Save(x)
+	tx.SaveExecution(x)
 	return !reported
 }
 
@@ -67,7 +67,7 @@ func applyMisfire(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
 	alerts.ReportMissed(tx, j, x, orrery.ReasonUnplaced)
 	p := unplacedPolicy(tx, j)
 	skipped, kept := splitMissed(tx, pendingCatchUps(tx, j, x), p)
-	j.Blocked = true // skipping one catch-up must not start another that is about to be skipped
+	j.QueueBlocked = true // skipping one catch-up must not start another that is about to be skipped
 	for _, other := range slices.Backward(skipped) {
 		switch {
 		case other == x && len(kept) == 0:
@@ -82,10 +82,10 @@ func applyMisfire(tx *txn.Tx, j *txn.Job, x *txn.Execution, blocker uint64) {
 		x.Cause = uint32(orrery.CauseCatchUp)
 		returnToLane(tx, x)
 	}
-	j.Blocked = false
-	j.NoMember = true // a catch-up that gets its turn now is marked as unplaced at once
+	j.QueueBlocked = false
+	j.FoundNoMember = true // a catch-up that gets its turn now is marked as unplaced at once
 	StartQueued(tx, j)
-	j.NoMember = false
+	j.FoundNoMember = false
 }
 
 // splitMissed divides missed due times, given oldest first, by a misfire policy. It keeps the newest that are within

@@ -37,7 +37,7 @@ func awaitJobs(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		}
 	}
 	x.WaitsFor = names
-	tx.Save(x)
+	tx.SaveExecution(x)
 	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Waiting, DueNs: x.DueNs, Date: x.Date})
 	return true
 }
@@ -142,13 +142,13 @@ func reviewWaits(tx *txn.Tx, uid uint64, prefix string) {
 		}
 		j := tx.Job(uid)
 		switch names := unmetWaits(tx, j, x); {
-		case tx.Has(feature.Holds) && (j.Deleted || j.Over || (x.Backfill != 0 && x.Backfill == tx.Stopping)):
+		case tx.Has(feature.Holds) && (j.Deleted || j.Over || (x.Backfill != 0 && x.Backfill == tx.StoppingBackfill)):
 			// The waiter must not start: a caller is ending its job or its backfill.
 		case len(names) == 0:
 			endWait(tx, j, x)
 		case !slices.Equal(names, x.WaitsFor):
 			x.WaitsFor = names
-			tx.Save(x)
+			tx.SaveExecution(x)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func CheckJobLimit(tx *txn.Tx, created int64, added map[string]int64) *orrerypb.
 // JobFill returns the number of jobs in a scope and in the cluster, with the cluster's limit. It reads the job index,
 // so a transaction must be flushed first.
 func JobFill(s *txn.State, scope string) teams.Fill {
-	return teams.Fill{Own: int64(s.JobIndex.InScope(scope)), All: int64(s.JobCount()), Limit: s.MaxJobs}
+	return teams.Fill{Own: int64(s.JobIndex.JobsInScope(scope)), All: int64(s.JobCount()), Limit: s.MaxJobs}
 }
 
 // CheckNamedShare returns a refusal if writing a calendar, pause or resource would take its scope beyond its share of

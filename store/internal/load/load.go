@@ -147,3 +147,7 @@ func SortInSteps[T cmp.Ordered](t *kv.Tx, all []T) {
 		return cmp.Compare(a, b)
 	})
 }
+
+// LastBoot returns the boot id that was last recorded for a member, or "" if there is none. key is the member's key in
+// [records.Boots].
+func LastBoot(t *kv.Tx, key string) string { return records.Load[orrerypb.Boot](t, key).GetBoot() }

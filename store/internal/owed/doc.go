@@ -18,4 +18,8 @@
 // asks it which runs may be dropped, and package concerns presents the records to users.
 //
 // Begin with [Mark], for a new execution, and [Track], for one that has ended.
+//
+// The package assigns these fields of ExecutionRecord, in stored records or in copies:
+//
+//	Owed OwnDate PartOfList Subject Undone
 package owed

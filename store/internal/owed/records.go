@@ -90,7 +90,7 @@ func ClearUndone(tx *txn.Tx, j *txn.Job) {
 func setKeptForRepair(tx *txn.Tx, u *orrerypb.Undone, keep bool) {
 	if x := tx.Execution(u.Execution); x != nil && x.Owed && facts.BookingKeyOf(x.ExecutionRecord) == "" {
 		x.Undone = keep
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 }
 

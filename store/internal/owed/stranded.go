@@ -78,7 +78,7 @@ func hasMadeUp(q txn.Query, j *orrerypb.JobState, broken *orrerypb.ExecutionReco
 	work := &orrerypb.Undone{Owed: broken.Owed, Date: broken.Date, Subject: broken.Subject}
 	sawAny := false
 	for _, index := range []string{records.Open.Of(j.Uid), records.Runs.Of(j.Uid)} {
-		q.Latest(index, func(x *orrerypb.ExecutionRecord) bool {
+		q.ScanLatest(index, func(x *orrerypb.ExecutionRecord) bool {
 			if x.Outcome == 0 || x.ClosedNs > broken.ClosedNs {
 				sawAny = true
 				has = has || doesWork(&txn.Execution{ExecutionRecord: x}, work)

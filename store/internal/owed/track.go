@@ -7,12 +7,12 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
 // Track updates a job's undone records for an execution that has just closed. A success removes the records of the
@@ -129,11 +129,11 @@ func newRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
 	if x.Subject == 0 {
 		return u
 	}
-	u.Values = alerts.WithoutSecrets(x.Given)
+	u.Values = values.WithoutSecrets(x.Given)
 	// The first run of a chain describes the work best, but its values must not leak into another scope.
 	if root := tx.Execution(x.Root); u.Chained && root != nil && root.Scope == x.Scope {
 		u.Booking = root.Booking
-		u.Values = cmp.Or(u.Values, alerts.WithoutSecrets(root.Given))
+		u.Values = cmp.Or(u.Values, values.WithoutSecrets(root.Given))
 	}
 	return u
 }

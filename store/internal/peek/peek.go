@@ -143,3 +143,16 @@ func Without(record string, fields ...protowire.Number) string {
 	}
 	return kept.String()
 }
+
+// Only returns a copy of an encoded record that contains only the wanted fields.
+func Only(record string, wanted []protowire.Number) string {
+	var kept strings.Builder
+	for record != "" {
+		f, rest := Next(record)
+		if slices.Contains(wanted, f.At) {
+			kept.WriteString(record[:len(record)-len(rest)])
+		}
+		record = rest
+	}
+	return kept.String()
+}

@@ -151,7 +151,7 @@ func secretsQuery(q txn.Query) secrets.Query {
 // auditQuery adapts a query for package audit, which needs the former names of a job to find its older rows.
 func auditQuery(q txn.Query) audit.Query {
 	formerNames := func(name string) []*orrerypb.FormerName {
-		if uid, ok := q.Lookup(name); ok {
+		if uid, ok := q.VisibleUID(name); ok {
 			return load.Job(q.KV, uid).FormerNames
 		}
 		return nil

@@ -22,7 +22,7 @@ const maxBookingsListed = 500
 // listBookings answers with one page of a job's waiting, held, done or failed bookings, ordered by time, or with the
 // single booking that req.Key names. Only a single booking can include its body.
 func listBookings(q txn.Query, req *orrerypb.ListBookingsRequest, r *orrerypb.Response) error {
-	uid, ok := q.Lookup(req.Job)
+	uid, ok := q.VisibleUID(req.Job)
 	if !ok {
 		return answers.NoJob(req.Job)
 	}

@@ -52,7 +52,7 @@ func completeSince(q txn.Query, req *orrerypb.ListExecutionsRequest) int64 {
 // "" it returns the latest cut among all jobs that the reader sees. The result is nil if the job is unknown or no cut
 // is recorded.
 func cutOf(q txn.Query, name string) *orrerypb.HistoryCut {
-	switch uid, found := q.Lookup(name); {
+	switch uid, found := q.VisibleUID(name); {
 	case found:
 		j := load.Job(q.KV, uid)
 		if j.Cut != nil {

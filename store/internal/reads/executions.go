@@ -105,7 +105,7 @@ func executionIDs(q txn.Query, req *orrerypb.ListExecutionsRequest) (ids []uint6
 	if req.Job == "" {
 		ids = records.AllIDs(q.KV, records.Open.Prefix)
 	} else {
-		uid, ok := q.Lookup(req.Job)
+		uid, ok := q.VisibleUID(req.Job)
 		if !ok {
 			return nil, answers.NoJob(req.Job)
 		}

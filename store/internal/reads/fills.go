@@ -47,7 +47,7 @@ func quotas(q txn.Query, at int64) (all []*orrerypb.Fill) {
 			if !ok || !q.Sees(name) {
 				continue
 			}
-			used := q.State.UsedOf(q.KV, name, quota, at)
+			used := q.State.QuotaUsed(q.KV, name, quota, at)
 			f := &orrerypb.Fill{Of: string(quota), Scope: name, Used: used, Limit: limit}
 			if quota == orrery.QuotaRuns {
 				f.Waiting = uint64(len(records.AllIDs(q.KV, records.Wants.Of(orrery.RunsResource(name)))))

@@ -22,7 +22,7 @@ import (
 // getJob answers with one job. With req.Former it adds the job's earlier versions that the reader may see, newest
 // first.
 func getJob(q txn.Query, req *orrerypb.GetJobRequest, r *orrerypb.Response) error {
-	uid, ok := q.Lookup(req.GetName())
+	uid, ok := q.VisibleUID(req.GetName())
 	if !ok {
 		return answers.NoJob(req.GetName())
 	}
@@ -89,7 +89,7 @@ func getChain(q txn.Query, req *orrerypb.ChainRequest, r *orrerypb.Response) err
 	if req.Limit == 0 || req.Limit > txn.MaxLinked {
 		return orrery.Invalidf("chain: limit %d, want 1 to %d", req.Limit, txn.MaxLinked)
 	}
-	uid, ok := q.Lookup(req.Name)
+	uid, ok := q.VisibleUID(req.Name)
 	if !ok {
 		return answers.NoJob(req.Name)
 	}

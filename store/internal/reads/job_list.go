@@ -113,7 +113,7 @@ func candidateJobs(q txn.Query, req *orrerypb.ListJobsRequest) eachJob {
 	case req.Status == StatusUnplaced:
 		return jobsIn(q, &all.MaybeUnplaced)
 	case req.Status == StatusEarly:
-		return jobsIn(q, &all.Early)
+		return jobsIn(q, &all.RanEarly)
 	case req.Status == StatusAttention:
 		return jobsNamed(q, req.Attention)
 	case req.Disabled == OnlyDisabled:

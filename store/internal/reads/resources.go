@@ -9,12 +9,12 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
-	"github.com/orrery-scheduler/orrery/store/internal/runs"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -34,7 +34,7 @@ func resourceUse(q txn.Query, req *orrerypb.ResourceUseRequest, r *orrerypb.Resp
 			r.Resources = append(r.Resources, &orrerypb.ResourceUse{Name: name})
 			continue
 		}
-		use := &orrerypb.ResourceUse{Name: name, Used: runs.InUse(q.KV, q.State.Meta, name)}
+		use := &orrerypb.ResourceUse{Name: name, Used: attempts.ResourceInUse(q.KV, q.State.Meta, name)}
 		use.Capacity, use.Cluster = q.State.Catalog.Capacity(name)
 		q.KV.Scan(records.Holds.Of(name), "", func(key, amount string) bool {
 			use.Holding++
@@ -142,15 +142,15 @@ func slotUse(q txn.Query, members []string) *orrerypb.ResourceUse {
 // heldCost returns how much capacity the running attempts of an execution use on the given members; [jobs.ProcessCost]
 // is one slot. The result may be too high: calls cost less on some members, and only the leader knows on which.
 func heldCost(q txn.Query, x *orrerypb.ExecutionRecord, members map[string]bool) int64 {
-	var attempts int64
+	var running int64
 	for _, slot := range x.Slots {
 		if slot.State == uint32(orrery.StateRunning) && members[slot.Member] && !x.Elsewhere {
-			attempts++
+			running++
 		}
 	}
-	if attempts == 0 {
+	if running == 0 {
 		return 0
 	}
 	job := &q.State.Definition(q.KV, x.Uid, x.JobVersion).Job
-	return attempts * int64(jobs.Cost(job))
+	return running * int64(jobs.Cost(job))
 }

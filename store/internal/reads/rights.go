@@ -49,7 +49,7 @@ func countJobs(q txn.Query) (n int) {
 		return q.State.KV.Count(records.Names.Prefix)
 	}
 	for _, scope := range q.Rights.Where(orrery.RoleRead) {
-		n += q.State.JobIndex.InScope(scope)
+		n += q.State.JobIndex.JobsInScope(scope)
 	}
 	return n
 }

@@ -43,7 +43,7 @@ func listSchedules(q txn.Query, req *orrerypb.SchedulesRequest, r *orrerypb.Resp
 	}
 	g, search := newGrouping(q, max(1, int(req.Names))), newJobSearch(req.Search, req.Masked)
 	visibleJobs(q, jobsByUID(q))(false, func(j *lazy.Job) bool {
-		if j.Timing != 0 && j.Name() != req.Except && (req.Job == "" || matchesName(req.Job, j.Name())) &&
+		if j.TimingHash != 0 && j.Name() != req.Except && (req.Job == "" || matchesName(req.Job, j.Name())) &&
 			(req.Search == "" || search.matches(j)) {
 			g.add(j)
 		}
@@ -144,10 +144,10 @@ func (g *grouping) trimNames(group *scheduleGroup) {
 
 // groupOf returns the group of a job, and creates the group if the job is its first.
 func (g *grouping) groupOf(j *lazy.Job, name string) *scheduleGroup {
-	alike := g.timings[j.Timing]
+	alike := g.timings[j.TimingHash]
 	if alike == nil {
 		alike = g.newTiming(j)
-		g.timings[j.Timing] = alike
+		g.timings[j.TimingHash] = alike
 	}
 	variant, group := g.variantOf(alike, j, name), alike.plain
 	if len(variant) > 0 {
@@ -221,7 +221,7 @@ func (g *grouping) show(group *scheduleGroup) *orrerypb.ScheduleGroup {
 // timingRecord returns the parts of a job's record that determine its due times.
 func (g *grouping) timingRecord(row cache.JobRow) *orrerypb.JobRecord {
 	job, record := peek.Bytes(row.Definition, field.RecordJob), &orrerypb.JobRecord{Job: new(orrerypb.Job)}
-	records.Decode(cache.OnlyFields(job, cache.TimingFields), record.Job)
+	records.Decode(peek.Only(job, cache.TimingFields), record.Job)
 	record.Job.Name = peek.Bytes(job, field.JobName)
 	record.CreatedNs = int64(peek.Number(row.Definition, field.RecordCreated))
 	if cache.HasForDate(row) && jobs.CountsWorkingDates(wire.ToJob(record.Job)) {

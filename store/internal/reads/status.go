@@ -77,8 +77,8 @@ func countAll(q txn.Query, req *orrerypb.CountRequest) *orrerypb.Count {
 	c.Retrying = count(records.Open.Prefix) - c.Running - c.Held - c.Ready - count(records.Expected.Prefix)
 	c.BothSides, c.Orphaned = strayPinged(q, req.NowNs), orphanedExecutions(q)
 	c.Held -= c.Awaiting + c.Unapproved + c.Paused + c.Backfills
-	c.Ends, c.Cut = q.State.EndCounts.Before(req.NowNs, q.Sees)
-	c.Failures = q.State.EndCounts.FailuresBefore(req.NowNs, q.Sees)
+	c.Ends, c.Cut = q.State.EndCounts.LastHour(req.NowNs, q.Sees)
+	c.Failures = q.State.EndCounts.FailuresByMinute(req.NowNs, q.Sees)
 	c.ReadyJobs = readyJobs(q)
 	return c
 }

@@ -155,6 +155,6 @@ func dismissUndone(tx *txn.Tx, j *txn.Job, u *orrerypb.Undone) {
 	owed.HandOn(tx, j, u, func(s owed.StrandedJob) bool { return !tx.Rights.May(orrery.RoleRun, s.Job.Scope) })
 	if x := tx.Execution(u.Execution); x != nil {
 		x.Dismissed = true
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 }

@@ -101,7 +101,7 @@ func deadlineRestarted(tx *txn.Tx, x *txn.Execution) bool {
 // resumed, so the leader stops them if their members return. The execution's outcome and its consequences stay.
 func cancelLost(tx *txn.Tx, x *txn.Execution) {
 	x.Cancelling = string(orrery.ReasonUser)
-	tx.Save(x)
+	tx.SaveExecution(x)
 	history.Archive(tx, x)
 	tx.EmitExecution(x, &orrerypb.Event{Kind: event.Cancelling, Reason: x.Cancelling, Outcome: x.Outcome})
 }

@@ -94,8 +94,7 @@ func endAttempt(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecord, 
 	}
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptEnded})
 	stats.CountCost(tx, x, i, result)
-	chains.KeepLatestResults(tx, x, tx.Slot(x, i))
-	chains.StoreHanded(x, tx.Slot(x, i), result)
+	chains.StoreResult(tx, x, tx.Slot(x, i), result)
 	if result.GetReason() != string(orrery.ReasonParameters) && x.Progress == nil {
 		stats.RecordRunTime(tx, x, outcome, result)
 	}
@@ -116,7 +115,7 @@ func attachLateResult(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRe
 		boundLateResult(x.Progress, a)
 	}
 	tx.SaveSlot(x, i)
-	tx.Save(x)
+	tx.SaveExecution(x)
 	history.Archive(tx, x)
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptEnded, Late: true})
 }

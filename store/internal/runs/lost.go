@@ -79,7 +79,7 @@ func markOrphan(tx *txn.Tx, command *orrerypb.MarkOrphan) *orrerypb.Answer {
 	}
 	tx.Slot(x, i).Orphaned = !command.Undo
 	tx.SaveSlot(x, i)
-	tx.Save(x)
+	tx.SaveExecution(x)
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: pick.If(command.Undo, event.AttemptFound, event.AttemptOrphaned)})
 	return apply.Changed()
 }

@@ -63,7 +63,7 @@ func withdrawRepair(tx *txn.Tx, repair, original *txn.Execution) {
 	}
 	attempts.CloseWaiting(tx, repair, orrery.OutcomeSkipped)
 	if repair.Progress != nil {
-		tx.Gather(repair)
+		tx.GatherSlots(repair)
 	}
 	life.Skip(tx, repair, orrery.ReasonResumed, original.Id)
 }
@@ -93,7 +93,7 @@ func leaveOutOfRepair(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, r
 	carryResults(repair, values.ResultKey(x.ExecutionRecord, slot), result)
 	plan := chains.PlanRows(repair, repair.Others)
 	if len(plan.Items) > 0 {
-		tx.Save(repair)
+		tx.SaveExecution(repair)
 		return
 	}
 	attempts.AdoptPlan(repair, plan, false)

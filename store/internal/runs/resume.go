@@ -84,7 +84,7 @@ func isProvisional(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRecor
 	if a.Outcome != uint32(orrery.OutcomeLost) || a.Result != nil || a != facts.LastAttempt(tx.Slot(x, i)) {
 		return false
 	}
-	return x.Cancelling == "" && !tx.Slot(x, i).Cancelling && !tx.CancellationOf(x).GetRunning() &&
+	return x.Cancelling == "" && !tx.Slot(x, i).Cancelling && !tx.BackfillCancellation(x).GetRunning() &&
 		!x.Elsewhere && x.Def != nil && !tx.Job(x.Uid).Deleted && !tx.Knob("lost-is-final")
 }
 
@@ -124,7 +124,7 @@ func resume(tx *txn.Tx, x *txn.Execution, i int) {
 	a.EndedNs = 0
 	x.Reason = ""
 	tx.SaveSlot(x, i)
-	tx.Save(x)
+	tx.SaveExecution(x)
 	tx.EmitAttempt(x, i, a, &orrerypb.Event{Kind: event.AttemptResumed, Incarnation: slot.Incarnation})
 	if x.Progress != nil {
 		life.ReviewSlotHold(tx, tx.Job(x.Uid), x) // a pause may have begun or ended while the execution was closed
@@ -147,9 +147,9 @@ func Reopen(tx *txn.Tx, x *txn.Execution) {
 	if key, b := bookings.OfRun(tx, x); b != nil {
 		bookings.Reopen(tx, key, b, x)
 	}
-	tx.Meta.HistoryBytes -= x.Counted
+	tx.Meta.HistoryBytes -= x.HistoryBytes
 	tx.State.Unsuccessful.Delete(x.Id)
-	x.Counted = 0
+	x.HistoryBytes = 0
 	x.FormerOutcome = x.Outcome
 	x.Outcome = 0
 	x.ClosedNs = 0
@@ -159,6 +159,6 @@ func Reopen(tx *txn.Tx, x *txn.Execution) {
 	x.UnderQuota = tx.IsUnderQuota(x)
 	x.HandOver = chains.HandOver(tx, x)
 	if x.Progress != nil {
-		tx.Scatter(x)
+		tx.ScatterSlots(x)
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
-	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -107,9 +106,4 @@ func removeTestHold(tx *txn.Tx, i int) *orrerypb.TestHold {
 // emitTestHold emits an event of the given kind about a test hold.
 func emitTestHold(tx *txn.Tx, kind string, h *orrerypb.TestHold) {
 	tx.Emit(&orrerypb.Event{Kind: kind, Scope: h.Scope, Member: h.Member, TestHold: h})
-}
-
-// InUse returns how many units of a resource executions and test runs hold together.
-func InUse(t *kv.Tx, meta *orrerypb.StateMeta, name string) int64 {
-	return attempts.ResourceInUse(t, meta, name)
 }

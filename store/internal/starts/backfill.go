@@ -101,7 +101,7 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 		for n, due := range part.DueNs {
 			x := tx.NewExecution(jobs[i], orrery.CauseBackfill)
 			x.DueNs = due
-			x.Date = tx.DateAt(part.Dates, n)
+			x.Date = tx.NthDateToStore(part.Dates, n)
 			x.Given = part.Values
 			x.RequestId = tx.Request
 			x.Author = starter(tx)
@@ -143,7 +143,7 @@ func openBackfill(tx *txn.Tx, id uint64, command *orrerypb.StartBackfill, jobs [
 		Request:   command.Request,
 		CreatedNs: tx.At,
 		Author:    tx.Author,
-		Reach:     tx.WritableScopes(),
+		Reach:     tx.AuthorsReach(),
 	}
 	for i, j := range jobs {
 		n := uint64(len(command.Jobs[i].DueNs))
@@ -200,5 +200,5 @@ func cancelBackfill(tx *txn.Tx, command *orrerypb.CancelBackfill) *orrerypb.Answ
 	case tx.Knob("cancel-reaches-all"):
 		return life.CancelBackfill(tx, b, nil, command.Running)
 	}
-	return life.CancelBackfill(tx, b, tx.WritableScopes(), command.Running)
+	return life.CancelBackfill(tx, b, tx.AuthorsReach(), command.Running)
 }

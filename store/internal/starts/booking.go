@@ -88,7 +88,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	if b.Member != "" && tx.Has(feature.Sources) {
 		b.SeenBy = []string{b.Member}
 	}
-	mayStart := !b.Held && !command.Paused && !tx.Revised && !tx.Meta.Paused && !life.IsPaused(tx, j)
+	mayStart := !b.Held && !command.Paused && !tx.CatalogChanged && !tx.Meta.Paused && !life.IsPaused(tx, j)
 	// A new booking does not overtake a waiting booking that is due.
 	startsNow := mayStart && facts.IsEnabled(j.JobState) &&
 		txn.HasRoomForBooking(j.JobState, j.Def) && b.AtNs <= tx.At && !facts.IsDue(j.BookedNs, tx.At)
@@ -146,7 +146,7 @@ func MakeSpaceForBooking(tx *txn.Tx) bool {
 		if j := tx.Job(uid); j.BookingsDone > 0 {
 			bookings.DropOldest(tx, j)
 		} else {
-			tx.MarkBookings(j) // the index still lists done bookings that this entry has removed
+			tx.ReindexBookings(j) // the index still lists done bookings that this entry has removed
 		}
 	}
 	return true
@@ -167,7 +167,7 @@ func addSeenBy(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, member s
 	bookings.Set(tx, j, key, b)
 	if x := bookings.LatestRun(tx, j, key, b); x != nil && len(x.SeenBy) > 0 {
 		x.SeenBy = b.SeenBy
-		tx.Save(x)
+		tx.SaveExecution(x)
 		if !x.Closed() {
 			tx.EmitExecution(x, &orrerypb.Event{Kind: event.FileSeen, Member: member, Rank: x.Rank})
 		}

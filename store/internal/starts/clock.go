@@ -3,8 +3,6 @@ package starts
 import (
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
@@ -86,7 +84,7 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 			}
 			tx.SaveSlot(x, i)
 		}
-		tx.Save(x)
+		tx.SaveExecution(x)
 	}
 	if tx.Meta.FormerUntilNs != 0 {
 		tx.Meta.FormerUntilNs = min(tx.Meta.FormerUntilNs+by, now+tx.Meta.FormerLostAfterNs)
@@ -147,7 +145,7 @@ func redateNamed(tx *txn.Tx, now int64) {
 			pause := v.Named.Pause
 			if v.UpdatedNs > now {
 				versions[i].NamedRecord = &orrerypb.NamedRecord{
-					Named:         WithResumption(v.Named, min(pause.GetResumedNs(), now), pause.GetResumedMissed()),
+					Named:         catalog.WithResumption(v.Named, min(pause.GetResumedNs(), now), pause.GetResumedMissed()),
 					Version:       v.Version,
 					UpdatedNs:     now,
 					Author:        v.Author,
@@ -160,16 +158,4 @@ func redateNamed(tx *txn.Tx, now int64) {
 		}
 		catalog.ReplaceVersions(tx, current.Named, versions)
 	}
-}
-
-// WithResumption returns a copy of the pause named that records its resumption: at is the time in Unix nanoseconds, or
-// 0 for none, and missed is the policy for the due times that passed during the pause. If named is another kind of
-// definition, it is returned unchanged.
-func WithResumption(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
-	if named.Pause != nil {
-		named = proto.CloneOf(named)
-		named.Pause.ResumedNs = at
-		named.Pause.ResumedMissed = missed
-	}
-	return named
 }

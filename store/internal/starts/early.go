@@ -96,7 +96,7 @@ func rerunEarly(tx *txn.Tx, command *orrerypb.RerunEarly) *orrerypb.Answer {
 		return apply.Refuse(orrery.Conflict, "job %q has no early runs to repeat", j.Name)
 	}
 	_, ahead := fired.Spans(j.Early).Split(tx.At)
-	if len(ahead) > 0 && (ahead[0].FromNs <= tx.Meta.LastAtNs || tx.Revised) {
+	if len(ahead) > 0 && (ahead[0].FromNs <= tx.Meta.LastAtNs || tx.CatalogChanged) {
 		return apply.Outdated("job %q: a due time passed, or a calendar changed, while its rerun was computed", j.Name)
 	}
 	answer := txn.ChangedJob(j)
@@ -117,7 +117,7 @@ func rerunEarly(tx *txn.Tx, command *orrerypb.RerunEarly) *orrerypb.Answer {
 		if facts.IsEnabled(j.JobState) && command.NextNs > tx.At && (head == 0 || command.NextNs < head) {
 			catalog.SetNextDue(tx, j, command.NextNs)
 			tx.EmitJob(j, &orrerypb.Event{Kind: event.DueAgain, DueNs: head, NextNs: command.NextNs})
-			tx.CheckSoon(j, 0)
+			tx.RecheckFinishBy(j, 0)
 		}
 	}
 	tx.SaveJob(j)

@@ -46,11 +46,11 @@ func fire(tx *txn.Tx, command *orrerypb.Fire) *orrerypb.Answer {
 			changed = true
 		}
 		// Check the job again, because starting its bookings may have changed it.
-		if !HasDueTimes(item.Decision) || !isCurrent(tx, j, item) {
+		if !hasDueTimes(item.Decision) || !isCurrent(tx, j, item) {
 			continue
 		}
 		if checkDecision(j, item.Decision) == nil || tx.Knob("fire-without-check") {
-			ApplyDecision(tx, j, item.Decision, item.Members)
+			applyDecision(tx, j, item.Decision, item.Members)
 			changed = true
 		}
 	}
@@ -73,7 +73,7 @@ func isCurrent(tx *txn.Tx, j *txn.Job, item *orrerypb.FireItem) bool {
 // must start at the job's head. Its due times must ascend, follow all due times that are decided already, and precede
 // the new head. So a decision that arrives twice is applied only once.
 func checkDecision(j *txn.Job, d *orrerypb.Decision) *orrerypb.Answer {
-	if !HasDueTimes(d) || d.DueNs != facts.NextDue(j.JobState) {
+	if !hasDueTimes(d) || d.DueNs != facts.NextDue(j.JobState) {
 		return apply.Outdated("job %q: its next due time is not the one that was decided", j.Name)
 	}
 	last := j.LastDecidedNs
@@ -92,19 +92,19 @@ func checkDecision(j *txn.Job, d *orrerypb.Decision) *orrerypb.Answer {
 	return nil
 }
 
-// ApplyDecision moves the head of j, records the due times that d skips, and creates and admits an execution for each
+// applyDecision moves the head of j, records the due times that d skips, and creates and admits an execution for each
 // due time that d fires. Due times are decided nowhere else. d must have due times, and is not validated here.
 //
 // members are the members that the leader has chosen for the first execution that can start. With nil, executions wait
 // for the leader to place them.
-func ApplyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orrerypb.Place) {
+func applyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orrerypb.Place) {
 	dues.BeginDecision(tx, j)
 	previous := max(j.LastDecidedNs, d.SkippedToNs)
 	// Executions of other jobs may wait, through wait_for, for a due time that is skipped now. They are reviewed only
 	// when this function returns: between moving the head and admitting the executions, a date would wrongly look as if
 	// the job had nothing left to run for it.
 	defer life.KeepDatesOpen(tx, j)()
-	j.ReviewAfter = true
+	j.ReviewWaitersAfter = true
 	j.LastDecidedNs = max(j.LastDecidedNs, lastDueOf(d))
 	catalog.SetNextDue(tx, j, d.NextNs)
 	tx.SaveJob(j)
@@ -121,7 +121,7 @@ func ApplyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 		})
 	} else if d.SkippedToNs != 0 {
 		recordSkipped(tx, j, d)
-		tx.CheckSoon(j, 0)
+		tx.RecheckFinishBy(j, 0)
 	}
 	for _, fire := range d.Fires {
 		cause, isNew := orrery.CauseScheduled, dues.TryFire(tx, j, previous, fire.DueNs)
@@ -148,9 +148,9 @@ func ApplyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 	}
 }
 
-// HasDueTimes reports whether the decision d fires or skips any due time. It is false for nil, and for a decision that
+// hasDueTimes reports whether the decision d fires or skips any due time. It is false for nil, and for a decision that
 // was computed before the job's head was due.
-func HasDueTimes(d *orrerypb.Decision) bool { return d.GetDueNs() != 0 }
+func hasDueTimes(d *orrerypb.Decision) bool { return d.GetDueNs() != 0 }
 
 // lastDueOf returns the latest due time that the decision d fires or skips.
 func lastDueOf(d *orrerypb.Decision) int64 {

@@ -58,7 +58,7 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 			tx.HoldDueTime(j, moved.PausedBy, moved.PausedUntilNs)
 		}
 		if revised || moved.NextNs != moved.DueNs {
-			tx.CheckSoon(j, 0)
+			tx.RecheckFinishBy(j, 0)
 		}
 		tx.SaveJob(j)
 		life.ReviewWaitersOf(tx, j, 0)

@@ -63,7 +63,7 @@ func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 	}
 	// A pause, a calendar or another named definition has changed since the command was computed. Even a command
 	// without a decision is then outdated, because a pause may have been the reason that it has none.
-	if tx.Revised && (HasDueTimes(command.Decision) || tx.Has(feature.Resumed)) {
+	if tx.CatalogChanged && (hasDueTimes(command.Decision) || tx.Has(feature.Resumed)) {
 		return answers.OutdatedByRevision()
 	}
 	if next := command.Decision.GetNextNs(); next != 0 && next <= tx.At && !tx.Meta.Paused && tx.Has(feature.Claims) {
@@ -103,7 +103,7 @@ func ping(tx *txn.Tx, command *orrerypb.Ping) *orrerypb.Answer {
 // has decided the due time first, or if the scheduler is paused.
 func decideForPing(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision) {
 	if !tx.Meta.Paused && checkDecision(j, d) == nil {
-		ApplyDecision(tx, j, d, nil)
+		applyDecision(tx, j, d, nil)
 	}
 }
 
@@ -197,7 +197,7 @@ func recordPing(tx *txn.Tx, x *txn.Execution, p *orrerypb.PingRequest) {
 		Truncated: a.Result.Truncated || p.Truncated,
 	})
 	if p.GetStart() || p.GetLog() {
-		tx.Save(x)
+		tx.SaveExecution(x)
 		return
 	}
 	a.Result.FinishedNs = tx.At

@@ -24,13 +24,13 @@ import (
 // stepped back: then next may lie between the present and the last decided due time.
 func CheckSettle(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision, next, notBefore int64) *orrerypb.Answer {
 	head, decided := facts.NextDue(j.JobState), max(j.LastDecidedNs, notBefore)
-	if tx.Revised && (defs.UsesCalendars(j.Def) || HasDueTimes(settle)) {
+	if tx.CatalogChanged && (defs.UsesCalendars(j.Def) || hasDueTimes(settle)) {
 		return answers.OutdatedByRevision()
 	}
 	if racesWithMove(tx, j, settle) {
 		return apply.Outdated("job %q: its next due time is being moved, as the time has stepped back", j.Name)
 	}
-	if HasDueTimes(settle) {
+	if hasDueTimes(settle) {
 		if refused := checkDecision(j, settle); refused != nil {
 			return refused
 		}
@@ -56,8 +56,8 @@ func CheckSettle(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision, next, notBef
 // Settle applies the decision that an edit of j carries, if the decision has any due times. Call Settle before changing
 // the job, so that the due times fire under the old definition. settle may be nil.
 func Settle(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision) {
-	if HasDueTimes(settle) {
-		ApplyDecision(tx, j, settle, nil)
+	if hasDueTimes(settle) {
+		applyDecision(tx, j, settle, nil)
 	}
 }
 
@@ -65,7 +65,7 @@ func Settle(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision) {
 // back. The leader signals this with a decision that has no due times, and whose NextNs is the head that the leader
 // saw.
 func computedAfterStepBack(tx *txn.Tx, settle *orrerypb.Decision) bool {
-	return settle != nil && !HasDueTimes(settle) && tx.Has(feature.Steps)
+	return settle != nil && !hasDueTimes(settle) && tx.Has(feature.Steps)
 }
 
 // racesWithMove reports whether an edit conflicts with the leader's recomputation of all heads after the cluster's time

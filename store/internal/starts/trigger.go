@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
-	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/runs"
@@ -86,7 +86,7 @@ func runChild(tx *txn.Tx, key *orrerypb.OutboxKey) *orrerypb.Answer {
 		life.Skip(tx, x, orrery.ReasonOver, 0)
 	case tx.Has(feature.StartsAt) && j.Def.Record.Job.StartsAtNs > tx.At:
 		life.Skip(tx, x, orrery.ReasonEarly, 0)
-	case tx.CancellationOf(x).GetRunning():
+	case tx.BackfillCancellation(x).GetRunning():
 		// The execution belongs to a backfill that was cancelled together with its running executions.
 		tx.EmitCreated(x)
 		life.StopAttempts(tx, x, orrery.ReasonUser)
@@ -101,7 +101,7 @@ func runChild(tx *txn.Tx, key *orrerypb.OutboxKey) *orrerypb.Answer {
 // member. An empty boot id deletes the record of a member that has left for good.
 func recordBoot(tx *txn.Tx, b *orrerypb.Boot) *orrerypb.Answer {
 	key := records.Boots.Key(b.GetPlace().GetMember())
-	noted := LastBoot(tx.KV, key)
+	noted := load.LastBoot(tx.KV, key)
 	switch {
 	case noted == b.Boot:
 		return apply.Unchanged()
@@ -121,11 +121,7 @@ func recordBoot(tx *txn.Tx, b *orrerypb.Boot) *orrerypb.Answer {
 		tx.KV.Put(key, records.Encode(&orrerypb.Boot{Place: &orrerypb.Place{Member: b.Place.Member}, Boot: b.Boot}))
 	}
 	for i, base := range b.Jobs {
-		life.RunOnBoot(tx, tx.Job(base.Uid), b.Place, tx.DateAt(b.Dates, i))
+		life.RunOnBoot(tx, tx.Job(base.Uid), b.Place, tx.NthDateToStore(b.Dates, i))
 	}
 	return apply.Changed()
 }
-
-// LastBoot returns the boot id that was last recorded for a member, or "" if there is none. key is the member's key in
-// [records.Boots].
-func LastBoot(t *kv.Tx, key string) string { return records.Load[orrerypb.Boot](t, key).GetBoot() }

@@ -25,7 +25,7 @@ func UncountEnd(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		if facts.IsFailure(j.LastOutcome) {
 			j.LastOutcome = last.GetOutcome()
 			j.Partly = false
-			tx.State.JobIndex.Streaks.Add(cache.Failure{UID: j.Uid, Void: true})
+			tx.State.JobIndex.Streaks.Add(cache.Failure{UID: j.Uid, TakeBack: true})
 		}
 	}
 	tx.SaveJob(j)

@@ -44,7 +44,7 @@ func RecordRunTime(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, result 
 	}
 	tx.SaveJob(j)
 	if hasDeadlines && spans.Median(j.JobState) > oldMedian {
-		tx.CheckSoon(j, 0)
+		tx.RecheckFinishBy(j, 0)
 	}
 }
 

@@ -11,17 +11,17 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 )
 
-// Audits reports whether the current command is recorded in the audit log. The cluster's own commands, which have no
+// IsAudited reports whether the current command is recorded in the audit log. The cluster's own commands, which have no
 // author, are not.
-func (tx *Tx) Audits() bool { return tx.Author != nil && tx.Has(feature.Audit) }
+func (tx *Tx) IsAudited() bool { return tx.Author != nil && tx.Has(feature.Audit) }
 
-// Audit adds the row of a change to the audit log, unless [Tx.Audits] is false. A team only sees the rows of its own
+// Audit adds the row of a change to the audit log, unless [Tx.IsAudited] is false. A team only sees the rows of its own
 // scope, so Audit adds further rows: one for each other scope that the command has affected, and one for the scope out
 // of which the command has moved a job, secret or named definition.
 func (tx *Tx) Audit(row *orrerypb.AuditRecord) {
 	moved := tx.Moved
 	tx.Moved = apply.Move{}
-	if !tx.Audits() {
+	if !tx.IsAudited() {
 		return
 	}
 	tx.auditEachScope(row)
@@ -42,8 +42,8 @@ func (tx *Tx) Audit(row *orrerypb.AuditRecord) {
 // row in the execution's scope.
 func (tx *Tx) NoteAffected(x *Execution) {
 	same := func(other *Execution) bool { return other.Scope == x.Scope && other.Uid == x.Uid }
-	if tx.Has(feature.Reach) && tx.State.Catalog.Scoped() && !slices.ContainsFunc(tx.Touched, same) {
-		tx.Touched = append(tx.Touched, x)
+	if tx.Has(feature.Reach) && tx.State.Catalog.Scoped() && !slices.ContainsFunc(tx.Affected, same) {
+		tx.Affected = append(tx.Affected, x)
 	}
 }
 
@@ -51,7 +51,7 @@ func (tx *Tx) NoteAffected(x *Execution) {
 // the jobs of its own scope.
 func (tx *Tx) auditEachScope(row *orrerypb.AuditRecord) {
 	jobs, scopes := map[string][]string{}, []string{}
-	for _, x := range tx.Touched {
+	for _, x := range tx.Affected {
 		if jobs[x.Scope] == nil {
 			scopes = append(scopes, x.Scope)
 		}

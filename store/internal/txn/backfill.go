@@ -16,9 +16,9 @@ func (tx *Tx) UpdateBackfill(id uint64, change func(*orrerypb.BackfillRecord)) {
 	}
 }
 
-// CancellationOf returns the command that cancelled an execution's backfill. It returns nil if the execution belongs to
-// no cancelled backfill, or if the execution's scope is outside the [Reach] of the cancellation.
-func (tx *Tx) CancellationOf(x *Execution) *orrerypb.CancelBackfill {
+// BackfillCancellation returns the command that cancelled an execution's backfill. It returns nil if the execution
+// belongs to no cancelled backfill, or if the execution's scope is outside the [Reach] of the cancellation.
+func (tx *Tx) BackfillCancellation(x *Execution) *orrerypb.CancelBackfill {
 	if cancelled := load.Backfill(tx.KV, x.Backfill).GetCancelled(); Reach(cancelled.GetReach()).Has(x.Scope) {
 		return cancelled
 	}
@@ -28,5 +28,5 @@ func (tx *Tx) CancellationOf(x *Execution) *orrerypb.CancelBackfill {
 // CancelledWithBackfill reports whether an execution has the outcome cancelled, and the cancellation of its backfill
 // applies to it.
 func (tx *Tx) CancelledWithBackfill(x *Execution) bool {
-	return x.Outcome == uint32(orrery.OutcomeCancelled) && tx.CancellationOf(x) != nil
+	return x.Outcome == uint32(orrery.OutcomeCancelled) && tx.BackfillCancellation(x) != nil
 }

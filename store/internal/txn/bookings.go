@@ -39,9 +39,9 @@ type BookingMarks struct {
 	// Wake is when the job's first waiting booking can start or must be skipped; see [records.BookingWakes].
 	Wake int64
 
-	// Forget is when the job's oldest done booking ended; see [records.OldestDone]. It is 1 for a deleted job with
+	// OldestDone is when the job's oldest done booking ended; see [records.OldestDone]. It is 1 for a deleted job with
 	// bookings, so that retention drops those bookings first.
-	Forget int64
+	OldestDone int64
 
 	// Done is the number of the job's done bookings; see [records.DoneCounts].
 	Done int64
@@ -57,9 +57,9 @@ func StoredBookingMarks(j *orrerypb.JobState) BookingMarks {
 func BookingMarksOf(t *kv.Tx, j *orrerypb.JobState, def *defs.Definition) (m BookingMarks) {
 	m.Done = int64(j.BookingsDone)
 	if j.Deleted && j.Bookings+j.BookingsDone > 0 {
-		m.Forget = 1
+		m.OldestDone = 1
 	} else if m.Done > 0 {
-		m.Forget, _ = load.FirstBooking(t, records.DoneBookings, j.Uid)
+		m.OldestDone, _ = load.FirstBooking(t, records.DoneBookings, j.Uid)
 	}
 	switch {
 	case j.BookedNs == 0 || !facts.IsEnabled(j):
@@ -72,10 +72,10 @@ func BookingMarksOf(t *kv.Tx, j *orrerypb.JobState, def *defs.Definition) (m Boo
 	return m
 }
 
-// MarkBookings moves a job to its current positions in the booking indices. If the Scheduler must examine the job's
-// bookings earlier than before, it emits [event.BookingsDue]. [Tx.Flush] calls MarkBookings for every saved job with
+// ReindexBookings moves a job to its current positions in the booking indices. If the Scheduler must examine the job's
+// bookings earlier than before, it emits [event.BookingsDue]. [Tx.Flush] calls ReindexBookings for every saved job with
 // bookings.
-func (tx *Tx) MarkBookings(j *Job) {
+func (tx *Tx) ReindexBookings(j *Job) {
 	from, to := j.marks, BookingMarksOf(tx.KV, j.JobState, j.Def)
 	if to.Wake == 0 && j.BookedNs != 0 && tx.Knob("book-without-room") && facts.IsEnabled(j.JobState) {
 		to.Wake = max(j.BookedNs, j.PausedUntilNs)
@@ -84,11 +84,11 @@ func (tx *Tx) MarkBookings(j *Job) {
 		to.Wake = 1
 	}
 	tx.moveInIndex(records.BookingWakes, j.Uid, from.Wake, to.Wake)
-	tx.moveInIndex(records.OldestDone, j.Uid, from.Forget, to.Forget)
+	tx.moveInIndex(records.OldestDone, j.Uid, from.OldestDone, to.OldestDone)
 	tx.moveInIndex(records.DoneCounts, j.Uid, from.Done, to.Done)
 	j.marks = to
 	j.BookedWakeNs = to.Wake
-	j.SpentNs = to.Forget
+	j.SpentNs = to.OldestDone
 	if to.Wake != 0 && (from.Wake == 0 || to.Wake < from.Wake) {
 		tx.EmitJob(j, &orrerypb.Event{Kind: event.BookingsDue, NextNs: to.Wake})
 	}

@@ -14,9 +14,10 @@ import (
 // and collects the ends of the chain's jobs. Its field Open counts the open executions and the pending decisions about
 // child jobs.
 
-// Tree returns the tree that a closing execution belongs to, and the uids of the jobs that run after the execution. For
-// a root that ends for the first time, the tree is new and unsaved, or nil if no job runs after the root.
-func (tx *Tx) Tree(x *Execution) (*orrerypb.TreeRecord, []uint64) {
+// TreeAndChildren returns the tree that a closing execution belongs to, and the uids of the jobs that run after the
+// execution. For a root that ends for the first time, the tree is new and unsaved, or nil if no job runs after the
+// root.
+func (tx *Tx) TreeAndChildren(x *Execution) (*orrerypb.TreeRecord, []uint64) {
 	dependents := load.ChildIDs(tx.KV, x.JobName)
 	if tx.Has(feature.OwnChildren) && tx.Job(x.Uid).Deleted {
 		dependents = nil // the dependents belong to the job that has the name now
@@ -30,12 +31,12 @@ func (tx *Tx) Tree(x *Execution) (*orrerypb.TreeRecord, []uint64) {
 		}
 		return &orrerypb.TreeRecord{Root: x.Id, Open: 1}, dependents
 	}
-	return tx.TreeOf(x.Root), dependents
+	return tx.MustLoadTree(x.Root), dependents
 }
 
-// TreeOf returns the stored tree of a root, and panics if there is none. Each call decodes a new copy, so save changes
-// with [Tx.SaveTree] before anything else loads the tree.
-func (tx *Tx) TreeOf(root uint64) *orrerypb.TreeRecord {
+// MustLoadTree returns the stored tree of a root, and panics if there is none. Each call decodes a new copy, so save
+// changes with [Tx.SaveTree] before anything else loads the tree.
+func (tx *Tx) MustLoadTree(root uint64) *orrerypb.TreeRecord {
 	tree := load.Tree(tx.KV, root)
 	if tree == nil {
 		panic("store: chained execution has no tree")

@@ -68,9 +68,9 @@ func (tx *Tx) EmitReady(x *Execution) {
 	})
 }
 
-// LeaveLine emits [event.LeftLine] if an execution is ready and waits for resources, so that the leader takes the
-// execution out of the queue for those resources. Call LeaveLine before changing x.Ready or x.Def.
-func (tx *Tx) LeaveLine(x *Execution) {
+// EmitLeftLine emits [event.LeftLine] if an execution is ready and waits for resources, so that the leader takes the
+// execution out of the queue for those resources. Call EmitLeftLine before changing x.Ready or x.Def.
+func (tx *Tx) EmitLeftLine(x *Execution) {
 	if x.Ready && x.UsesResources() {
 		tx.EmitExecution(x, &orrerypb.Event{Kind: event.LeftLine})
 	}

@@ -14,19 +14,19 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// Execution is an execution that a transaction has loaded or created. After changing its record, call [Tx.Save]. The
-// other fields are not stored.
+// Execution is an execution that a transaction has loaded or created. After changing its record, call
+// [Tx.SaveExecution]. The other fields are not stored.
 type Execution struct {
 	*orrerypb.ExecutionRecord
-	Def       *defs.Definition // the execution's version of the job; may be nil if the execution is closed
-	IndexKeys []index.Key      // the keys that the execution currently has in the indices
-	Counts    index.Counts     // what the execution currently contributes to the job's counters
-	Counted   int64            // the bytes that the record currently contributes to StateMeta.HistoryBytes
-	dirty     bool             // the execution is in Tx.dirtyExecutions
-	Gone      bool             // the execution has been dropped, and its record must not be written
+	Def          *defs.Definition // the execution's version of the job; may be nil if the execution is closed
+	IndexKeys    []index.Key      // the keys that the execution currently has in the indices
+	Counts       index.Counts     // what the execution currently contributes to the job's counters
+	HistoryBytes int64            // the bytes that the record currently contributes to StateMeta.HistoryBytes
+	dirty        bool             // the execution is in Tx.dirtyExecutions
+	Gone         bool             // the execution has been dropped, and its record must not be written
 
-	Stored     map[int]*StoredSlot // the slots of an open fan-out that have been loaded or created, by number
-	dirtySlots []*StoredSlot       // the slots that Flush must write
+	LoadedSlots map[int]*StoredSlot // the slots of an open fan-out that have been loaded or created, by number
+	dirtySlots  []*StoredSlot       // the slots that Flush must write
 }
 
 // NewExecution creates an execution of a job's current version, with the next id. The execution is the root of its own
@@ -65,7 +65,7 @@ func (tx *Tx) Execution(id uint64) *Execution {
 	x.IndexKeys = index.KeysOf(x.ExecutionRecord, x.Def)
 	x.Counts = index.CountsOf(x.ExecutionRecord)
 	if x.Closed() {
-		x.Counted = int64(len(value))
+		x.HistoryBytes = int64(len(value))
 	}
 	tx.Executions[id] = x
 	return x
@@ -80,21 +80,21 @@ func (tx *Tx) ScopeOfExecution(id uint64) string {
 	return peek.Bytes(record, field.ExecutionScope)
 }
 
-// Save brings an execution's field State, its index keys and its job's counters up to date, and marks the record for
-// [Tx.Flush]. An execution may be saved any number of times.
-func (tx *Tx) Save(x *Execution) {
+// SaveExecution brings an execution's field State, its index keys and its job's counters up to date, and marks the
+// record for [Tx.Flush]. An execution may be saved any number of times.
+func (tx *Tx) SaveExecution(x *Execution) {
 	x.State = uint32(facts.StateOf(x.ExecutionRecord))
-	tx.Reindex(x, index.KeysOf(x.ExecutionRecord, x.Def))
-	tx.SetCounts(x, index.CountsOf(x.ExecutionRecord))
+	tx.reindex(x, index.KeysOf(x.ExecutionRecord, x.Def))
+	tx.setCounts(x, index.CountsOf(x.ExecutionRecord))
 	if !x.dirty {
 		x.dirty = true
 		tx.dirtyExecutions = append(tx.dirtyExecutions, x)
 	}
 }
 
-// Reindex replaces the index keys of an execution, and writes only the difference. With nil, it removes the execution
+// reindex replaces the index keys of an execution, and writes only the difference. With nil, it removes the execution
 // from all indices.
-func (tx *Tx) Reindex(x *Execution, indexKeys []index.Key) {
+func (tx *Tx) reindex(x *Execution, indexKeys []index.Key) {
 	// Delete first: a key whose value changes is in both lists, and must exist afterwards.
 	for _, p := range x.IndexKeys {
 		if !slices.Contains(indexKeys, p) {
@@ -109,9 +109,9 @@ func (tx *Tx) Reindex(x *Execution, indexKeys []index.Key) {
 	x.IndexKeys = indexKeys
 }
 
-// SetCounts replaces what an execution contributes to the counters of its job, its backfill and the cluster. It saves
+// setCounts replaces what an execution contributes to the counters of its job, its backfill and the cluster. It saves
 // the job if anything changes. The zero Counts removes the execution from the counters.
-func (tx *Tx) SetCounts(x *Execution, to index.Counts) {
+func (tx *Tx) setCounts(x *Execution, to index.Counts) {
 	if x.Counts == to {
 		return
 	}
@@ -171,4 +171,11 @@ func WithEnd(ends []uint32, x *Execution) []uint32 {
 	}
 	ends[i] = uint32(x.Date)<<facts.OutcomeBits | x.Outcome
 	return ends
+}
+
+// Unindex removes an execution from all indices and from the counters of its job, before its record is deleted or
+// replaced.
+func (tx *Tx) Unindex(x *Execution) {
+	tx.reindex(x, nil)
+	tx.setCounts(x, index.Counts{})
 }

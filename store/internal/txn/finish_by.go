@@ -10,9 +10,9 @@ import (
 // A job with finish_by promises to have finished by a certain time. Its check, JobState.Finish, says when the leader
 // must next forecast whether the job can keep that promise.
 
-// SetCheck replaces a job's finish_by check and the check's timer, and saves the job. A nil check only removes the old
-// check.
-func (tx *Tx) SetCheck(j *Job, check *orrerypb.FinishCheck) {
+// SetFinishCheck replaces a job's finish_by check and the check's timer, and saves the job. A nil check only removes
+// the old check.
+func (tx *Tx) SetFinishCheck(j *Job, check *orrerypb.FinishCheck) {
 	if j.Finish != nil {
 		tx.Meta.FinishChecks--
 		tx.KV.Del(index.FinishCheckTimer(j.JobState).Key)
@@ -30,10 +30,10 @@ func (tx *Tx) SetCheck(j *Job, check *orrerypb.FinishCheck) {
 	tx.EmitJob(j, &orrerypb.Event{Kind: event.FinishWatched, NextNs: check.AtNs, Date: check.Date})
 }
 
-// CheckAt reschedules a job's finish_by check for the instant at. The job must have a check.
-func (tx *Tx) CheckAt(j *Job, at int64) {
+// RescheduleFinishCheck reschedules a job's finish_by check for the instant at. The job must have a check.
+func (tx *Tx) RescheduleFinishCheck(j *Job, at int64) {
 	was := j.Finish
-	tx.SetCheck(j, &orrerypb.FinishCheck{
+	tx.SetFinishCheck(j, &orrerypb.FinishCheck{
 		AtNs:    at,
 		AfterNs: was.AfterNs,
 		DueNs:   was.DueNs,
@@ -42,15 +42,15 @@ func (tx *Tx) CheckAt(j *Job, at int64) {
 	})
 }
 
-// CheckSoon makes the finish_by checks of j, and of all jobs that depend on j, due now. Call it when something has
-// happened to j that may delay those jobs. If date is not 0, only the checks for that date are affected.
-func (tx *Tx) CheckSoon(j *Job, date int32) {
+// RecheckFinishBy makes the finish_by checks of j, and of all jobs that depend on j, due now. Call it when something
+// has happened to j that may delay those jobs. If date is not 0, only the checks for that date are affected.
+func (tx *Tx) RecheckFinishBy(j *Job, date int32) {
 	if tx.Meta.FinishChecks == 0 || j.Deleted {
 		return
 	}
 	for _, uid := range tx.Descendants(j, load.EdgeAny) {
 		if dependent := tx.Job(uid); dependent.Finish != nil && (date == 0 || date == dependent.Finish.Date) {
-			tx.CheckAt(dependent, tx.At)
+			tx.RescheduleFinishCheck(dependent, tx.At)
 		}
 	}
 }

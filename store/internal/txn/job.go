@@ -24,9 +24,9 @@ type Job struct {
 	dirty       bool             // the job is in Tx.dirtyJobs
 	gone        bool             // the job's record has been deleted
 
-	// Blocked keeps the job's queued executions from starting. It is set while several executions are being ended,
+	// QueueBlocked keeps the job's queued executions from starting. It is set while several executions are being ended,
 	// because each end would otherwise start the next execution in the queue.
-	Blocked bool
+	QueueBlocked bool
 
 	// Admitting counts the calls in progress that are adding executions to the job. While it is positive, the indices
 	// may lack a new execution, so jobs that wait for this job must not conclude that no run is coming.
@@ -36,12 +36,13 @@ type Job struct {
 	// not have that pause yet.
 	JustPaused bool
 
-	// ReviewAfter asks for the executions that wait for this job to be examined again when Admitting returns to 0.
-	ReviewAfter bool
+	// ReviewWaitersAfter asks for the executions that wait for this job to be examined again when Admitting returns to
+	// 0.
+	ReviewWaitersAfter bool
 
-	// NoMember is set while the job's queue advances just after a due time has found no member to run on. The job's
-	// catch-ups would find no member either.
-	NoMember bool
+	// FoundNoMember is set while the job's queue advances just after a due time has found no member to run on. The
+	// job's catch-ups would find no member either.
+	FoundNoMember bool
 }
 
 // Job returns the job with a uid, or nil if there is no record. The job may be deleted: a deleted job keeps its record
@@ -53,7 +54,7 @@ func (tx *Tx) Job(uid uint64) *Job {
 		}
 		return j
 	}
-	value := tx.State.JobIndex.StateOf(tx.KV, uid)
+	value := tx.State.JobIndex.EncodedState(tx.KV, uid)
 	if value == "" {
 		return nil
 	}
@@ -152,20 +153,20 @@ func (tx *Tx) KeepsExpired() bool {
 // the hold. The caller must save the job.
 func (tx *Tx) HoldDueTime(j *Job, pause string, until int64) {
 	if j.PausedBy != "" {
-		tx.SetUser(defs.RefOf(wire.KindPause, j.PausedBy), j.Uid, false)
+		tx.SetUserOfNamed(defs.RefOf(wire.KindPause, j.PausedBy), j.Uid, false)
 	}
 	j.PausedBy = pause
 	j.PausedUntilNs = until
 	if pause != "" {
-		tx.SetUser(defs.RefOf(wire.KindPause, pause), j.Uid, true)
+		tx.SetUserOfNamed(defs.RefOf(wire.KindPause, pause), j.Uid, true)
 		tx.EmitJob(j, &orrerypb.Event{Kind: event.JobHeld, Name: pause, DueNs: j.NextNs, NextNs: until})
 	}
 }
 
-// SetUser adds a job to the users of the calendar, resource or pause ref or, if uses is false, removes the job. The
-// count of users is adjusted without a check, so the caller must neither add a job twice nor remove a job that is not
-// listed.
-func (tx *Tx) SetUser(ref string, uid uint64, uses bool) {
+// SetUserOfNamed adds a job to the users of the calendar, resource or pause ref or, if uses is false, removes the job.
+// The count of users is adjusted without a check, so the caller must neither add a job twice nor remove a job that is
+// not listed.
+func (tx *Tx) SetUserOfNamed(ref string, uid uint64, uses bool) {
 	n := load.CountUsers(tx.KV, ref)
 	if uses {
 		tx.KV.Put(records.Users.Key(ref, uid), "")

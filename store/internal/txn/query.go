@@ -30,8 +30,9 @@ const MaxInspected = 20
 // MaxLinked bounds the number of jobs in one answer about a chain.
 const MaxLinked = 1000
 
-// Lookup returns the uid of the named job. ok is false if there is no such job, or if the reader may not see the job.
-func (q Query) Lookup(name string) (uid uint64, ok bool) {
+// VisibleUID returns the uid of the named job. ok is false if there is no such job, or if the reader may not see the
+// job.
+func (q Query) VisibleUID(name string) (uid uint64, ok bool) {
 	uid, ok = load.UID(q.KV, name)
 	return uid, ok && !q.HidesJob(uid)
 }
@@ -44,9 +45,9 @@ func (q Query) JobNamed(name string) (*defs.Definition, *orrerypb.JobState) {
 	return q.State.WithSchedule(q.KV, uid, j.Version), j
 }
 
-// Latest calls visit for the last executions under a prefix of an index, in descending key order. It stops when visit
-// returns false, or after [MaxInspected] executions. The reader's rights are not checked.
-func (q Query) Latest(prefix string, visit func(*orrerypb.ExecutionRecord) bool) {
+// ScanLatest calls visit for the last executions under a prefix of an index, in descending key order. It stops when
+// visit returns false, or after [MaxInspected] executions. The reader's rights are not checked.
+func (q Query) ScanLatest(prefix string, visit func(*orrerypb.ExecutionRecord) bool) {
 	left := MaxInspected
 	q.KV.ScanDown(prefix, "", func(key, _ string) bool {
 		left--

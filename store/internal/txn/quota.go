@@ -21,7 +21,7 @@ func (tx *Tx) CheckQuota(name string, q orrery.Quota, added int64) *orrerypb.Ans
 		return nil
 	}
 	tx.Flush() // the JobIndex must include the earlier changes of this entry
-	return apply.Refusal(quotaError(scope, q, tx.State.UsedOf(tx.KV, name, q, tx.At), added))
+	return apply.Refusal(quotaError(scope, q, tx.State.QuotaUsed(tx.KV, name, q, tx.At), added))
 }
 
 // quotaError returns a Conflict error if added is positive and used + added exceeds the scope's quota q. A nil scope
@@ -42,12 +42,12 @@ func quotaError(scope *orrery.Scope, q orrery.Quota, used, added int64) error {
 		q, scope.Name, used+added, limit, remedy)
 }
 
-// UsedOf returns how much of the quota q a scope uses. The instant at decides which tokens have expired. Within a
+// QuotaUsed returns how much of the quota q a scope uses. The instant at decides which tokens have expired. Within a
 // transaction, call [Tx.Flush] first, because the result depends on the JobIndex.
-func (s *State) UsedOf(t *kv.Tx, scope string, q orrery.Quota, at int64) int64 {
+func (s *State) QuotaUsed(t *kv.Tx, scope string, q orrery.Quota, at int64) int64 {
 	switch q {
 	case orrery.QuotaJobs:
-		return int64(s.JobIndex.InScope(scope))
+		return int64(s.JobIndex.JobsInScope(scope))
 	case orrery.QuotaRuns:
 		return index.HeldAmount(t, orrery.RunsResource(scope))
 	case orrery.QuotaBookings:

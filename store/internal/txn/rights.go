@@ -70,9 +70,9 @@ type Reach []string
 // Has reports whether the command may act in a scope.
 func (r Reach) Has(scope string) bool { return len(r) == 0 || slices.Contains(r, scope) }
 
-// WritableScopes returns the scopes in which the author has the role run. The caller must have checked that there is at
+// AuthorsReach returns the scopes in which the author has the role run. The caller must have checked that there is at
 // least one, because an empty result stands for all scopes.
-func (tx *Tx) WritableScopes() Reach {
+func (tx *Tx) AuthorsReach() Reach {
 	if !tx.Has(feature.Reach) || tx.Rights.May(orrery.RoleRun, orrery.AllScopes) {
 		return nil
 	}

@@ -40,16 +40,16 @@ func (tx *Tx) Slot(x *Execution, i int) *orrerypb.SlotRecord {
 	if !SlotsApart(x.ExecutionRecord) {
 		return x.Slots[i]
 	}
-	if x.Stored[i] == nil {
+	if x.LoadedSlots[i] == nil {
 		slot := load.Slot(tx.KV, x.Id, i)
-		x.Keep(&StoredSlot{
+		x.AddLoadedSlot(&StoredSlot{
 			SlotRecord: slot,
 			Number:     i,
 			Counted:    SlotCountOf(slot),
 			Timer:      index.BackoffTimer(x.ExecutionRecord, i, slot),
 		})
 	}
-	return x.Stored[i].SlotRecord
+	return x.LoadedSlots[i].SlotRecord
 }
 
 // Slots returns all slots of an execution. For a fan-out that means loading every slot, so use Slots in steps that
@@ -69,7 +69,7 @@ func (tx *Tx) Slots(x *Execution) []*orrerypb.SlotRecord {
 // [Tx.Flush]. It does nothing for a slot within the execution's own record. In both cases, the caller must also save
 // the execution.
 func (tx *Tx) SaveSlot(x *Execution, i int) {
-	s := x.Stored[i]
+	s := x.LoadedSlots[i]
 	if s == nil {
 		return
 	}
@@ -91,12 +91,12 @@ func (tx *Tx) SaveSlot(x *Execution, i int) {
 	}
 }
 
-// Keep adds a slot to those that are loaded for the execution, so that [Tx.Slot] and [Tx.SaveSlot] find it.
-func (x *Execution) Keep(s *StoredSlot) {
-	if x.Stored == nil {
-		x.Stored = map[int]*StoredSlot{}
+// AddLoadedSlot adds a slot to those that are loaded for the execution, so that [Tx.Slot] and [Tx.SaveSlot] find it.
+func (x *Execution) AddLoadedSlot(s *StoredSlot) {
+	if x.LoadedSlots == nil {
+		x.LoadedSlots = map[int]*StoredSlot{}
 	}
-	x.Stored[s.Number] = s
+	x.LoadedSlots[s.Number] = s
 }
 
 // flushSlots writes the saved slots of an execution.
@@ -124,23 +124,23 @@ func LoadSlots(t *kv.Tx, x *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord 
 	return x
 }
 
-// SetApart stores the initial slots of a fan-out, and its large fields, in separate records. x.Progress must be new,
-// and all slots must be waiting. The caller must save the execution.
-func (tx *Tx) SetApart(x *Execution, slots []*orrerypb.SlotRecord) {
+// CreateSlotRecords stores the initial slots of a fan-out, and its large fields, in separate records. x.Progress must
+// be new, and all slots must be waiting. The caller must save the execution.
+func (tx *Tx) CreateSlotRecords(x *Execution, slots []*orrerypb.SlotRecord) {
 	x.Progress.Slots = uint32(len(slots))
 	x.Progress.Waiting = uint32(len(slots))
 	for i, slot := range slots {
-		x.Keep(&StoredSlot{SlotRecord: slot, Number: i})
+		x.AddLoadedSlot(&StoredSlot{SlotRecord: slot, Number: i})
 		tx.SaveSlot(x, i)
 	}
 	tx.setLargeFieldsApart(x)
 }
 
-// Gather moves the slots and large fields of a closing fan-out back into the execution's record, and deletes their
+// GatherSlots moves the slots and large fields of a closing fan-out back into the execution's record, and deletes their
 // separate records.
-func (tx *Tx) Gather(x *Execution) {
+func (tx *Tx) GatherSlots(x *Execution) {
 	x.Slots = tx.Slots(x)
-	x.Stored = nil
+	x.LoadedSlots = nil
 	x.dirtySlots = nil
 	for i := range x.Slots {
 		tx.KV.Del(records.Slots.Key(x.Id, uint64(i)))
@@ -149,11 +149,11 @@ func (tx *Tx) Gather(x *Execution) {
 	tx.KV.Del(records.LargeFields.Key(x.Id))
 }
 
-// Scatter moves the slots and large fields of a reopened fan-out into separate records again. It is the inverse of
-// [Tx.Gather].
-func (tx *Tx) Scatter(x *Execution) {
+// ScatterSlots moves the slots and large fields of a reopened fan-out into separate records again. It is the inverse of
+// [Tx.GatherSlots].
+func (tx *Tx) ScatterSlots(x *Execution) {
 	for i, slot := range x.Slots {
-		x.Keep(&StoredSlot{SlotRecord: slot, Number: i, Counted: SlotCountOf(slot)})
+		x.AddLoadedSlot(&StoredSlot{SlotRecord: slot, Number: i, Counted: SlotCountOf(slot)})
 		tx.SaveSlot(x, i)
 	}
 	x.Slots = nil

@@ -36,20 +36,20 @@ type State struct {
 	Catalog   *defs.Catalog       // the parsed calendars, pauses, resources and scopes; may be nil
 	HoldCache HoldCache
 
-	MaxBookings   int                   // the cluster's limit of bookings; only tests change it
-	MaxJobs       int64                 // the cluster's limit of jobs; only tests change it
-	ArchiveLimits archive.Limits        // see store.State.LimitArchive
-	Knobs         map[string]bool       // the rules that are broken on purpose, by name
-	Applied       uint64                // the number of commands since Open; only for the knob "diverge"
-	Bug           func(*orrerypb.Event) // called with each event, so that a test or knob can plant a panic
-	Faults        []string              // descriptions of commands that panicked, for the check of invariants
+	MaxBookings     int                   // the cluster's limit of bookings; only tests change it
+	MaxJobs         int64                 // the cluster's limit of jobs; only tests change it
+	ArchiveLimits   archive.Limits        // see store.State.LimitArchive
+	Knobs           map[string]bool       // the rules that are broken on purpose, by name
+	CommandsApplied uint64                // the number of commands since Open; only for the knob "diverge"
+	OnEvent         func(*orrerypb.Event) // called with each event, so that a test or knob can plant a panic
+	Panics          []string              // descriptions of commands that panicked, for the check of invariants
 
 	// IsTwin marks a second copy of the state, which replays an old log the way release 1.0.0 did. If the log
 	// turns out to have been continued by that release, the twin replaces the first state.
 	IsTwin bool
 
-	// Dropped lists the confirmed writes of jobs that the replay of an old log has lost.
-	Dropped []*orrerypb.DroppedWrite
+	// DroppedWrites lists the confirmed writes of jobs that the replay of an old log has lost.
+	DroppedWrites []*orrerypb.DroppedWrite
 
 	// Unsuccessful has the ids of the executions that failed, were lost or were cancelled. Such executions are rare but
 	// often searched for. The set is derived from the records.
@@ -79,12 +79,12 @@ func (s *State) Reset(content *kv.Map, index, term uint64) {
 	content.View(func(t *kv.Tx) {
 		s.Meta = load.Meta(t)
 		s.Catalog = defs.LoadCatalog(t, s.Meta)
-		s.EndCounts.Cut = s.Meta.LastAtNs
+		s.EndCounts.CompleteSince = s.Meta.LastAtNs
 		t.Scan(records.Executions.Prefix, "", func(key, value string) bool {
 			if facts.IsUnsuccessful(uint32(peek.Number(value, field.ExecutionOutcome))) {
 				s.Unsuccessful.Insert(records.LastNumber(key))
 			}
-			s.EndCounts.Recall(value, s.Meta.LastAtNs)
+			s.EndCounts.AddFromSnapshot(value, s.Meta.LastAtNs)
 			return true
 		})
 		j := new(orrerypb.JobState)
@@ -92,7 +92,7 @@ func (s *State) Reset(content *kv.Map, index, term uint64) {
 			records.Decode(value, j)
 			s.JobIndex.Update(t, j)
 			if s.JobIndex.Failing.Contains(j.Uid) {
-				s.JobIndex.Streaks.Recall(t, j)
+				s.JobIndex.Streaks.AddFromSnapshot(t, j)
 			}
 			return true
 		})

@@ -27,15 +27,16 @@ type Tx struct {
 	State   *State
 	Scratch *Scratch // the State's memory while an entry is applied, and otherwise memory of this Tx alone
 
-	// Touched has one execution for each job and scope that the current command has affected; see [Tx.NoteAffected].
-	Touched []*Execution
+	// Affected has one execution for each job and scope that the current command has affected; see [Tx.NoteAffected].
+	Affected []*Execution
 
-	// Revised says that a calendar, pause, resource or scope has changed since the leader computed the current command.
-	Revised bool
+	// CatalogChanged says that a calendar, pause, resource or scope has changed since the leader computed the current
+	// command.
+	CatalogChanged bool
 
-	// Trial marks a dry run within a query. The transaction only checks whether commands would be accepted, and must
+	// IsTrial marks a dry run within a query. The transaction only checks whether commands would be accepted, and must
 	// not write to KV.
-	Trial bool
+	IsTrial bool
 
 	Jobs            map[uint64]*Job       // the jobs loaded or created so far, by uid
 	Executions      map[uint64]*Execution // the executions loaded or created so far, by id
@@ -43,21 +44,21 @@ type Tx struct {
 	dirtyExecutions []*Execution          // the executions that Flush must write, in the order of their first save
 	Day             *orrerypb.DayCount    // the daily count of outcomes that FlushDay must write, or nil
 
-	Restoring bool   // the transaction prepares a backup for a restore, instead of applying an entry
-	Stopping  uint64 // the id of the backfill whose executions are being ended, or 0
+	Restoring        bool   // the transaction prepares a backup for a restore, instead of applying an entry
+	StoppingBackfill uint64 // the id of the backfill whose executions are being ended, or 0
 
 	// DeferDeletes is set while a command writes a list of jobs. A finished ephemeral job is normally deleted as soon
 	// as no job needs it, but a later job of the list may need it again.
 	DeferDeletes bool
 
-	// Deferred collects the jobs to consider for deletion once DeferDeletes is cleared.
-	Deferred []orrery.Need
+	// DeferredDeletes collects the jobs to consider for deletion once DeferDeletes is cleared.
+	DeferredDeletes []orrery.Need
 }
 
 // New returns a transaction that changes s through t. The transaction has all rights until [Tx.Authorize] restricts
 // them to those of an author.
 func New(s *State, t *kv.Tx) *Tx {
-	bugs := apply.Bugs{Knobs: s.Knobs, OnEvent: s.Bug}
+	bugs := apply.Bugs{Knobs: s.Knobs, OnEvent: s.OnEvent}
 	if s.Knobs["apply-new-early"] {
 		bugs.Early = s.Offers
 	}
@@ -74,7 +75,7 @@ func New(s *State, t *kv.Tx) *Tx {
 // runs at the end of each entry. A command may call Flush earlier, if it needs current records or a current JobIndex.
 // In a dry run, Flush does nothing.
 func (tx *Tx) Flush() {
-	if tx.Trial {
+	if tx.IsTrial {
 		return
 	}
 	for _, x := range tx.dirtyExecutions {
@@ -85,8 +86,8 @@ func (tx *Tx) Flush() {
 		tx.flushSlots(x)
 		value := records.Encode(x.ExecutionRecord)
 		if x.Closed() {
-			tx.Meta.HistoryBytes += int64(len(value)) - x.Counted
-			x.Counted = int64(len(value))
+			tx.Meta.HistoryBytes += int64(len(value)) - x.HistoryBytes
+			x.HistoryBytes = int64(len(value))
 		}
 		tx.KV.Put(records.Executions.Key(x.Id), value)
 		if facts.IsUnsuccessful(x.Outcome) {
@@ -95,10 +96,10 @@ func (tx *Tx) Flush() {
 	}
 	for _, j := range tx.dirtyJobs {
 		j.dirty = false
-		// MarkBookings sets fields of the job, so it precedes the write. The JobIndex reads the written record, so its
-		// update follows the write.
+		// ReindexBookings sets fields of the job, so it precedes the write. The JobIndex reads the written record, so
+		// its update follows the write.
 		if j.Bookings+j.BookingsDone > 0 || j.marks != (BookingMarks{}) {
-			tx.MarkBookings(j)
+			tx.ReindexBookings(j)
 		}
 		if !j.gone {
 			tx.KV.Put(records.Jobs.Key(j.Uid), records.Encode(j.JobState))
@@ -138,8 +139,8 @@ const DaysKept = 365
 func (tx *Tx) RollBackCaches() {
 	s := tx.State
 	s.Versions.Clear()
-	s.EndCounts.Fresh = s.EndCounts.Fresh[:0]
-	s.JobIndex.Streaks.Fresh = s.JobIndex.Streaks.Fresh[:0]
+	s.EndCounts.Pending = s.EndCounts.Pending[:0]
+	s.JobIndex.Streaks.Pending = s.JobIndex.Streaks.Pending[:0]
 	s.KV.View(func(t *kv.Tx) {
 		s.Meta = load.Meta(t)
 		if s.Catalog.Revision() != s.Meta.Revision {
@@ -171,11 +172,18 @@ func (tx *Tx) DateToStore(date int32) int32 {
 	return date
 }
 
-// DateAt returns [Tx.DateToStore] of dates[i], or 0 if the list is too short. The commands of older leaders have no
-// dates.
-func (tx *Tx) DateAt(dates []int32, i int) int32 {
+// NthDateToStore returns [Tx.DateToStore] of dates[i], or 0 if the list is too short. The commands of older leaders
+// have no dates.
+func (tx *Tx) NthDateToStore(dates []int32, i int) int32 {
 	if i >= len(dates) {
 		return 0
 	}
 	return tx.DateToStore(dates[i])
+}
+
+// CommitCaches adds the transaction's outcomes to the statistics that live outside the records. Call it once the entry
+// can no longer be rolled back.
+func (tx *Tx) CommitCaches() {
+	tx.State.EndCounts.Commit()
+	tx.State.JobIndex.Streaks.Commit(&tx.State.JobIndex)
 }

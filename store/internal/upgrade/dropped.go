@@ -35,7 +35,7 @@ func ReportDropped(q txn.Query) (all []*orrerypb.DroppedWrite) {
 // ListDropped returns the dropped writes in the stored report or, before version 7, in this server's own list. The
 // caller must not modify them.
 func ListDropped(s *txn.State, t *kv.Tx) []*orrerypb.DroppedWrite {
-	all := slices.Clone(s.Dropped)
+	all := slices.Clone(s.DroppedWrites)
 	t.Scan(records.Dropped.Prefix, "", func(key, _ string) bool {
 		all = append(all, records.Load[orrerypb.DroppedWrite](t, key))
 		return true
@@ -47,7 +47,7 @@ func ListDropped(s *txn.State, t *kv.Tx) []*orrerypb.DroppedWrite {
 // command has dealt with. Writing or deleting a job resolves the job's entry. Enabling or disabling the job does so
 // only if the job then equals the dropped definition. An explicit dismissal clears the whole report.
 func ResolveDropped(tx *txn.Tx, command *orrerypb.Command) {
-	if len(tx.State.Dropped)+tx.KV.Count(records.Dropped.Prefix) == 0 {
+	if len(tx.State.DroppedWrites)+tx.KV.Count(records.Dropped.Prefix) == 0 {
 		return
 	}
 	names := ReplacedJobs(command)
@@ -62,7 +62,8 @@ func ResolveDropped(tx *txn.Tx, command *orrerypb.Command) {
 		tx.KV.Del(records.Dropped.Key(name))
 	}
 	if len(names) > 0 {
-		tx.State.Dropped = slices.DeleteFunc(slices.Clone(tx.State.Dropped), func(d *orrerypb.DroppedWrite) bool {
+		report := slices.Clone(tx.State.DroppedWrites)
+		tx.State.DroppedWrites = slices.DeleteFunc(report, func(d *orrerypb.DroppedWrite) bool {
 			return slices.Contains(names, d.Job)
 		})
 	}
@@ -77,7 +78,7 @@ func storeDropped(tx *txn.Tx, dropped []*orrerypb.DroppedWrite) {
 			tx.KV.Put(records.Dropped.Key(d.Job), records.Encode(d))
 		}
 	}
-	tx.State.Dropped = nil
+	tx.State.DroppedWrites = nil
 }
 
 // ReplacedJobs returns the names of the jobs that a command deletes, or for which it carries a whole definition. It

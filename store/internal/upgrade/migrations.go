@@ -45,8 +45,8 @@ func migrateElsewhere(tx *txn.Tx) {
 	for _, id := range records.AllIDs(tx.KV, records.Open.Prefix) {
 		if x := tx.Execution(id); x.Def.Job.Elsewhere() {
 			x.Def = tx.State.Definition(tx.KV, x.Uid, x.JobVersion)
-			x.IndexKeys = nil // makes Save write all index keys
-			tx.Save(x)
+			x.IndexKeys = nil // makes SaveExecution write all index keys
+			tx.SaveExecution(x)
 		}
 	}
 }

@@ -146,3 +146,16 @@ func Redact(values orrery.Values) (shown []*orrerypb.Value) {
 	}
 	return shown
 }
+
+// WithoutSecrets returns a copy of values in which each secret has its name but no value. The copy shares the map of
+// plain values. The result is nil if values is nil.
+func WithoutSecrets(values *orrerypb.Values) *orrerypb.Values {
+	if values == nil {
+		return nil
+	}
+	shown := &orrerypb.Values{Plain: values.Plain, Sealed: map[string][]byte{}}
+	for name := range values.Sealed {
+		shown.Sealed[name] = nil
+	}
+	return shown
+}
