@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -84,7 +85,7 @@ type Archiver struct {
 	port Archive
 
 	term  uint64 // 0: idle
-	clock leaderClock
+	clock actor.LeaderClock
 	work  store.ArchiveWork
 	step  archiverStep
 	ref   uint64 // grows with each step; other answers and timers are stale
@@ -117,7 +118,7 @@ func (a *Archiver) Receive(msg any) {
 	case Start:
 	case LeadershipGained:
 		a.begin(archiverWaiting)
-		a.clock = newLeaderClock(a.env, m)
+		a.clock = actor.NewLeaderClock(a.env, m)
 		a.term = m.Term
 		a.work = store.ArchiveWork{}
 		a.file = nil
@@ -139,7 +140,7 @@ func (a *Archiver) Receive(msg any) {
 	case Proposed:
 		a.proposed(m)
 	default:
-		unexpected(ArchiverName, msg)
+		actor.Unexpected(ArchiverName, msg)
 	}
 }
 
@@ -203,7 +204,7 @@ func (a *Archiver) wake() {
 
 // decide takes the next step. The history is copied first, as it expires.
 func (a *Archiver) decide() {
-	w, age := a.work, a.clock.now().Sub(a.work.Waiting)
+	w, age := a.work, a.clock.Now().Sub(a.work.Waiting)
 	a.file = nil
 	switch {
 	case w.Copy:
@@ -250,7 +251,7 @@ func (a *Archiver) written(err string) {
 
 func (a *Archiver) propose(command *orrerypb.Command) {
 	a.begin(archiverProposing)
-	command.AtNs = wire.Nanos(a.clock.now())
+	command.AtNs = wire.Nanos(a.clock.Now())
 	a.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: ArchiverName,
 		Ref:     a.ref,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -27,9 +28,9 @@ func filledState(b *testing.B) *store.State {
 			Schedule:       fmt.Sprintf("%d %d * * * *", i%60, i/60%60),
 			ExecutorConfig: map[string]string{"command": "/usr/local/bin/report"},
 		}.WithDefaults(orrery.ClusterConfig{})
-		due := fakeEpoch.Add(time.Duration(i%3600+1) * time.Second)
+		due := actortest.Epoch.Add(time.Duration(i%3600+1) * time.Second)
 		state.Apply(uint64(i+1), 1, &orrerypb.Entry{Term: 1, Commands: []*orrerypb.Command{{
-			AtNs: fakeEpoch.UnixNano(),
+			AtNs: actortest.Epoch.UnixNano(),
 			Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: wire.FromJob(job), NextNs: due.UnixNano()}},
 		}}})
 	}
@@ -41,11 +42,11 @@ func filledState(b *testing.B) *store.State {
 func BenchmarkTakeover(b *testing.B) {
 	state := filledState(b)
 	for b.Loop() {
-		var queue []sentMessage
-		env := func() *fakeEnv {
+		var queue []actortest.Message
+		env := func() *actortest.Env {
 			e := newFakeEnv("m1")
-			e.sleep(30 * time.Second)
-			e.onSend = func(m sentMessage) { queue = append(queue, m) }
+			e.Sleep(30 * time.Second)
+			e.OnSend = func(m actortest.Message) { queue = append(queue, m) }
 			return e
 		}
 		log := &sinkLog{}

@@ -205,7 +205,7 @@ func TestCopiesOfABookingShareOneWaitForTheVersion(t *testing.T) {
 	c.must(putJob(shell("a", "@manually")))
 	c.ask("m2", bookAt("k", "2 12:00"))
 	c.settle(requestDeadline - time.Second)
-	if open := len(c.actors[Address{"m1", GatewayName}].actor.(*Gateway).open); open != 1 {
+	if open := len(c.actors[Address{Member: "m1", Actor: GatewayName}].Actor.(*Gateway).open); open != 1 {
 		t.Errorf("the leader has %d copies of the request open", open)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -33,7 +34,7 @@ type Chain struct {
 
 	step  chainStep
 	term  uint64
-	clock leaderClock
+	clock actor.LeaderClock
 	ref   uint64 // grows with each step; other replies and timers are stale
 	stop  func() // the timer; only while pausing
 	fresh bool   // nothing was read in this leadership yet
@@ -64,7 +65,7 @@ func (c *Chain) Receive(msg any) {
 	case Start:
 	case LeadershipGained:
 		c.enter(chainIdle)
-		c.clock = newLeaderClock(c.env, m)
+		c.clock = actor.NewLeaderClock(c.env, m)
 		c.term = m.Term
 		c.fresh = true
 		c.read()
@@ -86,7 +87,7 @@ func (c *Chain) Receive(msg any) {
 	case chainWake:
 		c.read()
 	default:
-		unexpected(ChainName, msg)
+		actor.Unexpected(ChainName, msg)
 	}
 }
 
@@ -142,7 +143,7 @@ func (c *Chain) propose(rows []*orrerypb.OutboxRow) {
 	c.enter(chainProposing)
 	c.open = len(rows)
 	c.progress = false
-	at := wire.Nanos(c.clock.now())
+	at := wire.Nanos(c.clock.Now())
 	for _, row := range rows {
 		c.env.Send(Address{Actor: ProposerName}, Propose{
 			ReplyTo: ChainName, Ref: c.ref, Term: c.term,

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -82,10 +83,10 @@ func TestOneDecisionForEachParentExecutionAndChild(t *testing.T) {
 	})
 }
 
-func newTestChain() *fakeEnv {
+func newTestChain() *actortest.Env {
 	env := newFakeEnv("m1")
-	env.actor = NewChain(env)
-	env.give(Start{}, gained(env, 1, time.Time{}))
+	env.Actor = NewChain(env)
+	env.Give(Start{}, gained(env, 1, time.Time{}))
 	return env
 }
 
@@ -98,29 +99,29 @@ func rows(n int) (rows []*orrerypb.OutboxRow) {
 
 func TestChainDrainsUntilEmpty(t *testing.T) {
 	env := newTestChain()
-	env.give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref, Rows: rows(3)})
-	proposed := ofType[Propose](env.taken())
+	env.Give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref, Rows: rows(3)})
+	proposed := actortest.OfType[Propose](env.Taken())
 	if len(proposed) != 3 {
 		t.Fatalf("%d triggers for 3 rows", len(proposed))
 	}
 	for i, p := range proposed {
 		key := p.Command.GetTrigger().GetChain()
 		if p.Term != 1 || key.GetParent() != uint64(i+1) ||
-			key.GetChild() != 9 || p.Command.GetAtNs() != env.wall.UnixNano() {
+			key.GetChild() != 9 || p.Command.GetAtNs() != env.Wall.UnixNano() {
 			t.Fatalf("proposed %v", p)
 		}
 	}
 	reported := Proposed{Ref: proposed[0].Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}}
-	env.give(reported, Proposed{Ref: proposed[0].Ref, Fate: FateUnknown}, Happened{})
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(reported, Proposed{Ref: proposed[0].Ref, Fate: FateUnknown}, Happened{})
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("before the last outcome: %v", sent)
 	}
-	env.give(reported)
-	env.give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref}) // empty
-	if sent := env.taken(); len(sent) != 0 || len(env.armed) != 0 {
+	env.Give(reported)
+	env.Give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref}) // empty
+	if sent := env.Taken(); len(sent) != 0 || len(env.Armed) != 0 {
 		t.Fatalf("with nothing to do: %v", sent)
 	}
-	env.give(Happened{})
+	env.Give(Happened{})
 	asked[ReadOutbox](t, env)
 }
 
@@ -133,13 +134,13 @@ func TestChainPausesWithoutProgress(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestChain()
-			env.give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref, Rows: rows(1)})
+			env.Give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref, Rows: rows(1)})
 			outcome.Ref = asked[Propose](t, env).Ref
-			env.give(outcome)
-			if sent := env.taken(); len(sent) != 0 {
+			env.Give(outcome)
+			if sent := env.Taken(); len(sent) != 0 {
 				t.Fatalf("sent without a pause: %v", sent)
 			}
-			env.pass(chainPause)
+			env.Pass(chainPause)
 			asked[ReadOutbox](t, env)
 		})
 	}
@@ -148,12 +149,12 @@ func TestChainPausesWithoutProgress(t *testing.T) {
 func TestANewRowEndsTheChainsPause(t *testing.T) {
 	for _, during := range []bool{true, false} {
 		env := newTestChain()
-		env.give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref, Rows: rows(1)})
+		env.Give(OutboxRead{Ref: asked[ReadOutbox](t, env).Ref, Rows: rows(1)})
 		unknown := Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateUnknown}
 		if during {
-			env.give(Happened{}, unknown)
+			env.Give(Happened{}, unknown)
 		} else {
-			env.give(unknown, Happened{})
+			env.Give(unknown, Happened{})
 		}
 		asked[ReadOutbox](t, env)
 	}
@@ -162,14 +163,14 @@ func TestANewRowEndsTheChainsPause(t *testing.T) {
 func TestChainIdlesWithoutLeadership(t *testing.T) {
 	env := newTestChain()
 	read := asked[ReadOutbox](t, env)
-	env.give(LeadershipLost{Term: 0})
-	env.give(LeadershipLost{Term: 1}, OutboxRead{Ref: read.Ref, Rows: rows(1)}, Proposed{Ref: read.Ref}, Happened{})
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(LeadershipLost{Term: 0})
+	env.Give(LeadershipLost{Term: 1}, OutboxRead{Ref: read.Ref, Rows: rows(1)}, Proposed{Ref: read.Ref}, Happened{})
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("it sent %v", sent)
 	}
-	env.give(gained(env, 2, time.Time{}))
-	env.give(OutboxRead{Ref: read.Ref, Rows: rows(1)}) // of the leadership before
-	if sent := ofType[Propose](env.taken()); len(sent) != 0 {
+	env.Give(gained(env, 2, time.Time{}))
+	env.Give(OutboxRead{Ref: read.Ref, Rows: rows(1)}) // of the leadership before
+	if sent := actortest.OfType[Propose](env.Taken()); len(sent) != 0 {
 		t.Fatalf("it acted on what an earlier leader read: %v", sent)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -26,7 +27,7 @@ type clusterHarness struct {
 	draw func(n int) int // 0 to n-1
 
 	now    time.Duration // passed since the beginning
-	actors map[Address]*fakeEnv
+	actors map[Address]*actortest.Env
 	boxes  []*mailbox
 	net    []netMessage
 	cut    map[[2]string]time.Duration // from, to: until when
@@ -86,7 +87,7 @@ func clusterJobs() []orrery.Job {
 
 func newClusterHarness(draw func(int) int, knobs ...string) *clusterHarness {
 	f := &clusterHarness{
-		draw: draw, actors: make(map[Address]*fakeEnv), cut: make(map[[2]string]time.Duration),
+		draw: draw, actors: make(map[Address]*actortest.Env), cut: make(map[[2]string]time.Duration),
 		granted: make(map[uint64]map[string]bool), started: make(map[orrery.Fence]int),
 		truth: make(map[orrery.Fence]orrery.Result), probes: make(map[Probe]int),
 	}
@@ -106,7 +107,7 @@ func newClusterHarness(draw func(int) int, knobs ...string) *clusterHarness {
 		f.spawn(name, DispatcherName, 1, knobs, func(env Env) Actor { return NewDispatcher(env, s.log) })
 		f.spawn(name, SchedulerName, 1, knobs, func(env Env) Actor { return NewScheduler(env) })
 		f.spawn(name, StoreName, 1, knobs, func(env Env) Actor { return NewStore(env, s.log, state) })
-		f.post(Address{name, StoreName}, timeHeard(f.actors[Address{name, StoreName}]))
+		f.post(Address{Member: name, Actor: StoreName}, timeHeard(f.actors[Address{Member: name, Actor: StoreName}]))
 	}
 	f.log.setUp()
 	f.elect(0)
@@ -114,17 +115,17 @@ func newClusterHarness(draw func(int) int, knobs ...string) *clusterHarness {
 }
 
 func (f *clusterHarness) spawn(member, name string, incarnation uint64, knobs []string, build func(Env) Actor) {
-	at := Address{member, name}
+	at := Address{Member: member, Actor: name}
 	env := newFakeEnv(member)
-	env.wall = fakeEpoch.Add(f.now)
-	env.incarnation = incarnation
-	env.boot = time.Hour + f.now
+	env.Wall = actortest.Epoch.Add(f.now)
+	env.Starts = incarnation
+	env.Uptime = time.Hour + f.now
 	for _, k := range knobs {
-		env.knobs[k] = true
+		env.Knobs[k] = true
 	}
-	env.chance = func(string) bool { return f.draw(8) == 0 }
-	env.onSend = func(s sentMessage) { f.route(member, s) }
-	env.actor = build(env)
+	env.OnChance = func(string) bool { return f.draw(8) == 0 }
+	env.OnSend = func(s actortest.Message) { f.route(member, s) }
+	env.Actor = build(env)
 	f.actors[at] = env
 	f.boxes = slices.DeleteFunc(f.boxes, func(b *mailbox) bool { return b.to == at })
 	f.boxes = append(f.boxes, &mailbox{to: at, msgs: []any{Start{}}})
@@ -152,8 +153,8 @@ func (f *clusterHarness) birth(name string, knobs []string) {
 	for _, s := range f.servers {
 		f.net = append(f.net, netMessage{
 			from: "gossip",
-			to:   Address{s.name, DispatcherName},
-			msg:  MemberChanged{m.Member},
+			to:   Address{Member: s.name, Actor: DispatcherName},
+			msg:  MemberChanged{Member: m.Member},
 		})
 	}
 }
@@ -181,7 +182,7 @@ func (f *clusterHarness) post(to Address, msg any) {
 }
 
 // route carries a message, and looks at it.
-func (f *clusterHarness) route(from string, s sentMessage) {
+func (f *clusterHarness) route(from string, s actortest.Message) {
 	to := s.To
 	if to.Member == "" {
 		to.Member = from
@@ -192,7 +193,7 @@ func (f *clusterHarness) route(from string, s sentMessage) {
 		for _, m := range f.members {
 			read.Members = append(read.Members, m.Member)
 		}
-		f.post(Address{from, m.ReplyTo}, read)
+		f.post(Address{Member: from, Actor: m.ReplyTo}, read)
 		return
 	case *orrerypb.HeartbeatGranted:
 		if f.granted[m.GetTerm()] == nil {
@@ -323,12 +324,12 @@ func (f *clusterHarness) work() {
 	msg := b.msgs[0]
 	b.msgs = b.msgs[1:]
 	env := f.actors[b.to]
-	env.give(msg)
-	env.takenEvents()
-	for p, n := range env.probes {
+	env.Give(msg)
+	env.TakenEvents()
+	for p, n := range env.Probes {
 		f.probes[p] += n
 	}
-	clear(env.probes)
+	clear(env.Probes)
 }
 
 // carry brings one message to its receiver, in any order, or loses or doubles it.
@@ -356,7 +357,7 @@ func (f *clusterHarness) carry() {
 func (f *clusterHarness) leaderKnown(member string, term uint64, leader string) {
 	if m := f.member(member); m != nil && term > m.heard {
 		m.heard = term
-		f.post(Address{member, ExecutorName}, LeaderHeard{term, leader})
+		f.post(Address{Member: member, Actor: ExecutorName}, LeaderHeard{term, leader})
 	}
 }
 
@@ -368,7 +369,7 @@ func (f *clusterHarness) supervise() {
 		m.sup.end(p, orrery.Result{Succeeded: f.draw(3) > 0, ExitCode: int(p.fence), Reason: orrery.ReasonExit})
 	}
 	if len(m.sup.answers) > 0 {
-		f.post(Address{m.Name, ExecutorName}, m.sup.answers[0])
+		f.post(Address{Member: m.Name, Actor: ExecutorName}, m.sup.answers[0])
 		m.sup.answers = m.sup.answers[1:]
 	}
 }
@@ -378,10 +379,10 @@ func (f *clusterHarness) pass(d time.Duration) {
 	f.now += d
 	for _, b := range f.boxes {
 		env := f.actors[b.to]
-		env.sleep(time.Hour + f.now - env.boot)
-		for t := env.nextTimer(); t != nil && t.at <= env.boot; t = env.nextTimer() {
-			env.spend(t)
-			b.msgs = append(b.msgs, t.msg)
+		env.Sleep(time.Hour + f.now - env.Uptime)
+		for t := env.NextTimer(); t != nil && t.At <= env.Uptime; t = env.NextTimer() {
+			env.Spend(t)
+			b.msgs = append(b.msgs, t.Msg)
 		}
 	}
 	for _, m := range f.members {
@@ -393,10 +394,10 @@ func (f *clusterHarness) pass(d time.Duration) {
 func (f *clusterHarness) propose() {
 	jobs := clusterJobs()
 	f.asked++
-	f.post(Address{f.servers[f.log.leader].name, ProposerName}, Propose{
+	f.post(Address{Member: f.servers[f.log.leader].name, Actor: ProposerName}, Propose{
 		ReplyTo: "test", Ref: f.asked, Term: f.log.term,
 		Command: &orrerypb.Command{
-			AtNs: wire.Nanos(fakeEpoch.Add(f.now)),
+			AtNs: wire.Nanos(actortest.Epoch.Add(f.now)),
 			Body: &orrerypb.Command_Trigger{Trigger: &orrerypb.Trigger{
 				Cause: &orrerypb.Trigger_Manual{Manual: &orrerypb.Manual{Job: jobs[f.draw(len(jobs))].Name}},
 			}},
@@ -435,7 +436,7 @@ func (f *clusterHarness) fault() {
 }
 
 func (f *clusterHarness) knobs() []string {
-	return slices.Sorted(maps.Keys(f.actors[Address{"s1", StoreName}].knobs))
+	return slices.Sorted(maps.Keys(f.actors[Address{Member: "s1", Actor: StoreName}].Knobs))
 }
 
 // elect makes a server the leader. The previous one does not notice yet.
@@ -448,13 +449,13 @@ func (f *clusterHarness) elect(i int) {
 	f.log.term++
 	f.log.leader = i
 	s.term = f.log.term
-	f.post(Address{s.name, StoreName}, store.LeadershipGained{Term: s.term})
+	f.post(Address{Member: s.name, Actor: StoreName}, store.LeadershipGained{Term: s.term})
 }
 
 // depose notifies a server that its leadership is over.
 func (f *clusterHarness) depose(s *clusterServer) {
 	if s.term != 0 {
-		f.post(Address{s.name, StoreName}, store.LeadershipLost{Term: s.term})
+		f.post(Address{Member: s.name, Actor: StoreName}, store.LeadershipLost{Term: s.term})
 		s.term = 0
 	}
 }
@@ -479,7 +480,9 @@ func (f *clusterHarness) commit() {
 func (f *clusterHarness) deliver(s *clusterServer) {
 	s.delivered++
 	e := f.log.entries[s.delivered-1]
-	f.post(Address{s.name, StoreName}, store.Committed{Index: uint64(s.delivered), Term: e.term, Entry: e.bytes})
+	f.post(Address{
+		Member: s.name, Actor: StoreName,
+	}, store.Committed{Index: uint64(s.delivered), Term: e.term, Entry: e.bytes})
 }
 
 // clusterLog is the one log of both servers.
@@ -509,10 +512,10 @@ func (l *clusterLog) setUp() {
 		job.History = 100_000
 		put := &orrerypb.PutJob{Job: wire.FromJob(job), Base: &orrerypb.JobBase{}}
 		if job.Schedule != "" {
-			put.NextNs = wire.Nanos(fakeEpoch.Add(3 * time.Second))
+			put.NextNs = wire.Nanos(actortest.Epoch.Add(3 * time.Second))
 		}
 		entry.Commands = append(entry.Commands, &orrerypb.Command{
-			AtNs: wire.Nanos(fakeEpoch), Body: &orrerypb.Command_PutJob{PutJob: put},
+			AtNs: wire.Nanos(actortest.Epoch), Body: &orrerypb.Command_PutJob{PutJob: put},
 		})
 	}
 	l.append(0, entry)
@@ -547,7 +550,7 @@ func (l *serverLog) Propose(seq, term uint64, entry []byte) {
 	}
 	fail := func(unknown bool) {
 		l.answers = append(l.answers, func() {
-			l.f.post(Address{l.s.name, ProposerName}, store.ProposalFailed{Seq: seq, Unknown: unknown})
+			l.f.post(Address{Member: l.s.name, Actor: ProposerName}, store.ProposalFailed{Seq: seq, Unknown: unknown})
 		})
 	}
 	fate := 9
@@ -605,7 +608,7 @@ func (l *serverLog) Verify(seq, term uint64) {
 		if !l.f.cooled && l.f.draw(16) == 0 {
 			return // it never answers
 		}
-		l.f.post(Address{l.s.name, DispatcherName}, store.Verified{Seq: seq, OK: l.leads(term)})
+		l.f.post(Address{Member: l.s.name, Actor: DispatcherName}, store.Verified{Seq: seq, OK: l.leads(term)})
 	})
 }
 
@@ -625,7 +628,7 @@ func (f *clusterHarness) calm() {
 	}
 	f.depose(f.servers[1-f.log.leader])
 	f.log.append(f.log.term, &orrerypb.Entry{Term: f.log.term, Commands: []*orrerypb.Command{{
-		AtNs: wire.Nanos(fakeEpoch.Add(f.now)),
+		AtNs: wire.Nanos(actortest.Epoch.Add(f.now)),
 		Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: true}},
 	}}})
 	for end := f.now + 4*time.Minute; f.now < end && f.broken == nil; {

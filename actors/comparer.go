@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -177,7 +178,7 @@ func (c *Comparer) Receive(msg any) {
 		c.rebuildAt = c.env.Boot() + rebuildEvery
 		c.wait(compareSoon)
 	default:
-		unexpected(ComparerName, msg)
+		actor.Unexpected(ComparerName, msg)
 	}
 }
 

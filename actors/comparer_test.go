@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -22,7 +23,7 @@ func (l *votersLog) TransferLeadership() { l.transfers++ }
 
 // comparerHarness is the Comparer of m1, with its ports.
 type comparerHarness struct {
-	*fakeEnv
+	*actortest.Env
 	log      *votersLog
 	own      HashRead // what the Store answers
 	diverged uint64
@@ -43,20 +44,20 @@ func (c *comparerHarness) Rebuild(from string)      { c.rebuilds = append(c.rebu
 
 func newComparerHarness(voters string, diverged uint64) *comparerHarness {
 	c := &comparerHarness{
-		fakeEnv: newFakeEnv("m1"), log: &votersLog{voters: strings.Fields(voters)}, diverged: diverged,
+		Env: newFakeEnv("m1"), log: &votersLog{voters: strings.Fields(voters)}, diverged: diverged,
 		own: HashRead{Index: 50, Term: 2, Hash: 'a', Known: true, Compares: true, Leader: "m2"},
 	}
-	c.actor = NewComparer(c.fakeEnv, c.log, c, diverged)
-	c.give(Start{})
+	c.Actor = NewComparer(c.Env, c.log, c, diverged)
+	c.Give(Start{})
 	return c
 }
 
 // ask begins the next round, and returns its questions.
-func (c *comparerHarness) ask() (asked []sentMessage) {
-	c.pass(c.nextTimer().at - c.boot)
-	c.taken()
-	c.give(c.own)
-	return c.taken()
+func (c *comparerHarness) ask() (asked []actortest.Message) {
+	c.Pass(c.NextTimer().At - c.Uptime)
+	c.Taken()
+	c.Give(c.own)
+	return c.Taken()
 }
 
 // round runs a round. There is a word for each other voter: its hash, a letter, followed by a digit if it
@@ -71,13 +72,13 @@ func (c *comparerHarness) round(answers string) (verdict Verdict) {
 			if len(word) > 1 {
 				known.Chosen = uint64(word[1] - '0')
 			}
-			c.give(known)
+			c.Give(known)
 		}
 	}
 	if strings.Contains(answers, "-") {
-		c.pass(answerWithin)
+		c.Pass(answerWithin)
 	}
-	for _, e := range c.takenEvents() {
+	for _, e := range c.TakenEvents() {
 		if compared, ok := e.(Compared); ok {
 			verdict = compared.Verdict
 		}
@@ -162,7 +163,7 @@ func TestACopyEndsNoDoubt(t *testing.T) {
 		t.Errorf("the other state of a split is down: verdict %d", got)
 	}
 	c.round("b1 a'")
-	c.give(Rebuilt{From: "m2", Err: "no answer"})
+	c.Give(Rebuilt{From: "m2", Err: "no answer"})
 	c.round("- a'")
 	if c.diverged == 0 {
 		t.Error("its own copy has put it back in use")
@@ -178,7 +179,7 @@ func TestARebuiltStateIsUsedWhileAServerIsDown(t *testing.T) {
 	c.round("b b")
 	c.copied = 50
 	c.own.Hash = 'b'
-	c.give(Rebuilt{From: "m2"})
+	c.Give(Rebuilt{From: "m2"})
 	c.round("b -")
 	if c.diverged != 0 || c.copied != 50 {
 		t.Errorf("diverged at %d, a copy from %d", c.diverged, c.copied)
@@ -190,9 +191,9 @@ func TestACopyAnswersOnlyThoseWhoKnowCopies(t *testing.T) {
 	c := newComparerHarness("m1 m2 m3", 0)
 	today := c.ask()[0].Msg.(*orrerypb.AskHash)
 	former := &orrerypb.AskHash{Member: "m2"}
-	answers := func(asked *orrerypb.AskHash) []sentMessage {
-		c.give(HashRead{Asked: asked, Known: true})
-		return c.taken()
+	answers := func(asked *orrerypb.AskHash) []actortest.Message {
+		c.Give(HashRead{Asked: asked, Known: true})
+		return c.Taken()
 	}
 	if sent := answers(former); len(sent) != 1 {
 		t.Errorf("a state that is no copy sent %v", sent)
@@ -217,12 +218,12 @@ func TestOlderServersAreNotAsked(t *testing.T) {
 func TestAnswersOfEarlierRoundsDoNotCount(t *testing.T) {
 	c := newComparerHarness("m1 m2 m3", 0)
 	old := c.ask()[0].Msg.(*orrerypb.AskHash)
-	c.pass(answerWithin)
+	c.Pass(answerWithin)
 	c.ask()
 	for _, name := range []string{"m2", "m3"} {
-		c.give(&orrerypb.HashKnown{Member: name, Round: old.Round, Index: old.Index, Hash: 'b'})
+		c.Give(&orrerypb.HashKnown{Member: name, Round: old.Round, Index: old.Index, Hash: 'b'})
 	}
-	c.pass(answerWithin)
+	c.Pass(answerWithin)
 	if c.diverged != 0 {
 		t.Error("it has diverged")
 	}
@@ -241,7 +242,8 @@ func TestOnlyAgreementPutsAStateBackInUse(t *testing.T) {
 		}
 	}
 	c.round("a -")
-	if c.diverged != 0 || !slices.Contains(c.taken(), sentMessage{Address{Actor: StoreName}, SetDiverged{}}) {
+	if c.diverged != 0 ||
+		!slices.Contains(c.Taken(), actortest.Message{To: Address{Actor: StoreName}, Msg: SetDiverged{}}) {
 		t.Error("not in use")
 	}
 }
@@ -249,34 +251,34 @@ func TestOnlyAgreementPutsAStateBackInUse(t *testing.T) {
 func TestRebuildsArePacedAndRepeated(t *testing.T) {
 	c := newComparerHarness("m1 m2 m3", 0)
 	c.round("b b")
-	if c.nextTimer() != nil {
+	if c.NextTimer() != nil {
 		t.Fatal("it compares during a rebuild")
 	}
-	c.give(Rebuilt{From: "m2", Err: "no answer"})
-	failed := c.boot
+	c.Give(Rebuilt{From: "m2", Err: "no answer"})
+	failed := c.Uptime
 	for range 100 {
 		if len(c.rebuilds) == 1 {
 			c.round("b b")
 		}
 	}
-	if len(c.rebuilds) != 2 || c.boot-failed != rebuildEvery {
-		t.Errorf("rebuilt from %v, after %v", c.rebuilds, c.boot-failed)
+	if len(c.rebuilds) != 2 || c.Uptime-failed != rebuildEvery {
+		t.Errorf("rebuilt from %v, after %v", c.rebuilds, c.Uptime-failed)
 	}
 }
 
 func TestAChoiceLastsFromASplitToAMajority(t *testing.T) {
 	c := newComparerHarness("m1 m2 m3", 0)
 	offered := func() bool {
-		c.taken()
-		c.give(HashRead{Asked: &orrerypb.AskHash{Member: "m2"}, Known: true})
-		return c.taken()[0].Msg.(*orrerypb.HashKnown).GetChosen() != 0
+		c.Taken()
+		c.Give(HashRead{Asked: &orrerypb.AskHash{Member: "m2"}, Known: true})
+		return c.Taken()[0].Msg.(*orrerypb.HashKnown).GetChosen() != 0
 	}
 	c.round("a a")
-	c.give(ChooseState{})
+	c.Give(ChooseState{})
 	if c.round("b c") != VerdictSplit || offered() {
 		t.Fatal("a choice without a split has an effect")
 	}
-	c.give(ChooseState{})
+	c.Give(ChooseState{})
 	if c.round("b c") != VerdictAgrees || !offered() {
 		t.Fatal("the choice has no effect")
 	}
@@ -286,60 +288,60 @@ func TestAChoiceLastsFromASplitToAMajority(t *testing.T) {
 	}
 }
 
-func newDivergedStore(t *testing.T, voters string) (*fakeEnv, *votersLog) {
+func newDivergedStore(t *testing.T, voters string) (*actortest.Env, *votersLog) {
 	env, _, state := newTestStore(t)
 	log := &votersLog{voters: strings.Fields(voters)}
 	all := Ports{Server: true, Log: log, State: state, Diverged: 1}.Actors()
-	env.actor = all[slices.IndexFunc(all, func(a Named) bool { return a.Name == StoreName })].New(env)
-	env.give(Start{}, timeHeard(env))
+	env.Actor = all[slices.IndexFunc(all, func(a Named) bool { return a.Name == StoreName })].New(env)
+	env.Give(Start{}, timeHeard(env))
 	return env, log
 }
 
 func TestADivergedStoreNeitherAnswersNorLeads(t *testing.T) {
 	env, log := newDivergedStore(t, "m1 m2 m3")
 	refused := func() bool {
-		env.taken()
-		env.give(Read{
+		env.Taken()
+		env.Give(Read{
 			ReplyTo: GatewayName,
 			Request: &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}},
 		})
-		return env.taken()[0].Msg.(ReadDone).Response.GetAnswer().GetCode() == string(orrery.Unavailable)
+		return env.Taken()[0].Msg.(ReadDone).Response.GetAnswer().GetCode() == string(orrery.Unavailable)
 	}
-	env.give(store.LeadershipGained{Term: 2})
-	if sent := env.taken(); sent != nil || log.transfers != 1 || !refused() {
+	env.Give(store.LeadershipGained{Term: 2})
+	if sent := env.Taken(); sent != nil || log.transfers != 1 || !refused() {
 		t.Fatalf("sent %v, %d transfers, refused: %v", sent, log.transfers, refused())
 	}
-	env.give(SetDiverged{}, store.LeadershipLost{Term: 2})
-	if sent := env.taken(); sent != nil || refused() {
+	env.Give(SetDiverged{}, store.LeadershipLost{Term: 2})
+	if sent := env.Taken(); sent != nil || refused() {
 		t.Fatalf("back in use: sent %v, refused: %v", sent, refused())
 	}
-	env.give(store.LeadershipGained{Term: 3})
-	env.taken()
-	env.give(SetDiverged{true})
-	sent := env.taken()
-	if len(sent) != len(leaderActors) || sent[0].Msg != (LeadershipLost{3}) || log.transfers != 2 || !refused() {
+	env.Give(store.LeadershipGained{Term: 3})
+	env.Taken()
+	env.Give(SetDiverged{true})
+	sent := env.Taken()
+	if len(sent) != len(leaderActors) || sent[0].Msg != (LeadershipLost{Term: 3}) || log.transfers != 2 || !refused() {
 		t.Fatalf("as the leader: sent %v, %d transfers", sent, log.transfers)
 	}
 }
 
 func TestTheOnlyServerLeadsInTheTermThatItDeclined(t *testing.T) {
 	env, _ := newDivergedStore(t, "m1")
-	env.give(store.LeadershipGained{Term: 2}, SetDiverged{})
-	if sent := env.taken(); len(sent) == 0 || sent[0].Msg.(LeadershipGained).Term != 2 {
+	env.Give(store.LeadershipGained{Term: 2}, SetDiverged{})
+	if sent := env.Taken(); len(sent) == 0 || sent[0].Msg.(LeadershipGained).Term != 2 {
 		t.Errorf("sent %v", sent)
 	}
 }
 
 func TestAStoreThatIsBehindAnswersAtTheIndex(t *testing.T) {
 	env, _, state := newTestStore(t)
-	env.give(ReadHash{&orrerypb.AskHash{Member: "m2", Index: 2, Term: 1}}, committed(1, 1, nil, pauseCommand(false)))
-	if sent := env.taken(); sent != nil {
+	env.Give(ReadHash{&orrerypb.AskHash{Member: "m2", Index: 2, Term: 1}}, committed(1, 1, nil, pauseCommand(false)))
+	if sent := env.Taken(); sent != nil {
 		t.Fatalf("sent %v", sent)
 	}
-	env.give(committed(2, 1, nil, pauseCommand(true)))
+	env.Give(committed(2, 1, nil, pauseCommand(true)))
 	want := state.Hash()
-	env.give(committed(3, 1, nil, pauseCommand(false)))
-	if sent := env.taken(); len(sent) != 1 || sent[0].Msg.(HashRead).Hash != want {
+	env.Give(committed(3, 1, nil, pauseCommand(false)))
+	if sent := env.Taken(); len(sent) != 1 || sent[0].Msg.(HashRead).Hash != want {
 		t.Errorf("sent %v, want the hash %x", sent, want)
 	}
 }

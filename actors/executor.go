@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -53,9 +54,6 @@ type CallsExpected struct {
 // Offer changes the executors that a member offers. From the host. Attempts already assigned
 // are carried out anyway.
 type Offer struct{ Executors []string }
-
-// noExecutor is what a draining member offers: no job can request it.
-var noExecutor = []string{""}
 
 // ExecutorBoot is the initial information for an Executor.
 type ExecutorBoot struct {
@@ -152,7 +150,7 @@ type Executor struct {
 	attempts map[orrery.Fence]*held
 	busy     int                     // the cost of those that have not ended
 	over     map[orrery.Fence]ending // not below floor
-	resends  resends                 // of results
+	resends  actor.Resends           // of results
 	floor    orrery.Fence            // lower fences that are not held are over
 }
 
@@ -183,7 +181,7 @@ func NewExecutor(env Env, _ store.Disk, sup Supervisor, boot ExecutorBoot) *Exec
 		stopBeat: func() {},
 		attempts: make(map[orrery.Fence]*held),
 		over:     make(map[orrery.Fence]ending),
-		resends:  make(resends),
+		resends:  make(actor.Resends),
 	}
 }
 
@@ -200,7 +198,7 @@ func (x *Executor) Receive(msg any) {
 	case beat:
 		x.lag.fired(x.env.Boot())
 		x.beat()
-	case resend:
+	case actor.Resend:
 		x.resendResult(m)
 	case LeaderHeard:
 		x.follow(m.Term, m.Leader)
@@ -253,7 +251,7 @@ func (x *Executor) Receive(msg any) {
 	case ProcessEnded:
 		x.processEnded(m)
 	default:
-		unexpected(ExecutorName, msg)
+		actor.Unexpected(ExecutorName, msg)
 	}
 }
 
@@ -275,8 +273,8 @@ func (x *Executor) stale(msg any) bool {
 	switch m := msg.(type) {
 	case beat:
 		return m.n != x.beats
-	case resend:
-		return x.resends.stale(m)
+	case actor.Resend:
+		return x.resends.Stale(m)
 	case LeaderHeard: // the Roster may correct the leader of a term
 		return m.Leader == "" || m.Term < x.term || (m.Term == x.term && m.Leader == x.leader)
 	case *orrerypb.NotLeader:
@@ -384,7 +382,7 @@ func (x *Executor) heartbeat() {
 		h.Features = uint64(placement.FeaturesOf(placement.ThisRelease))
 	}
 	if x.draining {
-		h.Executors = noExecutor
+		h.Executors = actor.NoExecutor
 	}
 	if !x.hasLease() {
 		h.Held = x.inventory()
@@ -475,20 +473,12 @@ func (x *Executor) mayStart(m *orrerypb.RunAttempt) bool {
 // messages are repeated.
 func (x *Executor) send(msg any) {
 	if x.leader != "" {
-		x.env.Send(memberAddress(x.env, x.leader, DispatcherName), msg)
+		x.env.Send(actor.AddressOn(x.env, x.leader, DispatcherName), msg)
 	}
 }
 
 // fences returns the held fences, oldest first.
 func (x *Executor) fences() []orrery.Fence { return slices.Sorted(maps.Keys(x.attempts)) }
-
-// memberAddress returns the address of an actor on a member, which may be this one.
-func memberAddress(env Env, member, actor string) Address {
-	if member == env.Self() {
-		member = ""
-	}
-	return Address{Member: member, Actor: actor}
-}
 
 // ClockCompared is emitted when the deviation of a member's wall clock from the cluster's time
 // has changed.
@@ -496,15 +486,12 @@ type ClockCompared struct {
 	Ahead time.Duration // negative: it is behind
 }
 
-// minOffsetChange is the smallest change that is reported: more than a message usually takes.
-const minOffsetChange = 250 * time.Millisecond
-
 // adoptTime adopts the cluster's time from a grant. It is late by the grant's delay, which is less
 // than the round trip since the heartbeat. So a slow grant only counts if the member has no valid
 // time from an earlier grant.
 func (x *Executor) adoptTime(m *orrerypb.HeartbeatGranted) {
 	took := x.leaseClock() - time.Duration(m.GetSentNs())
-	if m.GetTimeNs() == 0 || (took > minOffsetChange && x.clock.Known() && x.clockSet == m.GetClockSet()) {
+	if m.GetTimeNs() == 0 || (took > actor.SlowDelivery && x.clock.Known() && x.clockSet == m.GetClockSet()) {
 		return
 	}
 	x.clock = Clock{Wall: wire.Time(m.GetTimeNs()), Boot: x.env.Boot()}
@@ -512,7 +499,7 @@ func (x *Executor) adoptTime(m *orrerypb.HeartbeatGranted) {
 	if x.boot.Server {
 		x.env.Send(Address{Actor: StoreName}, ClockHeard{x.clock, x.clockSet})
 	}
-	if ahead := x.env.Now().Sub(x.clock.Wall); (ahead - x.clockOffset).Abs() >= minOffsetChange {
+	if ahead := x.env.Now().Sub(x.clock.Wall); (ahead - x.clockOffset).Abs() >= actor.SlowDelivery {
 		x.clockOffset = ahead
 		x.env.Emit(ClockCompared{ahead})
 	}

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -77,7 +79,7 @@ func (x *Executor) answerOver(ref *orrerypb.AttemptRef) {
 
 // canAccept reports whether the member can accept another attempt for an executor.
 func (x *Executor) canAccept(executor string) bool {
-	return x.offers(executor) && (x.boot.Slots == 0 || x.busy < overload*processCost*x.boot.Slots)
+	return x.offers(executor) && (x.boot.Slots == 0 || x.busy < overload*queue.SlotCost*x.boot.Slots)
 }
 
 func (x *Executor) offers(executor string) bool {
@@ -87,7 +89,7 @@ func (x *Executor) offers(executor string) bool {
 func (x *Executor) costOf(h *held) int {
 	executor := h.run.GetExecutor()
 	pods := executor == orrery.ExecutorKubernetes && !jobs.HasKubernetesPlugin(x.boot.Executors)
-	return charged(jobs.CostOf(executor, pods), x.boot.DenseCalls)
+	return actor.ChargedCost(jobs.CostOf(executor, pods), x.boot.DenseCalls)
 }
 
 // admits reports whether a scope lets its jobs run on this member.
@@ -203,7 +205,7 @@ func (x *Executor) processEnded(m ProcessEnded) {
 	x.env.Emit(AttemptEnded{id, m.Fence, h.run.GetJob(), m.Result})
 	x.reportDone(h)
 	if x.leader != x.env.Self() {
-		x.resends.begin(x.env, m.Fence)
+		x.resends.Begin(x.env, m.Fence)
 	}
 }
 
@@ -261,4 +263,14 @@ func (x *Executor) recover() {
 	}
 	x.boot.Records = nil
 	x.boot.Processes = nil
+}
+
+// resendResult repeats an AttemptDone before the next heartbeat, unless the leader has acknowledged it.
+func (x *Executor) resendResult(t actor.Resend) {
+	h := x.attempts[t.Fence()]
+	answered := h == nil || !h.ended
+	x.resends.Fired(x.env, t, answered)
+	if !answered {
+		x.reportDone(h)
+	}
 }

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/orrery-scheduler/orrery"
 )
 
 func TestAMemberReportsThatItLags(t *testing.T) {
@@ -29,21 +27,12 @@ func TestAMemberReportsThatItLags(t *testing.T) {
 				if beat == 'L' {
 					late = lateBeat
 				}
-				b.sleep(time.Second + late)
-				b.pass(0)
+				b.Sleep(time.Second + late)
+				b.Pass(0)
 			}
 			if got := b.lastHeartbeat().GetLags(); got != c.lags {
 				t.Errorf("lags: %v, want %v", got, c.lags)
 			}
 		})
-	}
-}
-
-func TestAMemberThatLagsGetsWorkLast(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1", "m2")
-	k.lagging = []string{"m1"}
-	k.beat("m1")
-	for _, want := range []string{"m2", "m2", "m1"} { // each has two slots
-		k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, want)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -19,7 +20,7 @@ import (
 // Executor's state.
 type post struct {
 	draw func(n int) int // 0 to n-1
-	env  *fakeEnv
+	env  *actortest.Env
 	sup  *fakeSupervisor
 	x    *Executor
 
@@ -45,7 +46,7 @@ type post struct {
 func newPost(draw func(int) int, knobs ...string) *post {
 	env := newFakeEnv("m1")
 	for _, k := range knobs {
-		env.knobs[k] = true
+		env.Knobs[k] = true
 	}
 	p := &post{
 		draw: draw, env: env, sup: newFakeSupervisor(env.Boot),
@@ -54,7 +55,7 @@ func newPost(draw func(int) int, knobs ...string) *post {
 		truth: make(map[uint64]orrery.Result), lostResults: make(map[uint64]bool),
 		acked: make(map[uint64]bool), pending: make(map[uint64]bool),
 	}
-	env.onSend = func(s sentMessage) { p.wire(s.Msg) }
+	env.OnSend = func(s actortest.Message) { p.wire(s.Msg) }
 	p.sup.onBegin = p.began
 	p.sup.onEnd = func(f *fakeProcess) {
 		if !f.killed {
@@ -67,8 +68,8 @@ func newPost(draw func(int) int, knobs ...string) *post {
 
 func (p *post) birth() {
 	p.x = NewExecutor(p.env, nil, p.sup, ExecutorBoot{Processes: p.sup.found(), Slots: 3})
-	p.env.actor = p.x
-	p.env.give(Start{})
+	p.env.Actor = p.x
+	p.env.Give(Start{})
 }
 
 // began judges each start.
@@ -81,11 +82,12 @@ func (p *post) began(f *fakeProcess) {
 	if p.barred[fence] {
 		p.breach("fence %d was started after it was refused", fence)
 	}
-	if run.GetIncarnation() != p.env.incarnation {
-		p.breach("fence %d of incarnation %d was started by %d", fence, run.GetIncarnation(), p.env.incarnation)
+	if run.GetIncarnation() != p.env.Starts {
+		p.breach("fence %d of incarnation %d was started by %d", fence, run.GetIncarnation(), p.env.Starts)
 	}
-	if until := p.leases[[2]uint64{run.GetTerm(), run.GetSession()}]; p.env.boot >= until || run.GetTerm() != p.x.term {
-		p.breach("fence %d was started at %v under a lease until %v", fence, p.env.boot, until)
+	if until := p.leases[[2]uint64{run.GetTerm(), run.GetSession()}]; p.env.Uptime >= until ||
+		run.GetTerm() != p.x.term {
+		p.breach("fence %d was started at %v under a lease until %v", fence, p.env.Uptime, until)
 	}
 }
 
@@ -199,7 +201,7 @@ func (p *post) assign() {
 	m.Term = p.term
 	m.Session = p.serial
 	m.Executor = ""
-	m.Incarnation, m.Restartable = p.env.incarnation, p.draw(2) == 0
+	m.Incarnation, m.Restartable = p.env.Starts, p.draw(2) == 0
 	if p.draw(8) == 0 {
 		m.Incarnation = max(1, m.Incarnation-1)
 	}
@@ -213,7 +215,7 @@ func (p *post) command() {
 		return
 	}
 	fence := p.fence - uint64(p.draw(int(min(4, p.fence))))
-	ref := attemptRef(fence)
+	ref := actortest.AttemptRef(fence)
 	switch p.draw(12) {
 	case 0:
 		p.bag = append(p.bag, &orrerypb.CancelAttempt{Term: p.term, Attempt: ref, Reason: "user"})
@@ -245,14 +247,14 @@ func (p *post) deliver() {
 }
 
 func (p *post) bring(msg any) {
-	if g, ok := msg.(*orrerypb.HeartbeatGranted); ok && g.GetIncarnation() == p.env.incarnation {
+	if g, ok := msg.(*orrerypb.HeartbeatGranted); ok && g.GetIncarnation() == p.env.Starts {
 		key := [2]uint64{g.GetTerm(), g.GetSession()}
 		p.leases[key] = max(p.leases[key], time.Duration(g.GetSentNs()+g.GetLostAfterNs())-orrery.LeaseMargin)
 	}
 	if a, ok := msg.(*orrerypb.AttemptDoneAck); ok {
 		p.pending[a.GetFence()] = true
 	}
-	p.env.give(msg)
+	p.env.Give(msg)
 }
 
 // time passes, with the agent awake, or asleep with its timers late.
@@ -260,17 +262,17 @@ func (p *post) time() {
 	d := time.Duration(p.draw(3000)) * time.Millisecond
 	switch p.draw(12) {
 	case 0:
-		p.env.sleep(10 * d)
+		p.env.Sleep(10 * d)
 	case 1:
-		if len(p.env.spent) > 0 {
-			p.env.fire(p.env.spent[p.draw(len(p.env.spent))])
+		if len(p.env.Spent) > 0 {
+			p.env.Fire(p.env.Spent[p.draw(len(p.env.Spent))])
 		}
 	default:
-		p.env.pass(d)
+		p.env.Pass(d)
 	}
 	p.sup.keepLease()
 	for _, f := range p.sup.running() {
-		if f.leased && p.env.boot >= p.sup.until {
+		if f.leased && p.env.Uptime >= p.sup.until {
 			p.breach("fence %d outlived its lease", f.fence)
 		}
 	}
@@ -288,7 +290,7 @@ func (p *post) answer() {
 	if len(p.sup.answers) > 0 {
 		msg := p.sup.answers[0]
 		p.sup.answers = p.sup.answers[1:]
-		p.env.give(msg)
+		p.env.Give(msg)
 	}
 }
 
@@ -306,9 +308,9 @@ func (p *post) die() {
 	default:
 		p.sup.crash()
 	}
-	p.env.incarnation++
-	p.env.armed = nil
-	p.env.spent = nil
+	p.env.Starts++
+	p.env.Armed = nil
+	p.env.Spent = nil
 	clear(p.leases)
 	p.birth()
 }
@@ -324,13 +326,13 @@ func (p *post) calm() {
 		p.answer()
 	}
 	reported := make(map[uint64]bool)
-	p.env.onSend = func(s sentMessage) {
+	p.env.OnSend = func(s actortest.Message) {
 		if m, ok := s.Msg.(*orrerypb.AttemptDone); ok {
 			p.checkResult(m)
 			reported[m.GetAttempt().GetFence()] = true
 		}
 	}
-	p.env.pass(p.x.every)
+	p.env.Pass(p.x.every)
 	for _, fence := range slices.Sorted(maps.Keys(p.truth)) {
 		if !reported[fence] && !p.pending[fence] && !p.lostResults[fence] {
 			p.breach("fence %d ended and its result is no longer sent", fence)

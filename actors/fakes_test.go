@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	wire "github.com/orrery-scheduler/orrery/proto"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 )
+
+// newFakeEnv returns the world for one actor of a member.
+func newFakeEnv(self string) *actortest.Env { return actortest.NewEnv(self, Knobs) }
 
 // fakeSupervisor runs processes that are nothing but a record of when they ran. It
 // keeps the lease by the boot-time clock of its member, whatever the agent does.
@@ -146,14 +148,6 @@ func (s *fakeSupervisor) found() []ProcessFound {
 		all = append(all, f)
 	}
 	return all
-}
-
-// The shortest messages of an attempt, for tests that care for little else.
-
-func attemptRef(fence uint64) *orrerypb.AttemptRef {
-	return wire.FromAttempt(
-		orrery.AttemptID{Execution: orrery.ExecutionID(fence + 1000), Slot: 0, N: 1}, orrery.Fence(fence),
-	)
 }
 
 // verdict records the first violated property of a test world.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -86,7 +87,7 @@ type Gateway struct {
 	leader LeaderHeard // the leader, according to the Roster
 
 	term  uint64 // of the current leadership; 0: none
-	clock leaderClock
+	clock actor.LeaderClock
 
 	readers  []readServer    // by name; see gateway_readers.go
 	names    map[string]bool // of the members of the gossip, which no remote worker may take
@@ -155,7 +156,7 @@ func (g *Gateway) Receive(msg any) {
 	case gatewayOverdue:
 		g.overdue(m.key)
 	default:
-		unexpected(GatewayName, msg)
+		actor.Unexpected(GatewayName, msg)
 	}
 }
 
@@ -169,7 +170,7 @@ func (g *Gateway) nextID() uint64 {
 // address to answer.
 func (g *Gateway) arrived(m *orrerypb.ClientRequest) {
 	actor := cmp.Or(m.GetActor(), GatewayName)
-	from := origin{Address{m.GetMember(), actor}, m.GetId(), m.GetIncarnation()}
+	from := origin{Address{Member: m.GetMember(), Actor: actor}, m.GetId(), m.GetIncarnation()}
 	foreign := m.GetMember() != "" && m.GetMember() != g.env.Self()
 	if !foreign || (actor != GatewayName && actor != ClientName) {
 		return

@@ -16,13 +16,13 @@ func TestARequestForItemsNeverActsOnAll(t *testing.T) {
 		return &orrerypb.Request{Body: &orrerypb.Request_CancelItems{CancelItems: request}}
 	}
 	env, _ := newLeadingGateway()
-	env.give(ask(1, cancel()))
-	env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
+	env.Give(ask(1, cancel()))
+	env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
 	if a := answered(t, env).GetAnswer(); orrery.Code(a.GetCode()) != orrery.Invalid {
 		t.Errorf("without items: %v", a)
 	}
-	env.give(ask(2, cancel("acme")))
-	env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
+	env.Give(ask(2, cancel("acme")))
+	env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
 	want := &orrerypb.Cancel{Execution: 5, Reason: "user", Items: []string{"acme"}}
 	if got := asked[Propose](t, env).Command.GetCancel(); !proto.Equal(got, want) {
 		t.Errorf("proposed %v", got)
@@ -44,9 +44,11 @@ func TestAWriteThroughAnOlderMemberKeepsTheKeysOfPipelines(t *testing.T) {
 		request *orrerypb.PutJobRequest
 		want    *orrerypb.Job
 	}{
-		"all of them":          {&orrerypb.PutJobRequest{Job: sent}, stored},
-		"those that still fit": {&orrerypb.PutJobRequest{Job: &orrerypb.Job{}}, &orrerypb.Job{Approval: stored.Approval}},
-		"a newer one removes":  {&orrerypb.PutJobRequest{Job: sent, KnowsRules: true}, sent},
+		"all of them": {&orrerypb.PutJobRequest{Job: sent}, stored},
+		"those that still fit": {
+			&orrerypb.PutJobRequest{Job: &orrerypb.Job{}}, &orrerypb.Job{Approval: stored.Approval},
+		},
+		"a newer one removes": {&orrerypb.PutJobRequest{Job: sent, KnowsRules: true}, sent},
 	} {
 		if got := edit.withDroppedKeys(c.request, &orrerypb.Author{Member: "m1"}).Job; !proto.Equal(got, c.want) {
 			t.Errorf("%s: %v", name, got)

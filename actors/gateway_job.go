@@ -294,8 +294,8 @@ func (e jobEdit) decided(settled orrery.Decision) time.Time {
 	return last
 }
 
-// firstDue returns the due time with which a new version begins, or zero. It follows all decided ones, except those that
-// are ahead because of a ping or a step back. Apply passes over those that have fired.
+// firstDue returns the due time with which a new version begins, or zero. It follows all decided ones, except those
+// that are ahead because of a ping or a step back. Apply passes over those that have fired.
 func (e jobEdit) firstDue(s *orrery.Schedule, settled orrery.Decision) time.Time {
 	s = s.Reaching(e.at)
 	if decidedEarly(e.State, e.at) && feature.Has(e.Version, feature.Steps) {

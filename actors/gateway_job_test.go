@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -13,8 +14,8 @@ import (
 
 // editOf is an edit, at fakeEpoch, of a job that was created an hour before.
 func editOf(job *orrerypb.Job, state *orrerypb.JobState) jobEdit {
-	created := fakeEpoch.Add(-time.Hour).UnixNano()
-	return jobEdit{at: fakeEpoch, JobRead: JobRead{
+	created := actortest.Epoch.Add(-time.Hour).UnixNano()
+	return jobEdit{at: actortest.Epoch, JobRead: JobRead{
 		Definition: store.Define(
 			&orrerypb.JobRecord{Uid: 4, Version: 6, Job: job, CreatedNs: created}, orrery.ClusterConfig{},
 		),
@@ -23,7 +24,7 @@ func editOf(job *orrerypb.Job, state *orrerypb.JobState) jobEdit {
 }
 
 // after is an instant as the wire has it, some time after fakeEpoch.
-func after(d time.Duration) int64 { return fakeEpoch.Add(d).UnixNano() }
+func after(d time.Duration) int64 { return actortest.Epoch.Add(d).UnixNano() }
 
 func every(text string) *orrerypb.Job { return shell("a", "@every "+text) }
 
@@ -70,20 +71,22 @@ func TestAnUnchangedScheduleKeepsItsNext(t *testing.T) {
 		"enabled by it": {
 			editOf(disabled(every("7m")), &orrerypb.JobState{Disabled: true}), every("7m"), after(3 * time.Minute),
 		},
-		"new":          {jobEdit{at: fakeEpoch}, every("7m"), after(7 * time.Minute)},
-		"new and past": {jobEdit{at: fakeEpoch}, shell("a", "@at 2026-03-02T11:00:00Z"), 0},
+		"new":          {jobEdit{at: actortest.Epoch}, every("7m"), after(7 * time.Minute)},
+		"new and past": {jobEdit{at: actortest.Epoch}, shell("a", "@at 2026-03-02T11:00:00Z"), 0},
 		"new, and past a moment ago": {
-			jobEdit{at: fakeEpoch}, shell("a", "@at 2026-03-02T11:59:50.000000001Z"), after(-10*time.Second + 1)},
-		"new, and past for misfire_after": {jobEdit{at: fakeEpoch}, shell("a", "@at 2026-03-02T11:59:50Z"), 0},
+			jobEdit{at: actortest.Epoch}, shell("a", "@at 2026-03-02T11:59:50.000000001Z"), after(-10*time.Second + 1)},
+		"new, and past for misfire_after": {jobEdit{at: actortest.Epoch}, shell("a", "@at 2026-03-02T11:59:50Z"), 0},
 		"new, past a moment ago by a longer misfire_after": {
-			jobEdit{at: fakeEpoch, JobRead: JobRead{Config: orrery.ClusterConfig{MisfireAfter: 2 * time.Hour}}},
+			jobEdit{at: actortest.Epoch, JobRead: JobRead{Config: orrery.ClusterConfig{MisfireAfter: 2 * time.Hour}}},
 			shell("a", "@at 2026-03-02T11:00:00Z"),
 			after(-time.Hour),
 		},
 		"new, past and within its grace": {
-			jobEdit{at: fakeEpoch}, shell("a", "@after 2026-03-02T11:00:00Z <PT2H"), after(-time.Hour),
+			jobEdit{at: actortest.Epoch}, shell("a", "@after 2026-03-02T11:00:00Z <PT2H"), after(-time.Hour),
 		},
-		"new, past and beyond its grace": {jobEdit{at: fakeEpoch}, shell("a", "@after 2026-03-02T11:00:00Z <PT59M"), 0},
+		"new, past and beyond its grace": {
+			jobEdit{at: actortest.Epoch}, shell("a", "@after 2026-03-02T11:00:00Z <PT59M"), 0,
+		},
 		"past and decided, written again": {
 			editOf(shell("a", "@at 2026-03-02T11:59:55Z"), &orrerypb.JobState{LastDecidedNs: after(-5 * time.Second)}),
 			shell("a", "@at 2026-03-02T11:59:55Z"),
@@ -109,7 +112,7 @@ func TestAnUnchangedScheduleKeepsItsNext(t *testing.T) {
 			shell("a", "@at 2026-03-02T10:00:00Z"),
 			0,
 		},
-		"manual": {jobEdit{at: fakeEpoch}, shell("a", "@manually"), 0},
+		"manual": {jobEdit{at: actortest.Epoch}, shell("a", "@manually"), 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			command, err := test.edit.put(putJob(test.put).GetPutJob())
@@ -155,7 +158,7 @@ func TestAnEditSettlesDueTimesFirst(t *testing.T) {
 		"cannot be read": {
 			due(shell("a", "when it suits"), -time.Minute, nil), 0, orrery.ReasonMisfire, 0,
 		},
-		"there is no job":                {jobEdit{at: fakeEpoch}, 0, "", 0},
+		"there is no job":                {jobEdit{at: actortest.Epoch}, 0, "", 0},
 		"cannot be read, and is not due": {due(shell("a", "when it suits"), time.Minute, nil), 0, "", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -199,7 +202,7 @@ func TestToggleIsAbsolute(t *testing.T) {
 		"on, as it is":    {on(), &orrerypb.ToggleRequest{Enabled: true}, true, 0},
 		"off to on":       {off(), &orrerypb.ToggleRequest{Enabled: true}, true, after(3 * time.Minute)},
 		"off, as it is":   {off(), &orrerypb.ToggleRequest{}, false, 0},
-		"there is no job": {jobEdit{at: fakeEpoch}, &orrerypb.ToggleRequest{Enabled: true}, true, 0},
+		"there is no job": {jobEdit{at: actortest.Epoch}, &orrerypb.ToggleRequest{Enabled: true}, true, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.request.Name = "a"
@@ -238,7 +241,7 @@ func TestBackfillRunsTheDueTimesOfASpan(t *testing.T) {
 		"not into the future":     {edit, -9 * time.Minute, time.Second, 0, "expected a time that has passed"},
 		"not more than a few":     {edit, -1000 * time.Hour, 0, 0, "more than 512"},
 		"up to the last there is": {editOf(shell("a", "@at 2026-03-02T11:30:00Z"), nil), -time.Hour, 0, 1, ""},
-		"of a job that is gone":   {jobEdit{at: fakeEpoch}, -20 * time.Minute, 0, 0, ""},
+		"of a job that is gone":   {jobEdit{at: actortest.Epoch}, -20 * time.Minute, 0, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			command, err := test.edit.backfill(&orrerypb.BackfillRequest{
@@ -307,27 +310,27 @@ func jobOf(read ReadJob, version uint64) JobRead {
 // version check is returned.
 func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 	env, _ := newLeadingGateway()
-	env.give(ask(1, putJob(shell("a", "@manually"))))
+	env.Give(ask(1, putJob(shell("a", "@manually"))))
 	var bases []uint64
 	for version := uint64(1); version < maxTries; version++ {
-		env.give(jobOf(asked[ReadJob](t, env), version))
+		env.Give(jobOf(asked[ReadJob](t, env), version))
 		p := asked[Propose](t, env)
 		bases = append(bases, p.Command.GetPutJob().GetBase().GetVersion())
-		env.give(Proposed{
+		env.Give(Proposed{
 			Ref:    p.Ref,
 			Fate:   FateApplied,
 			Answer: &orrerypb.Answer{Code: string(orrery.Unavailable), Text: "it changed"},
 		})
-		if sent := env.taken(); len(sent) != 0 {
+		if sent := env.Taken(); len(sent) != 0 {
 			t.Fatalf("sent without a pause: %v", sent)
 		}
-		env.pass(firstRecomputeDelay << version)
+		env.Pass(firstRecomputeDelay << version)
 	}
 	if len(bases) != maxTries-1 || bases[0] != 1 || bases[maxTries-2] != maxTries-1 {
 		t.Fatalf("computed from versions %v", bases)
 	}
-	env.give(jobOf(asked[ReadJob](t, env), 9))
-	env.give(Proposed{
+	env.Give(jobOf(asked[ReadJob](t, env), 9))
+	env.Give(Proposed{
 		Ref:    asked[Propose](t, env).Ref,
 		Fate:   FateApplied,
 		Answer: &orrerypb.Answer{Code: string(orrery.Unavailable)},
@@ -338,13 +341,13 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 	t.Run("a conflict is returned", func(t *testing.T) {
 		request := putJob(shell("a", "@manually"))
 		request.GetPutJob().CheckVersion = 5
-		env.give(ask(2, request))
-		env.give(jobOf(asked[ReadJob](t, env), 9))
+		env.Give(ask(2, request))
+		env.Give(jobOf(asked[ReadJob](t, env), 9))
 		p := asked[Propose](t, env) // the stored answer comes before any check, so it is proposed even so
 		if p.Command.GetPutJob().GetCheckVersion() != 5 {
 			t.Fatalf("proposed %v", p.Command)
 		}
-		env.give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Conflict)}})
+		env.Give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Code: string(orrery.Conflict)}})
 		if r := answered(t, env); codeOf(r) != orrery.Conflict {
 			t.Fatalf("answered %v", r)
 		}
@@ -354,14 +357,14 @@ func TestAWriteIsRecomputedAfterAConcurrentChange(t *testing.T) {
 // A new job runs once after it is written. A retry finds the same run, and a partial success is
 // reported as unknown.
 func TestRunOnCreate(t *testing.T) {
-	start := func(answer *orrerypb.Answer) *fakeEnv {
+	start := func(answer *orrerypb.Answer) *actortest.Env {
 		env, _ := newLeadingGateway()
 		request := putJob(shell("a", "@manually"))
 		request.RequestId = "r"
 		request.GetPutJob().RunOnCreate = true
-		env.give(ask(1, request))
-		env.give(jobOf(asked[ReadJob](t, env), 0))
-		env.give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: answer})
+		env.Give(ask(1, request))
+		env.Give(jobOf(asked[ReadJob](t, env), 0))
+		env.Give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: answer})
 		return env
 	}
 	created := &orrerypb.Answer{Uid: 4, Version: 1, Changed: true, Index: 8}
@@ -371,7 +374,7 @@ func TestRunOnCreate(t *testing.T) {
 		if run.Command.GetRequestId() != "r/run" || run.Command.GetTrigger().GetManual().GetJob() != "a" {
 			t.Fatalf("proposed %v", run.Command)
 		}
-		env.give(Proposed{
+		env.Give(Proposed{
 			Ref:    run.Ref,
 			Fate:   FateApplied,
 			Answer: &orrerypb.Answer{Execution: 33, Changed: true, Index: 9},
@@ -394,8 +397,8 @@ func TestRunOnCreate(t *testing.T) {
 	t.Run("is unknown when only half is known", func(t *testing.T) {
 		env := start(created)
 		run := asked[Propose](t, env)
-		env.give(LeadershipLost{Term: 1}, Proposed{Ref: run.Ref, Fate: FateRefused})
-		env.pass(requestDeadline)
+		env.Give(LeadershipLost{Term: 1}, Proposed{Ref: run.Ref, Fate: FateRefused})
+		env.Pass(requestDeadline)
 		if r := answered(t, env); codeOf(r) != orrery.Unknown {
 			t.Fatalf("answered %v", r)
 		}
@@ -424,38 +427,38 @@ func TestWritesOfAJobAreComputedFromIt(t *testing.T) {
 	for name, test := range requests {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
-			env.give(ask(1, test.request))
+			env.Give(ask(1, test.request))
 			read := asked[ReadJob](t, env)
-			env.give(jobOf(read, 3))
+			env.Give(jobOf(read, 3))
 			p := asked[Propose](t, env)
 			if read.Name != "a" || !test.right(p.Command) || p.Term != 1 ||
-				p.Command.GetAtNs() != fakeEpoch.UnixNano() {
+				p.Command.GetAtNs() != actortest.Epoch.UnixNano() {
 				t.Fatalf("read %v, proposed %v", read, p)
 			}
 		})
 	}
 	t.Run("not as it was read under another", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		env.give(ask(1, requests["put"].request))
+		env.Give(ask(1, requests["put"].request))
 		before := asked[ReadJob](t, env)
-		env.give(gained(env, 2, time.Time{}))
+		env.Give(gained(env, 2, time.Time{}))
 		now := asked[ReadJob](t, env)
-		env.give(jobOf(before, 3))
-		if sent := env.taken(); len(sent) != 0 {
+		env.Give(jobOf(before, 3))
+		if sent := env.Taken(); len(sent) != 0 {
 			t.Fatalf("proposed %v", sent)
 		}
-		env.give(jobOf(now, 3))
+		env.Give(jobOf(now, 3))
 		if p := asked[Propose](t, env); p.Term != 2 {
 			t.Fatalf("proposed %v", p)
 		}
 	})
 	t.Run("not after the leadership was lost", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		env.give(ask(1, requests["put"].request))
+		env.Give(ask(1, requests["put"].request))
 		read := asked[ReadJob](t, env)
-		env.give(LeadershipLost{Term: 1}, LeaderHeard{Term: 2, Leader: "m2"})
+		env.Give(LeadershipLost{Term: 1}, LeaderHeard{Term: 2, Leader: "m2"})
 		sentRequest(t, env, "m2")
-		env.give(jobOf(read, 3))
+		env.Give(jobOf(read, 3))
 		sentRequest(t, env, "m2")
 	})
 }
@@ -476,7 +479,7 @@ func TestAManualRunHasADate(t *testing.T) {
 		code    orrery.Code
 	}{
 		"the day before today in the job's zone": {
-			runJob("a"), store.Version, orrery.DateOf(fakeEpoch.Add(14*time.Hour), time.UTC) - 1, "",
+			runJob("a"), store.Version, orrery.DateOf(actortest.Epoch.Add(14*time.Hour), time.UTC) - 1, "",
 		},
 		"the given one":         {runFor(march), store.Version, march, ""},
 		"which must be one":     {runFor(1), store.Version, 0, orrery.Invalid},
@@ -484,8 +487,8 @@ func TestAManualRunHasADate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
-			env.give(ask(1, test.request))
-			env.give(JobRead{
+			env.Give(ask(1, test.request))
+			env.Give(JobRead{
 				Ref:        asked[ReadJob](t, env).Ref,
 				Definition: def,
 				State:      &orrerypb.JobState{},
@@ -520,12 +523,12 @@ func TestCommandsOfWritesWithoutAJob(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
-			env.give(ask(1, test.request))
+			env.Give(ask(1, test.request))
 			p := asked[Propose](t, env)
 			if !test.right(p.Command) || p.Command.GetRequestId() == "" {
 				t.Fatalf("proposed %v", p.Command)
 			}
-			env.give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Execution: 7}})
+			env.Give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Execution: 7}})
 			if a := answered(t, env).GetAnswer(); a.GetExecution() != 7 {
 				t.Fatalf("answered %v", a)
 			}
@@ -551,21 +554,21 @@ func raised(read ReadJob, version uint32) JobRead {
 // request succeeds.
 func TestClearHistoryWaitsForTheVersion(t *testing.T) {
 	env, _ := newLeadingGateway()
-	env.give(ask(1, clearHistory("a")))
-	env.give(raised(asked[ReadJob](t, env), 1))
+	env.Give(ask(1, clearHistory("a")))
+	env.Give(raised(asked[ReadJob](t, env), 1))
 	r := answered(t, env)
 	if codeOf(r) != orrery.Conflict ||
 		!strings.Contains(r.GetAnswer().GetText(), "needs version 2 of apply and the cluster is at 1") {
 		t.Fatalf("answered %v", r)
 	}
-	env.give(ask(2, clearHistory("a")))
-	env.give(raised(asked[ReadJob](t, env), 2))
+	env.Give(ask(2, clearHistory("a")))
+	env.Give(raised(asked[ReadJob](t, env), 2))
 	p := asked[Propose](t, env)
 	if p.Command.GetClearHistory().GetJob() != "a" || p.Command.GetRequestId() != "r1" ||
-		p.Command.GetAtNs() != fakeEpoch.UnixNano() || p.Command.GetIssuedNs() != fakeEpoch.UnixNano() {
+		p.Command.GetAtNs() != actortest.Epoch.UnixNano() || p.Command.GetIssuedNs() != actortest.Epoch.UnixNano() {
 		t.Fatalf("proposed %v", p.Command)
 	}
-	env.give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Uid: 4, Changed: true}})
+	env.Give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Uid: 4, Changed: true}})
 	if r := answered(t, env); codeOf(r) != "" || r.GetAnswer().GetUid() != 4 {
 		t.Fatalf("answered %v", r)
 	}
@@ -574,9 +577,9 @@ func TestClearHistoryWaitsForTheVersion(t *testing.T) {
 // TestAClearThatTheGatewayDoesNotHoldBack is the rule broken on purpose.
 func TestAClearThatTheGatewayDoesNotHoldBack(t *testing.T) {
 	env, _ := newLeadingGateway()
-	env.knobs[KnobApplyNewEarly] = true
-	env.give(ask(1, clearHistory("a")))
-	env.give(raised(asked[ReadJob](t, env), 1))
+	env.Knobs[KnobApplyNewEarly] = true
+	env.Give(ask(1, clearHistory("a")))
+	env.Give(raised(asked[ReadJob](t, env), 1))
 	if p := asked[Propose](t, env); store.NeedsVersion(p.Command) != 2 {
 		t.Fatalf("proposed %v", p.Command)
 	}
@@ -586,12 +589,12 @@ func TestAClearThatTheGatewayDoesNotHoldBack(t *testing.T) {
 // an entry that it cannot apply, and at no other.
 func TestAnEntryNeedsTheVersionOfItsCommands(t *testing.T) {
 	env, log := newTestProposer()
-	env.give(LeadershipGained{Term: 1})
+	env.Give(LeadershipGained{Term: 1})
 	clearing := propose(1, 2)
 	clearing.Command = &orrerypb.Command{
 		Body: &orrerypb.Command_ClearHistory{ClearHistory: &orrerypb.ClearHistory{Job: "a"}},
 	}
-	env.give(propose(1, 1), clearing, propose(1, 3), propose(1, 4))
+	env.Give(propose(1, 1), clearing, propose(1, 3), propose(1, 4))
 	var needs []uint32
 	for _, p := range log.proposed {
 		needs = append(needs, p.entry.GetNeedsVersion())
@@ -599,8 +602,8 @@ func TestAnEntryNeedsTheVersionOfItsCommands(t *testing.T) {
 	if len(needs) != 4 || needs[0] != 1 || needs[1] != 2 || needs[2] != 1 || needs[3] != 1 {
 		t.Fatalf("the entries need %v", needs)
 	}
-	env.give(propose(1, 5), clearing, propose(1, 6)) // too many are in flight, so they share an entry
-	env.give(Applied{Seq: 1, Answers: answersFor(log.proposed[0].entry)})
+	env.Give(propose(1, 5), clearing, propose(1, 6)) // too many are in flight, so they share an entry
+	env.Give(Applied{Seq: 1, Answers: answersFor(log.proposed[0].entry)})
 	if e := log.proposed[4].entry; len(e.GetCommands()) != 3 || e.GetNeedsVersion() != 2 {
 		t.Fatalf("%d commands, the entry needs %d", len(e.GetCommands()), e.GetNeedsVersion())
 	}
@@ -622,7 +625,7 @@ func TestAnImportedJobKeepsItsCounts(t *testing.T) {
 		}
 		return command.PutJob, nil
 	}
-	got, err := put(jobEdit{at: fakeEpoch}, tally)
+	got, err := put(jobEdit{at: actortest.Epoch}, tally)
 	if err != nil || got.Tally.GetSuccesses() != 41 || got.Tally.GetErrors() != 2 ||
 		got.Tally.GetLastSuccessNs() != after(-time.Hour) {
 		t.Errorf("proposed %v, %v", got, err)
@@ -639,7 +642,7 @@ func TestAnImportedJobKeepsItsCounts(t *testing.T) {
 		"errors likewise":      {Errors: maxTally + 1},
 		"an end before 1970":   {LastErrorNs: -1},
 	} {
-		if _, err := put(jobEdit{at: fakeEpoch}, wrong); orrery.CodeOf(err) != orrery.Invalid {
+		if _, err := put(jobEdit{at: actortest.Epoch}, wrong); orrery.CodeOf(err) != orrery.Invalid {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -658,7 +661,7 @@ func TestADueTimeThatRanElsewhereIsNotDue(t *testing.T) {
 		},
 		"it never ran": {&orrerypb.Tally{}, after(-5 * time.Second)},
 	} {
-		command, err := jobEdit{at: fakeEpoch}.put(
+		command, err := jobEdit{at: actortest.Epoch}.put(
 			counted(shell("a", "@at 2026-03-02T11:59:55Z"), test.tally).GetPutJob(),
 		)
 		if err != nil || command.PutJob.GetNextNs() != test.next {
@@ -670,29 +673,29 @@ func TestADueTimeThatRanElsewhereIsNotDue(t *testing.T) {
 // A new cluster raises its version within a moment; one that is being upgraded explains the refusal.
 func TestCountersWaitForAStateThatCanHoldThem(t *testing.T) {
 	env, _ := newLeadingGateway()
-	env.give(ask(1, counted(shell("a", "@manually"), &orrerypb.Tally{Successes: 1})))
-	env.give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: 2})
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(ask(1, counted(shell("a", "@manually"), &orrerypb.Tally{Successes: 1})))
+	env.Give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: 2})
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("sent without a pause: %v", sent)
 	}
-	env.pass(retryRefusedAfter)
-	env.give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: 3})
+	env.Pass(retryRefusedAfter)
+	env.Give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: 3})
 	if p := asked[Propose](t, env); p.Command.GetPutJob().GetTally().GetSuccesses() != 1 {
 		t.Fatalf("proposed %v", p.Command)
 	}
 	t.Run("in vain", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		env.give(ask(1, counted(shell("a", "@manually"), &orrerypb.Tally{Successes: 1})))
+		env.Give(ask(1, counted(shell("a", "@manually"), &orrerypb.Tally{Successes: 1})))
 		var answers []Answered
 		for range requestDeadline / retryRefusedAfter {
-			sent := env.taken()
-			answers = append(answers, ofType[Answered](sent)...)
-			for _, read := range ofType[ReadJob](sent) {
-				env.give(JobRead{Ref: read.Ref, Version: 2})
+			sent := env.Taken()
+			answers = append(answers, actortest.OfType[Answered](sent)...)
+			for _, read := range actortest.OfType[ReadJob](sent) {
+				env.Give(JobRead{Ref: read.Ref, Version: 2})
 			}
-			env.pass(retryRefusedAfter)
+			env.Pass(retryRefusedAfter)
 		}
-		answers = append(answers, ofType[Answered](env.taken())...)
+		answers = append(answers, actortest.OfType[Answered](env.Taken())...)
 		if len(answers) != 1 || codeOf(answers[0].Response) != orrery.Unavailable {
 			t.Fatalf("answered %v", answers)
 		}

@@ -56,7 +56,7 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 	if list.left > 0 {
 		return
 	}
-	at := g.clock.now()
+	at := g.clock.Now()
 	var command *orrerypb.Command
 	var err error
 	if backfill := r.body.GetStartBackfill(); backfill != nil {

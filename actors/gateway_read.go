@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -148,7 +149,7 @@ func (g *Gateway) leaderChanged(m LeaderHeard) {
 }
 
 func (g *Gateway) lead(m LeadershipGained) {
-	g.clock = newLeaderClock(g.env, m)
+	g.clock = actor.NewLeaderClock(g.env, m)
 	g.term = m.Term
 	g.queues = writeQueues{}
 	g.routeAll()
@@ -176,7 +177,7 @@ func (g *Gateway) routeAll() {
 
 // memberChanged updates the names in use, and the servers that an agent reads from.
 func (g *Gateway) memberChanged(m Member) {
-	if m.claim().BarsWorkers() {
+	if claimOf(m).BarsWorkers() {
 		g.names[m.Name] = true
 	} else {
 		delete(g.names, m.Name)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -12,31 +13,31 @@ func TestAServerThatFailsCostsOneSlowRead(t *testing.T) {
 	for name, refuses := range map[string]bool{"it is silent": false, "it refuses": true} {
 		env := newTestAgentGateway()
 		for _, server := range []string{"s1", "s2", "s3"} {
-			env.give(MemberChanged{Member{Name: server, Server: true}})
+			env.Give(MemberChanged{Member: Member{Name: server, Server: true}})
 		}
 		// read reads for half a minute. It counts the reads that have waited, and the requests to s2.
 		read := func(failing string) (slow, asked int) {
 			for ref := range uint64(300) {
-				env.give(ask(ref, getJob("a", false)))
+				env.Give(ask(ref, getJob("a", false)))
 				for done := false; !done; {
-					sent := env.taken()
+					sent := env.Taken()
 					if len(sent) == 0 {
 						slow++
-						env.pass(resendAfter)
+						env.Pass(resendAfter)
 					}
-					asked += len(sentTo(sent, "s2", GatewayName))
+					asked += len(actortest.SentTo(sent, "s2", GatewayName))
 					for _, s := range sent {
 						switch request, isRequest := s.Msg.(*orrerypb.ClientRequest); {
 						case !isRequest:
 							done = true
 						case s.To.Member != failing:
-							env.give(reply(request, ""))
+							env.Give(reply(request, ""))
 						case refuses:
-							env.give(reply(request, orrery.Unavailable))
+							env.Give(reply(request, orrery.Unavailable))
 						}
 					}
 				}
-				env.pass(100 * time.Millisecond)
+				env.Pass(100 * time.Millisecond)
 			}
 			return slow, asked
 		}
@@ -51,9 +52,9 @@ func TestAServerThatFailsCostsOneSlowRead(t *testing.T) {
 
 func TestAServerThatBecomesAWorkerIsNotReadFrom(t *testing.T) {
 	env := newTestAgentGateway()
-	env.give(LeaderHeard{Term: 1, Leader: "s2"})
-	env.give(MemberChanged{Member{Name: "s1", Incarnation: 1, Server: true}})
-	env.give(MemberChanged{Member{Name: "s1", Incarnation: 2}})
-	env.give(ask(1, getJob("a", false)))
+	env.Give(LeaderHeard{Term: 1, Leader: "s2"})
+	env.Give(MemberChanged{Member: Member{Name: "s1", Incarnation: 1, Server: true}})
+	env.Give(MemberChanged{Member: Member{Name: "s1", Incarnation: 2}})
+	env.Give(ask(1, getJob("a", false)))
 	sentRequest(t, env, "s2")
 }

@@ -11,28 +11,29 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // newTestGateway is the Gateway of a server that knows no leader yet.
-func newTestGateway() (*fakeEnv, *sinkLog) {
+func newTestGateway() (*actortest.Env, *sinkLog) {
 	env, log := newFakeEnv("m1"), &sinkLog{}
-	env.actor = NewGateway(env, true, log)
-	env.give(Start{})
+	env.Actor = NewGateway(env, true, log)
+	env.Give(Start{})
 	return env, log
 }
 
-func newLeadingGateway() (*fakeEnv, *sinkLog) {
+func newLeadingGateway() (*actortest.Env, *sinkLog) {
 	env, log := newTestGateway()
-	env.give(gained(env, 1, time.Time{}))
+	env.Give(gained(env, 1, time.Time{}))
 	return env, log
 }
 
-func newTestAgentGateway() *fakeEnv {
+func newTestAgentGateway() *actortest.Env {
 	env := newFakeEnv("a1")
-	env.actor = NewGateway(env, false, nil)
-	env.give(Start{})
+	env.Actor = NewGateway(env, false, nil)
+	env.Give(Start{})
 	return env
 }
 
@@ -47,9 +48,9 @@ func getJob(name string, consistent bool) *orrerypb.Request {
 }
 
 // answered is the one answer that the client got.
-func answered(t *testing.T, env *fakeEnv) *orrerypb.Response {
+func answered(t *testing.T, env *actortest.Env) *orrerypb.Response {
 	t.Helper()
-	got := ofType[Answered](env.taken())
+	got := actortest.OfType[Answered](env.Taken())
 	if len(got) != 1 {
 		t.Fatalf("%d answers, want one", len(got))
 	}
@@ -59,9 +60,9 @@ func answered(t *testing.T, env *fakeEnv) *orrerypb.Response {
 func codeOf(r *orrerypb.Response) orrery.Code { return orrery.Code(r.GetAnswer().GetCode()) }
 
 // sentRequest is the one request that was passed on to a member.
-func sentRequest(t *testing.T, env *fakeEnv, member string) *orrerypb.ClientRequest {
+func sentRequest(t *testing.T, env *actortest.Env, member string) *orrerypb.ClientRequest {
 	t.Helper()
-	got := sentTo(env.taken(), member, GatewayName)
+	got := actortest.SentTo(env.Taken(), member, GatewayName)
 	if len(got) != 1 {
 		t.Fatalf("%d requests were sent to %s, want one", len(got), member)
 	}
@@ -80,25 +81,25 @@ func reply(to *orrerypb.ClientRequest, code orrery.Code) *orrerypb.ClientReply {
 // stamps the command, and says when the request was first sent.
 func TestOnlyTheLeaderStamps(t *testing.T) {
 	env, _ := newTestGateway()
-	env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, cancelRun()))
+	env.Give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, cancelRun()))
 	sent := sentRequest(t, env, "m2")
 	if sent.GetRequest().GetIssuedNs() != 0 || sent.GetActor() != "" ||
 		sent.GetMember() != "m1" || sent.GetRequest().GetRequestId() == "" {
 		t.Fatalf("sent %v", sent)
 	}
 	leader, _ := newLeadingGateway()
-	leader.self = "m2"
+	leader.Name = "m2"
 	sent.AgeNs = int64(3 * time.Second)
-	leader.wall = leader.wall.Add(-time.Hour) // jumps
-	leader.give(sent)
+	leader.Wall = leader.Wall.Add(-time.Hour) // jumps
+	leader.Give(sent)
 	p := asked[Propose](t, leader)
-	if p.Command.GetAtNs() != fakeEpoch.UnixNano() ||
-		p.Command.GetIssuedNs() != fakeEpoch.Add(-3*time.Second).UnixNano() ||
+	if p.Command.GetAtNs() != actortest.Epoch.UnixNano() ||
+		p.Command.GetIssuedNs() != actortest.Epoch.Add(-3*time.Second).UnixNano() ||
 		p.Command.GetRequestId() != sent.GetRequest().GetRequestId() || p.Term != 1 {
 		t.Fatalf("proposed %v", p.Command)
 	}
 	t.Run("the client's own issue time is kept", func(t *testing.T) {
-		leader.give(ask(1, &orrerypb.Request{RequestId: "mine", IssuedNs: 77, Body: cancelRun().Body}))
+		leader.Give(ask(1, &orrerypb.Request{RequestId: "mine", IssuedNs: 77, Body: cancelRun().Body}))
 		if p := asked[Propose](t, leader); p.Command.GetIssuedNs() != 77 || p.Command.GetRequestId() != "mine" {
 			t.Fatalf("proposed %v", p.Command)
 		}
@@ -109,8 +110,8 @@ func TestOnlyTheLeaderStamps(t *testing.T) {
 func TestNamesakesInTwoClustersGiveDifferentRequestIDs(t *testing.T) {
 	idAfter := func(d time.Duration) string {
 		env, _ := newTestGateway()
-		env.wall = env.wall.Add(d)
-		env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, cancelRun()))
+		env.Wall = env.Wall.Add(d)
+		env.Give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, cancelRun()))
 		return sentRequest(t, env, "m2").GetRequest().GetRequestId()
 	}
 	if id := idAfter(0); id == idAfter(time.Microsecond) {
@@ -121,38 +122,38 @@ func TestNamesakesInTwoClustersGiveDifferentRequestIDs(t *testing.T) {
 // At the deadline, a write that was never sent or proposed is unavailable, and one that was is
 // unknown. A read is always unavailable.
 func TestUnavailableMeansNoEffect(t *testing.T) {
-	sentTo2 := func(env *fakeEnv) { env.give(LeaderHeard{Term: 1, Leader: "m2"}) }
-	leading := func(env *fakeEnv) { env.give(gained(env, 1, time.Time{})) }
-	fate := func(fate Fate) func(*fakeEnv) {
-		return func(env *fakeEnv) {
+	sentTo2 := func(env *actortest.Env) { env.Give(LeaderHeard{Term: 1, Leader: "m2"}) }
+	leading := func(env *actortest.Env) { env.Give(gained(env, 1, time.Time{})) }
+	fate := func(fate Fate) func(*actortest.Env) {
+		return func(env *actortest.Env) {
 			leading(env)
 			for range 30 {
-				for _, p := range ofType[Propose](env.taken()) {
-					env.give(Proposed{Ref: p.Ref, Fate: fate})
+				for _, p := range actortest.OfType[Propose](env.Taken()) {
+					env.Give(Proposed{Ref: p.Ref, Fate: fate})
 				}
-				env.pass(retryRefusedAfter)
+				env.Pass(retryRefusedAfter)
 			}
 		}
 	}
 	for name, test := range map[string]struct {
 		request *orrerypb.Request
-		then    func(*fakeEnv)
+		then    func(*actortest.Env)
 		want    orrery.Code
 	}{
-		"no leader was known": {cancelRun(), func(*fakeEnv) {}, orrery.Unavailable},
+		"no leader was known": {cancelRun(), func(*actortest.Env) {}, orrery.Unavailable},
 		"the own member was about to lead": {
-			cancelRun(), func(env *fakeEnv) { env.give(LeaderHeard{Term: 1, Leader: "m1"}) }, orrery.Unavailable,
+			cancelRun(), func(env *actortest.Env) { env.Give(LeaderHeard{Term: 1, Leader: "m1"}) }, orrery.Unavailable,
 		},
 		"it was sent": {cancelRun(), sentTo2, orrery.Unknown},
-		"it was sent and turned away": {cancelRun(), func(env *fakeEnv) {
+		"it was sent and turned away": {cancelRun(), func(env *actortest.Env) {
 			sentTo2(env)
 			for range 30 {
-				for _, s := range env.taken() {
+				for _, s := range env.Taken() {
 					if sent, ok := s.Msg.(*orrerypb.ClientRequest); ok {
-						env.give(reply(sent, orrery.Unavailable))
+						env.Give(reply(sent, orrery.Unavailable))
 					}
 				}
-				env.pass(retryRefusedAfter)
+				env.Pass(retryRefusedAfter)
 			}
 		}, orrery.Unavailable},
 		"a read was sent":            {getJob("a", true), sentTo2, orrery.Unavailable},
@@ -164,16 +165,16 @@ func TestUnavailableMeansNoEffect(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newTestGateway()
 			var answers []Answered
-			env.onSend = func(s sentMessage) {
+			env.OnSend = func(s actortest.Message) {
 				if a, ok := s.Msg.(Answered); ok {
 					answers = append(answers, a)
 				} else {
-					env.sent = append(env.sent, s)
+					env.Sent = append(env.Sent, s)
 				}
 			}
-			env.give(ask(1, test.request))
+			env.Give(ask(1, test.request))
 			test.then(env)
-			env.pass(requestDeadline)
+			env.Pass(requestDeadline)
 			if len(answers) != 1 || codeOf(answers[0].Response) != test.want {
 				t.Fatalf("answered %v, want %s", answers, test.want)
 			}
@@ -185,17 +186,17 @@ func TestUnavailableMeansNoEffect(t *testing.T) {
 // same request id, and never under the same sending.
 func TestARetryHasOneEffect(t *testing.T) {
 	env, _ := newTestGateway()
-	env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, runJob("a")))
+	env.Give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, runJob("a")))
 	first := sentRequest(t, env, "m2")
-	env.pass(resendAfter)
+	env.Pass(resendAfter)
 	second := sentRequest(t, env, "m2")
-	env.give(reply(second, orrery.Unavailable)) // turned away
-	env.pass(retryRefusedAfter)
+	env.Give(reply(second, orrery.Unavailable)) // turned away
+	env.Pass(retryRefusedAfter)
 	third := sentRequest(t, env, "m2")
-	env.give(LeaderHeard{Term: 2, Leader: "m3"})
+	env.Give(LeaderHeard{Term: 2, Leader: "m3"})
 	fourth := sentRequest(t, env, "m3")
-	env.give(reply(fourth, orrery.Unknown)) // it lost its lead meanwhile
-	env.pass(retryRefusedAfter)
+	env.Give(reply(fourth, orrery.Unknown)) // it lost its lead meanwhile
+	env.Pass(retryRefusedAfter)
 	fifth := sentRequest(t, env, "m3")
 	ids := []uint64{first.GetId(), second.GetId(), third.GetId(), fourth.GetId(), fifth.GetId()}
 	slices.Sort(ids)
@@ -210,13 +211,13 @@ func TestARetryHasOneEffect(t *testing.T) {
 	if want := int64(resendAfter + 2*retryRefusedAfter); fifth.GetAgeNs() != want {
 		t.Errorf("age %d, want %d", fifth.GetAgeNs(), want)
 	}
-	env.give(reply(first, "")) // the first was done after all
-	if code := codeOf(answered(t, env)); code != "" || len(env.armed) != 0 {
-		t.Fatalf("answered %s, %d timers are left", code, len(env.armed))
+	env.Give(reply(first, "")) // the first was done after all
+	if code := codeOf(answered(t, env)); code != "" || len(env.Armed) != 0 {
+		t.Fatalf("answered %s, %d timers are left", code, len(env.Armed))
 	}
-	env.give(reply(second, orrery.NotFound))
-	env.pass(2 * requestDeadline)
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(reply(second, orrery.NotFound))
+	env.Pass(2 * requestDeadline)
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("after the answer: %v", sent)
 	}
 }
@@ -226,43 +227,43 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 	for name, fate := range map[string]Fate{"refused": FateRefused, "unknown": FateUnknown} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
-			env.give(ask(1, cancelRun()))
+			env.Give(ask(1, cancelRun()))
 			p := asked[Propose](t, env)
-			env.give(LeadershipLost{Term: 1}, Proposed{Ref: p.Ref, Fate: fate}, LeaderHeard{Term: 2, Leader: "m2"})
+			env.Give(LeadershipLost{Term: 1}, Proposed{Ref: p.Ref, Fate: fate}, LeaderHeard{Term: 2, Leader: "m2"})
 			sent := sentRequest(t, env, "m2")
 			if sent.GetRequest().GetRequestId() != p.Command.GetRequestId() {
 				t.Fatalf("sent %v", sent)
 			}
-			env.give(reply(sent, ""))
+			env.Give(reply(sent, ""))
 			answered(t, env)
 		})
 	}
 	t.Run("at once when it is known", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		env.give(ask(1, cancelRun()))
+		env.Give(ask(1, cancelRun()))
 		p := asked[Propose](t, env)
-		env.give(LeadershipLost{Term: 1}, LeaderHeard{Term: 2, Leader: "m2"})
-		if sent := env.taken(); len(sent) != 0 {
+		env.Give(LeadershipLost{Term: 1}, LeaderHeard{Term: 2, Leader: "m2"})
+		if sent := env.Taken(); len(sent) != 0 {
 			t.Fatalf("before it is known: %v", sent)
 		}
-		env.give(Proposed{Ref: p.Ref, Fate: FateRefused})
+		env.Give(Proposed{Ref: p.Ref, Fate: FateRefused})
 		sentRequest(t, env, "m2")
 	})
 	t.Run("or proposes again, while it leads", func(t *testing.T) {
 		for _, fate := range []Fate{FateRefused, FateUnknown} {
 			env, _ := newLeadingGateway()
-			env.give(ask(1, cancelRun()))
+			env.Give(ask(1, cancelRun()))
 			first := asked[Propose](t, env)
-			env.give(Proposed{Ref: first.Ref, Fate: fate})
-			env.pass(retryRefusedAfter)
+			env.Give(Proposed{Ref: first.Ref, Fate: fate})
+			env.Pass(retryRefusedAfter)
 			second := asked[Propose](t, env)
 			if second.Command.GetRequestId() != first.Command.GetRequestId() {
 				t.Fatalf("proposed again as %v", second.Command)
 			}
-			env.give(Proposed{Ref: second.Ref, Fate: fate})
-			env.sleep(requestDeadline)
-			for key := range env.actor.(*Gateway).open {
-				env.give(gatewayOverdue{key})
+			env.Give(Proposed{Ref: second.Ref, Fate: fate})
+			env.Sleep(requestDeadline)
+			for key := range env.Actor.(*Gateway).open {
+				env.Give(gatewayOverdue{key})
 			}
 			text := answered(t, env).GetAnswer().GetText()
 			if (fate == FateRefused && text != "the leader did not take it") ||
@@ -274,10 +275,10 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 	t.Run("a forwarded request is answered to its gateway", func(t *testing.T) {
 		env, _ := newLeadingGateway()
 		request := &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: cancelRun()}
-		env.give(request)
+		env.Give(request)
 		p := asked[Propose](t, env)
-		env.give(LeadershipLost{Term: 1}, Proposed{Ref: p.Ref, Fate: FateUnknown}, LeaderHeard{Term: 2, Leader: "m2"})
-		got := sentTo(env.taken(), "m3", GatewayName)
+		env.Give(LeadershipLost{Term: 1}, Proposed{Ref: p.Ref, Fate: FateUnknown}, LeaderHeard{Term: 2, Leader: "m2"})
+		got := actortest.SentTo(env.Taken(), "m3", GatewayName)
 		if len(got) != 1 {
 			t.Fatalf("sent %v", got)
 		}
@@ -290,30 +291,30 @@ func TestADeposedLeaderAsksTheNext(t *testing.T) {
 
 // Stopped, late or duplicated timers resend nothing.
 func TestGatewayIgnoresStaleTimers(t *testing.T) {
-	late := func(env *fakeEnv) {
-		for _, timer := range slices.Clone(env.spent) {
-			if _, ok := timer.msg.(gatewayAgain); ok {
-				env.fire(timer)
+	late := func(env *actortest.Env) {
+		for _, timer := range slices.Clone(env.Spent) {
+			if _, ok := timer.Msg.(gatewayAgain); ok {
+				env.Fire(timer)
 			}
 		}
-		if sent := env.taken(); len(sent) != 0 {
+		if sent := env.Taken(); len(sent) != 0 {
 			t.Helper()
 			t.Fatalf("sent %v", sent)
 		}
 	}
 	env, _ := newTestGateway()
-	env.give(ask(1, cancelRun())) // parked
-	env.give(LeaderHeard{Term: 1, Leader: "m2"})
-	env.taken()
+	env.Give(ask(1, cancelRun())) // parked
+	env.Give(LeaderHeard{Term: 1, Leader: "m2"})
+	env.Taken()
 	late(env)
-	env.give(gained(env, 2, time.Time{}), LeaderHeard{Term: 2, Leader: "m1"}) // proposed
+	env.Give(gained(env, 2, time.Time{}), LeaderHeard{Term: 2, Leader: "m1"}) // proposed
 	p := asked[Propose](t, env)
 	late(env)
-	env.pass(2 * resendAfter)
-	if sent := env.taken(); len(sent) != 0 {
+	env.Pass(2 * resendAfter)
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("while it is proposed: %v", sent)
 	}
-	env.give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{}})
+	env.Give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{}})
 	answered(t, env)
 	late(env)
 }
@@ -325,17 +326,17 @@ func TestRefusalsGiveAReason(t *testing.T) {
 		t.Helper()
 		return answered(t, env).GetAnswer().GetText()
 	}
-	env.give(ask(1, runJob("a")))
-	env.pass(requestDeadline)
+	env.Give(ask(1, runJob("a")))
+	env.Pass(requestDeadline)
 	if got := text(); got != "no leader answered in time" {
 		t.Errorf("unavailable: %q", got)
 	}
-	env.give(&orrerypb.ClientRequest{Id: 1, Member: "m2", Request: runJob("a")})
-	got := env.taken()[0].Msg.(*orrerypb.ClientReply).GetResponse().GetAnswer().GetText()
+	env.Give(&orrerypb.ClientRequest{Id: 1, Member: "m2", Request: runJob("a")})
+	got := env.Taken()[0].Msg.(*orrerypb.ClientReply).GetResponse().GetAnswer().GetText()
 	if got != "m1 does not lead" {
 		t.Errorf("turned away: %q", got)
 	}
-	env.give(LeaderHeard{Term: 1, Leader: "m2"})
+	env.Give(LeaderHeard{Term: 1, Leader: "m2"})
 	for ref, test := range []struct {
 		code       orrery.Code // from the other member
 		said, want string
@@ -343,13 +344,13 @@ func TestRefusalsGiveAReason(t *testing.T) {
 		{orrery.Unavailable, "m2 does not lead", "m2 does not lead"},
 		{orrery.Unknown, "m2 lost its lead", "it may or may not have happened: m2 lost its lead"},
 	} {
-		env.give(ask(uint64(ref)+2, runJob("a")))
+		env.Give(ask(uint64(ref)+2, runJob("a")))
 		answer := reply(sentRequest(t, env, "m2"), test.code)
 		answer.Response.Answer.Text = test.said
-		env.give(answer)
-		env.sleep(requestDeadline)
-		for key := range env.actor.(*Gateway).open {
-			env.give(gatewayOverdue{key})
+		env.Give(answer)
+		env.Sleep(requestDeadline)
+		for key := range env.Actor.(*Gateway).open {
+			env.Give(gatewayOverdue{key})
 		}
 		if got := text(); got != test.want {
 			t.Errorf("%s: %q", test.code, got)
@@ -359,19 +360,19 @@ func TestRefusalsGiveAReason(t *testing.T) {
 
 func TestARequestIsForwardedOnlyOnce(t *testing.T) {
 	env, _ := newTestGateway()
-	env.give(
+	env.Give(
 		LeaderHeard{Term: 1, Leader: "m2"},
 		&orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: runJob("a")},
 	)
-	sent := env.taken()
-	got := sentTo(sent, "m3", GatewayName)
+	sent := env.Taken()
+	got := actortest.SentTo(sent, "m3", GatewayName)
 	if len(sent) != 1 || len(got) != 1 || codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != orrery.Unavailable {
 		t.Fatalf("sent %v", sent)
 	}
 	t.Run("a client's is, and answered where it came from", func(t *testing.T) {
-		env.give(&orrerypb.ClientRequest{Id: 4, Member: "c1", Actor: "client", Request: runJob("a")})
-		env.give(reply(sentRequest(t, env, "m2"), orrery.NotFound))
-		got := sentTo(env.taken(), "c1", "client")
+		env.Give(&orrerypb.ClientRequest{Id: 4, Member: "c1", Actor: "client", Request: runJob("a")})
+		env.Give(reply(sentRequest(t, env, "m2"), orrery.NotFound))
+		got := actortest.SentTo(env.Taken(), "c1", "client")
 		if len(got) != 1 || got[0].(*orrerypb.ClientReply).GetId() != 4 ||
 			codeOf(got[0].(*orrerypb.ClientReply).GetResponse()) != orrery.NotFound {
 			t.Fatalf("answered %v", got)
@@ -383,12 +384,12 @@ func TestARequestIsForwardedOnlyOnce(t *testing.T) {
 func TestADuplicateRequestIsAnsweredOnce(t *testing.T) {
 	request := &orrerypb.ClientRequest{Id: 4, Member: "m3", Incarnation: 6, Request: cancelRun()}
 	env, _ := newTestGateway()
-	env.give(request, proto.Clone(request))
-	if sent := env.taken(); len(sent) != 1 {
+	env.Give(request, proto.Clone(request))
+	if sent := env.Taken(); len(sent) != 1 {
 		t.Fatalf("turned away: %v", sent)
 	}
-	env.give(gained(env, 1, time.Time{}), proto.Clone(request))
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(gained(env, 1, time.Time{}), proto.Clone(request))
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("a late double was taken for new: %v", sent)
 	}
 	for _, other := range []*orrerypb.ClientRequest{
@@ -397,7 +398,7 @@ func TestADuplicateRequestIsAnsweredOnce(t *testing.T) {
 		{Id: 4, Member: "m3", Incarnation: 7, Request: cancelRun()},
 		{Id: 4, Member: "m3", Incarnation: 6, Actor: "client", Request: cancelRun()},
 	} {
-		env.give(other)
+		env.Give(other)
 		asked[Propose](t, env)
 	}
 	t.Run("while it is remembered", func(t *testing.T) {
@@ -429,11 +430,11 @@ func TestGatewayRefusesInvalidRequests(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
-			env.give(ask(1, request))
-			sent := env.taken()
-			for _, read := range ofType[ReadJob](sent) {
-				env.give(JobRead{Ref: read.Ref})
-				sent = env.taken()
+			env.Give(ask(1, request))
+			sent := env.Taken()
+			for _, read := range actortest.OfType[ReadJob](sent) {
+				env.Give(JobRead{Ref: read.Ref})
+				sent = env.Taken()
 			}
 			if len(sent) != 1 || codeOf(sent[0].Msg.(Answered).Response) != orrery.Invalid ||
 				sent[0].Msg.(Answered).Response.GetAnswer().GetText() == "" {
@@ -445,7 +446,7 @@ func TestGatewayRefusesInvalidRequests(t *testing.T) {
 
 func TestALeaderDoesNotBeginAgainWhenItHearsOfItself(t *testing.T) {
 	env, _ := newLeadingGateway()
-	env.give(ask(1, putJob(shell("a", "@manually"))), LeaderHeard{Term: 1, Leader: "m1"})
+	env.Give(ask(1, putJob(shell("a", "@manually"))), LeaderHeard{Term: 1, Leader: "m1"})
 	asked[ReadJob](t, env)
 }
 
@@ -457,8 +458,8 @@ func TestARequestWithoutAReplyAddressIsDropped(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
-			env.give(request)
-			if sent := env.taken(); len(sent) != 0 || len(env.armed) != 0 {
+			env.Give(request)
+			if sent := env.Taken(); len(sent) != 0 || len(env.Armed) != 0 {
 				t.Fatalf("sent %v", sent)
 			}
 		})
@@ -468,33 +469,33 @@ func TestARequestWithoutAReplyAddressIsDropped(t *testing.T) {
 func TestGatewayBoundsOpenRequests(t *testing.T) {
 	env, _ := newTestGateway()
 	for ref := range uint64(maxOpen) {
-		env.give(ask(ref, runJob("a")))
+		env.Give(ask(ref, runJob("a")))
 	}
-	if sent := env.taken(); len(sent) != 0 {
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("%d were answered before the bound", len(sent))
 	}
-	env.give(ask(1<<20, runJob("a")))
+	env.Give(ask(1<<20, runJob("a")))
 	r := answered(t, env)
 	if codeOf(r) != orrery.Unavailable || !strings.Contains(r.GetAnswer().GetText(), fmt.Sprint(maxOpen)) {
 		t.Fatalf("answered %v", r)
 	}
-	env.pass(requestDeadline)
-	g := env.actor.(*Gateway)
-	if len(g.open) != 0 || len(g.refs) != 0 || len(env.armed) != 0 {
-		t.Fatalf("%d requests, %d questions, %d timers are left", len(g.open), len(g.refs), len(env.armed))
+	env.Pass(requestDeadline)
+	g := env.Actor.(*Gateway)
+	if len(g.open) != 0 || len(g.refs) != 0 || len(env.Armed) != 0 {
+		t.Fatalf("%d requests, %d questions, %d timers are left", len(g.open), len(g.refs), len(env.Armed))
 	}
 }
 
 func TestReadsUseTheLocalState(t *testing.T) {
 	env, _ := newTestGateway()
-	env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, getJob("a", false)))
+	env.Give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, getJob("a", false)))
 	read := asked[Read](t, env)
-	env.give(ReadDone{Ref: read.Ref, Response: &orrerypb.Response{Index: 9}})
+	env.Give(ReadDone{Ref: read.Ref, Response: &orrerypb.Response{Index: 9}})
 	if r := answered(t, env); r.GetIndex() != 9 || r.GetLeader() != "m2" {
 		t.Fatalf("answered %v", r)
 	}
-	env.give(ReadDone{Ref: read.Ref, Response: &orrerypb.Response{}})
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(ReadDone{Ref: read.Ref, Response: &orrerypb.Response{}})
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("answered again: %v", sent)
 	}
 }
@@ -502,12 +503,12 @@ func TestReadsUseTheLocalState(t *testing.T) {
 // TestAnAgentAsksAServer: one after the other, the leader where it knows no server.
 func TestAnAgentAsksAServer(t *testing.T) {
 	env := newTestAgentGateway()
-	env.give(ask(1, getJob("a", false)))
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(ask(1, getJob("a", false)))
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("without a known server it sent %v", sent)
 	}
-	env.give(LeaderHeard{Term: 1, Leader: "s9"})
-	env.pass(resendAfter)
+	env.Give(LeaderHeard{Term: 1, Leader: "s9"})
+	env.Pass(resendAfter)
 	sentRequest(t, env, "s9")
 	for _, m := range []Member{
 		{Name: "s2", Server: true},
@@ -518,13 +519,13 @@ func TestAnAgentAsksAServer(t *testing.T) {
 		{Name: "s3", Server: true, Status: MemberFailed},
 		{Name: "s4", Server: true, Status: MemberSuspect},
 	} {
-		env.give(MemberChanged{m})
+		env.Give(MemberChanged{Member: m})
 	}
 	var got []string
 	var last *orrerypb.ClientRequest
 	for range 3 {
-		env.pass(resendAfter)
-		for _, s := range env.taken() {
+		env.Pass(resendAfter)
+		for _, s := range env.Taken() {
 			if r, ok := s.Msg.(*orrerypb.ClientRequest); ok {
 				got, last = append(got, s.To.Member), r
 			}
@@ -533,7 +534,7 @@ func TestAnAgentAsksAServer(t *testing.T) {
 	if len(got) != 3 || got[0] == got[1] || got[0] != got[2] || got[0] > "s2" || got[1] > "s2" {
 		t.Fatalf("asked %v", got)
 	}
-	env.give(reply(last, orrery.NotFound))
+	env.Give(reply(last, orrery.NotFound))
 	if code := codeOf(answered(t, env)); code != orrery.NotFound {
 		t.Fatalf("answered %s", code)
 	}
@@ -542,16 +543,16 @@ func TestAnAgentAsksAServer(t *testing.T) {
 // An answer for an earlier incarnation is dropped, as request numbers restart.
 func TestAnAnswerForAnEarlierIncarnationIsDropped(t *testing.T) {
 	env := newTestAgentGateway()
-	env.incarnation = 2
-	env.give(LeaderHeard{Term: 1, Leader: "s1"}, ask(1, runJob("a")))
+	env.Starts = 2
+	env.Give(LeaderHeard{Term: 1, Leader: "s1"}, ask(1, runJob("a")))
 	sent := sentRequest(t, env, "s1")
 	stale := reply(sent, orrery.NotFound)
 	stale.Incarnation = 1
-	env.give(stale)
-	if got := env.taken(); len(got) != 0 {
+	env.Give(stale)
+	if got := env.Taken(); len(got) != 0 {
 		t.Fatalf("it was believed: %v", got)
 	}
-	env.give(reply(sent, ""))
+	env.Give(reply(sent, ""))
 	answered(t, env)
 }
 
@@ -559,96 +560,96 @@ func TestAnAnswerForAnEarlierIncarnationIsDropped(t *testing.T) {
 // after the read had come; reads that come together share one.
 func TestConsistentReadsVerify(t *testing.T) {
 	env, log := newLeadingGateway()
-	env.give(ask(1, getJob("a", true)))
-	if reads := ofType[Read](env.taken()); len(reads) != 0 || len(log.verified) != 1 {
+	env.Give(ask(1, getJob("a", true)))
+	if reads := actortest.OfType[Read](env.Taken()); len(reads) != 0 || len(log.verified) != 1 {
 		t.Fatalf("read %v, verified %v", reads, log.verified)
 	}
 	if store.VerifierOf(log.verified[0]) != store.VerifierGateway {
 		t.Fatalf("check %x is of actor %d", log.verified[0], store.VerifierOf(log.verified[0]))
 	}
-	env.give(ask(2, getJob("a", true)), ask(3, getJob("a", true)))
+	env.Give(ask(2, getJob("a", true)), ask(3, getJob("a", true)))
 	if len(log.verified) != 1 {
 		t.Fatal("two checks at once")
 	}
-	env.give(store.Verified{Seq: log.verified[0], OK: true})
-	if reads := ofType[Read](env.taken()); len(reads) != 1 || len(log.verified) != 2 {
+	env.Give(store.Verified{Seq: log.verified[0], OK: true})
+	if reads := actortest.OfType[Read](env.Taken()); len(reads) != 1 || len(log.verified) != 2 {
 		t.Fatalf("the first check answered %d reads, %d checks", len(reads), len(log.verified))
 	}
-	env.give(store.Verified{Seq: log.verified[0], OK: true}) // doubled
-	if reads := ofType[Read](env.taken()); len(reads) != 0 {
+	env.Give(store.Verified{Seq: log.verified[0], OK: true}) // doubled
+	if reads := actortest.OfType[Read](env.Taken()); len(reads) != 0 {
 		t.Fatal("an older check answered a later read")
 	}
-	env.give(store.Verified{Seq: log.verified[1], OK: true})
-	reads := ofType[Read](env.taken())
+	env.Give(store.Verified{Seq: log.verified[1], OK: true})
+	reads := actortest.OfType[Read](env.Taken())
 	if len(reads) != 2 || len(log.verified) != 2 {
 		t.Fatalf("the second check answered %d reads, %d checks", len(reads), len(log.verified))
 	}
-	env.give(ReadDone{Ref: reads[0].Ref, Response: &orrerypb.Response{}})
+	env.Give(ReadDone{Ref: reads[0].Ref, Response: &orrerypb.Response{}})
 	answered(t, env)
 }
 
 func TestAConsistentReadThatCannotBeVerified(t *testing.T) {
 	t.Run("goes to the next leader", func(t *testing.T) {
 		env, log := newLeadingGateway()
-		env.give(ask(1, getJob("a", true)))
-		env.give(store.Verified{Seq: log.verified[0]}, LeadershipLost{Term: 1}, LeaderHeard{Term: 2, Leader: "m2"})
-		env.give(reply(sentRequest(t, env, "m2"), ""))
+		env.Give(ask(1, getJob("a", true)))
+		env.Give(store.Verified{Seq: log.verified[0]}, LeadershipLost{Term: 1}, LeaderHeard{Term: 2, Leader: "m2"})
+		env.Give(reply(sentRequest(t, env, "m2"), ""))
 		answered(t, env)
 	})
 	t.Run("is checked again when the check hangs", func(t *testing.T) {
 		env, log := newLeadingGateway()
-		env.give(ask(1, getJob("a", true)))
-		env.pass(resendAfter)
+		env.Give(ask(1, getJob("a", true)))
+		env.Pass(resendAfter)
 		if len(log.verified) != 2 {
 			t.Fatalf("%d checks", len(log.verified))
 		}
-		env.give(store.Verified{Seq: log.verified[0], OK: true})
+		env.Give(store.Verified{Seq: log.verified[0], OK: true})
 		asked[Read](t, env)
 	})
 	t.Run("is checked again when the check failed", func(t *testing.T) {
 		env, log := newLeadingGateway()
-		env.give(ask(1, getJob("a", true)))
-		env.give(store.Verified{Seq: log.verified[0]})
-		env.pass(retryRefusedAfter)
+		env.Give(ask(1, getJob("a", true)))
+		env.Give(store.Verified{Seq: log.verified[0]})
+		env.Pass(retryRefusedAfter)
 		if len(log.verified) != 2 {
 			t.Fatalf("%d checks", len(log.verified))
 		}
-		env.pass(requestDeadline)
+		env.Pass(requestDeadline)
 		if text := answered(t, env).GetAnswer().GetText(); text != "m1 could not make sure that it leads" {
 			t.Fatalf("answered %q", text)
 		}
 	})
 	t.Run("of another gateway is turned away when the lead is lost", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		env.give(&orrerypb.ClientRequest{Id: 1, Member: "m2", Request: getJob("a", true)}, LeadershipLost{Term: 1})
-		if got := sentTo(env.taken(), "m2", GatewayName); len(got) != 1 {
+		env.Give(&orrerypb.ClientRequest{Id: 1, Member: "m2", Request: getJob("a", true)}, LeadershipLost{Term: 1})
+		if got := actortest.SentTo(env.Taken(), "m2", GatewayName); len(got) != 1 {
 			t.Fatalf("answered %v", got)
 		}
 	})
 	t.Run("is forgotten at the deadline", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		env.give(ask(1, getJob("a", true)))
-		env.pass(requestDeadline)
-		if r := answered(t, env); codeOf(r) != orrery.Unavailable || len(env.actor.(*Gateway).checks.waiting) != 0 {
+		env.Give(ask(1, getJob("a", true)))
+		env.Pass(requestDeadline)
+		if r := answered(t, env); codeOf(r) != orrery.Unavailable || len(env.Actor.(*Gateway).checks.waiting) != 0 {
 			t.Fatalf("answered %v", r)
 		}
 	})
 	t.Run("a check of the leadership before proves nothing", func(t *testing.T) {
 		env, log := newLeadingGateway()
-		env.give(ask(1, getJob("a", true)), LeadershipLost{Term: 1}, gained(env, 2, time.Time{}))
-		env.taken()
+		env.Give(ask(1, getJob("a", true)), LeadershipLost{Term: 1}, gained(env, 2, time.Time{}))
+		env.Taken()
 		if len(log.verified) != 2 {
 			t.Fatalf("%d checks", len(log.verified))
 		}
-		env.give(store.Verified{Seq: log.verified[0], OK: true})
-		if reads := ofType[Read](env.taken()); len(reads) != 0 || len(log.verified) != 2 {
+		env.Give(store.Verified{Seq: log.verified[0], OK: true})
+		if reads := actortest.OfType[Read](env.Taken()); len(reads) != 0 || len(log.verified) != 2 {
 			t.Fatalf("read %v, %d checks", reads, len(log.verified))
 		}
 	})
 	t.Run("without a check it is a broken rule", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		env.knobs[KnobReadWithoutQuorum] = true
-		env.give(ask(1, getJob("a", true)))
+		env.Knobs[KnobReadWithoutQuorum] = true
+		env.Give(ask(1, getJob("a", true)))
 		asked[Read](t, env)
 	})
 }
@@ -667,11 +668,11 @@ func TestVerifySeqNamesTheActor(t *testing.T) {
 
 func TestAnAnswerTooLongForAMessageSaysSo(t *testing.T) {
 	env, _ := newTestGateway()
-	env.give(&orrerypb.ClientRequest{Id: 1, Member: "a1", Request: getJob("a", false)})
+	env.Give(&orrerypb.ClientRequest{Id: 1, Member: "a1", Request: getJob("a", false)})
 	read := asked[Read](t, env)
 	long := &orrerypb.Response{Executions: []*orrerypb.ExecutionRecord{{Reason: strings.Repeat("x", maxReplyBytes)}}}
-	env.give(ReadDone{Ref: read.Ref, Response: long})
-	got := sentTo(env.taken(), "a1", GatewayName)[0].(*orrerypb.ClientReply)
+	env.Give(ReadDone{Ref: read.Ref, Response: long})
+	got := actortest.SentTo(env.Taken(), "a1", GatewayName)[0].(*orrerypb.ClientReply)
 	if codeOf(got.GetResponse()) != orrery.Invalid || proto.Size(got) > 1<<10 {
 		t.Fatalf("%d bytes, %v", proto.Size(got), got.GetResponse().GetAnswer())
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -88,7 +89,7 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 		}
 		command.Body = &orrerypb.Command_SetClusterConfig{SetClusterConfig: b.Config}
 	}
-	g.propose(r, command, g.clock.now())
+	g.propose(r, command, g.clock.Now())
 }
 
 func runCommand(job string, date orrery.Date) *orrerypb.Command_Trigger {
@@ -117,7 +118,7 @@ func jobWanted(r *orrerypb.Request) (name string, wanted bool) {
 	case *orrerypb.Request_Ping:
 		return b.Ping.GetName(), true
 	case *orrerypb.Request_WriteNamed:
-		return configName, true
+		return actor.ConfigOnly, true
 	}
 	return contended(r)
 }
@@ -146,7 +147,7 @@ func (g *Gateway) jobRead(m JobRead) {
 		g.listRead(r, m)
 		return
 	}
-	edit := g.edit(m, g.clock.now())
+	edit := g.edit(m, g.clock.Now())
 	command := &orrerypb.Command{Revision: m.Catalog.Revision()}
 	var err error
 	switch b := r.body.GetBody().(type) {
@@ -296,7 +297,7 @@ func (g *Gateway) applied(r *clientRequest, answer *orrerypb.Answer, job *orrery
 	case isPut && put.PutJob.GetRunOnCreate() && answer.GetChanged() && answer.GetVersion() == 1:
 		r.write.written = answer
 		r.maybeApplied = true // from here on it is partly done
-		g.propose(r, &orrerypb.Command{Body: runCommand(put.PutJob.GetJob().GetName(), r.write.date)}, g.clock.now())
+		g.propose(r, &orrerypb.Command{Body: runCommand(put.PutJob.GetJob().GetName(), r.write.date)}, g.clock.Now())
 	default:
 		g.decided(r, done)
 	}
@@ -477,7 +478,7 @@ func (g *Gateway) versionRead(m VersionRead) {
 		return
 	}
 	if !g.waitsForVersion(r, command, m.Version) {
-		g.propose(r, command, g.clock.now())
+		g.propose(r, command, g.clock.Now())
 	}
 }
 
@@ -507,7 +508,7 @@ func (g *Gateway) checkRaised(c *orrerypb.Command, version uint32) error {
 	if g.env.Knob(KnobApplyNewEarly) {
 		return nil
 	}
-	return store.CheckRaised(c, max(version, firstVersion))
+	return store.CheckRaised(c, max(version, actor.FirstVersion))
 }
 
 // waitsForVersion reports whether a write that creates something must wait until the state can store

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -29,8 +30,8 @@ func TestPausesOfWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _ := newLeadingGateway()
-			env.give(ask(1, pauseWrites(test.paused)))
-			env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: test.version})
+			env.Give(ask(1, pauseWrites(test.paused)))
+			env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: test.version})
 			if got := asked[Propose](t, env).Command.GetSetPaused(); !proto.Equal(got, test.want) {
 				t.Fatalf("proposed %v, want %v", got, test.want)
 			}
@@ -41,7 +42,7 @@ func TestPausesOfWrites(t *testing.T) {
 // A write during a pause is refused immediately, by the leader and by a forwarding member.
 func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 	refused := &orrerypb.Answer{Code: string(orrery.Unavailable), Text: store.WritesPausedText, WritesPaused: true}
-	wantPaused := func(t *testing.T, env *fakeEnv) {
+	wantPaused := func(t *testing.T, env *actortest.Env) {
 		t.Helper()
 		if r := answered(t, env); !r.GetAnswer().GetWritesPaused() {
 			t.Fatalf("answered %v", r)
@@ -49,33 +50,33 @@ func TestAWriteDuringAPauseIsRefused(t *testing.T) {
 	}
 	t.Run("at the leader", func(t *testing.T) {
 		env, _ := newLeadingGateway()
-		env.give(ask(1, putJob(shell("a", "@manually"))))
-		env.give(jobOf(asked[ReadJob](t, env), 1))
-		env.give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: refused})
+		env.Give(ask(1, putJob(shell("a", "@manually"))))
+		env.Give(jobOf(asked[ReadJob](t, env), 1))
+		env.Give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: refused})
 		wantPaused(t, env)
 	})
-	passedOn := func(t *testing.T) (*fakeEnv, *orrerypb.ClientReply) {
+	passedOn := func(t *testing.T) (*actortest.Env, *orrerypb.ClientReply) {
 		env, _ := newTestGateway()
-		env.give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, putJob(shell("a", "@manually"))))
+		env.Give(LeaderHeard{Term: 1, Leader: "m2"}, ask(1, putJob(shell("a", "@manually"))))
 		answer := reply(sentRequest(t, env, "m2"), orrery.Unavailable)
 		answer.Response.Answer = refused
 		return env, answer
 	}
 	t.Run("at another member", func(t *testing.T) {
 		env, answer := passedOn(t)
-		env.give(answer)
+		env.Give(answer)
 		wantPaused(t, env)
 	})
 	t.Run("but not while another copy may still be executed", func(t *testing.T) {
 		env, first := passedOn(t)
-		env.pass(resendAfter)
+		env.Pass(resendAfter)
 		second := reply(sentRequest(t, env, "m2"), orrery.Unavailable)
 		second.Response.Answer = refused
-		env.give(second)
-		if sent := env.taken(); len(sent) != 0 {
+		env.Give(second)
+		if sent := env.Taken(); len(sent) != 0 {
 			t.Fatalf("sent without a pause: %v", sent)
 		}
-		env.give(first)
+		env.Give(first)
 		wantPaused(t, env)
 	})
 }
@@ -89,11 +90,11 @@ func written(job, id string) *orrerypb.Request {
 
 // takeTurn answers the read and the proposal of the write whose turn it is, and returns its
 // request id.
-func takeTurn(t *testing.T, env *fakeEnv, read ReadJob) (id string) {
+func takeTurn(t *testing.T, env *actortest.Env, read ReadJob) (id string) {
 	t.Helper()
-	env.give(jobOf(read, 0))
+	env.Give(jobOf(read, 0))
 	p := asked[Propose](t, env)
-	env.give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Uid: 4, Version: 1, Changed: true}})
+	env.Give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Uid: 4, Version: 1, Changed: true}})
 	return p.Command.GetRequestId()
 }
 
@@ -101,13 +102,13 @@ func takeTurn(t *testing.T, env *fakeEnv, read ReadJob) (id string) {
 // next; other jobs are not delayed.
 func TestWritesOfAJobAreSerialized(t *testing.T) {
 	env, _ := newLeadingGateway()
-	env.give(ask(1, written("a", "first")))
+	env.Give(ask(1, written("a", "first")))
 	read := asked[ReadJob](t, env)
-	env.give(ask(2, written("a", "second")), ask(3, written("a", "third")), ask(4, written("a", "fourth")))
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(ask(2, written("a", "second")), ask(3, written("a", "third")), ask(4, written("a", "fourth")))
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("before the first is decided: %v", sent)
 	}
-	env.give(ask(5, written("b", "other")))
+	env.Give(ask(5, written("b", "other")))
 	if other := asked[ReadJob](t, env); other.Name != "b" {
 		t.Fatalf("of another job it read %v", other)
 	}
@@ -115,17 +116,18 @@ func TestWritesOfAJobAreSerialized(t *testing.T) {
 		if got := takeTurn(t, env, read); got != want {
 			t.Fatalf("turn %d was that of %s, want %s", i, got, want)
 		}
-		sent := env.taken()
-		if answers := ofType[Answered](sent); len(answers) != 1 || answers[0].Response.GetAnswer().GetVersion() != 1 {
+		sent := env.Taken()
+		if answers := actortest.OfType[Answered](sent); len(answers) != 1 ||
+			answers[0].Response.GetAnswer().GetVersion() != 1 {
 			t.Fatalf("sent %v", answers)
 		}
-		if reads := ofType[ReadJob](sent); len(reads) == 1 {
+		if reads := actortest.OfType[ReadJob](sent); len(reads) == 1 {
 			read = reads[0]
 		} else if want != "second" {
 			t.Fatalf("then it asked %v", sent)
 		}
 	}
-	if g := env.actor.(*Gateway); len(g.queues["a"]) != 0 || len(g.open) != 1 {
+	if g := env.Actor.(*Gateway); len(g.queues["a"]) != 0 || len(g.open) != 1 {
 		t.Errorf("left are %v, %d open", g.queues, len(g.open))
 	}
 }
@@ -133,18 +135,18 @@ func TestWritesOfAJobAreSerialized(t *testing.T) {
 // An abandoned write leaves the queue, whether it was waiting or in progress.
 func TestAnAbandonedWriteLeavesTheQueue(t *testing.T) {
 	env, _ := newLeadingGateway()
-	env.give(ask(1, written("a", "first")), ask(2, written("a", "second")))
-	env.taken()
-	env.pass(requestDeadline)
-	for _, reported := range ofType[Answered](env.taken()) {
+	env.Give(ask(1, written("a", "first")), ask(2, written("a", "second")))
+	env.Taken()
+	env.Pass(requestDeadline)
+	for _, reported := range actortest.OfType[Answered](env.Taken()) {
 		if codeOf(reported.Response) != orrery.Unavailable {
 			t.Errorf("sent %v", reported)
 		}
 	}
-	if g := env.actor.(*Gateway); len(g.queues) != 0 || len(g.open) != 0 {
+	if g := env.Actor.(*Gateway); len(g.queues) != 0 || len(g.open) != 0 {
 		t.Fatalf("left are %v, %d open", g.queues, len(g.open))
 	}
-	env.give(ask(3, written("a", "third")))
+	env.Give(ask(3, written("a", "third")))
 	asked[ReadJob](t, env)
 }
 
@@ -154,10 +156,10 @@ func TestCopiesOfAWriteShareItsTurn(t *testing.T) {
 	sending := func(id uint64, member string) *orrerypb.ClientRequest {
 		return &orrerypb.ClientRequest{Id: id, Member: member, Incarnation: 6, Request: written("a", "same")}
 	}
-	env.give(ask(1, written("a", "before")))
+	env.Give(ask(1, written("a", "before")))
 	read := asked[ReadJob](t, env)
-	env.give(sending(1, "m2"), sending(2, "m2"), sending(1, "m3"))
-	if g := env.actor.(*Gateway); len(g.queues["a"]) != 3 || len(g.open) != 3 {
+	env.Give(sending(1, "m2"), sending(2, "m2"), sending(1, "m3"))
+	if g := env.Actor.(*Gateway); len(g.queues["a"]) != 3 || len(g.open) != 3 {
 		t.Fatalf("%d in line, %d open; want two of the copies", len(g.queues["a"]), len(g.open))
 	}
 	takeTurn(t, env, read)
@@ -165,9 +167,9 @@ func TestCopiesOfAWriteShareItsTurn(t *testing.T) {
 	if got := takeTurn(t, env, read); got != "same" {
 		t.Fatalf("then it was the turn of %s", got)
 	}
-	sent := env.taken()
+	sent := env.Taken()
 	for _, member := range []string{"m2", "m3"} {
-		got := sentTo(sent, member, GatewayName)
+		got := actortest.SentTo(sent, member, GatewayName)
 		if len(got) != 1 || got[0].(*orrerypb.ClientReply).GetResponse().GetAnswer().GetVersion() != 1 {
 			t.Errorf("%s received %v", member, got)
 		}
@@ -180,10 +182,10 @@ func TestCopiesOfAWriteShareItsTurn(t *testing.T) {
 // Queued writes go to the next leader.
 func TestWriteQueuesEndWithTheLeadership(t *testing.T) {
 	env, _ := newLeadingGateway()
-	env.give(ask(1, written("a", "first")), ask(2, written("a", "second")))
-	env.taken()
-	env.give(LeadershipLost{Term: 1}, LeaderHeard{Term: 2, Leader: "m2"})
-	if sent := sentTo(env.taken(), "m2", GatewayName); len(sent) != 2 {
+	env.Give(ask(1, written("a", "first")), ask(2, written("a", "second")))
+	env.Taken()
+	env.Give(LeadershipLost{Term: 1}, LeaderHeard{Term: 2, Leader: "m2"})
+	if sent := actortest.SentTo(env.Taken(), "m2", GatewayName); len(sent) != 2 {
 		t.Fatalf("passed on %v", sent)
 	}
 }
@@ -194,22 +196,22 @@ func TestARunWaitsOnlyForAnEditThatChangesItsDate(t *testing.T) {
 		answerRead := func(read ReadJob) {
 			job := jobOf(read, 1)
 			job.Version = store.Version
-			env.give(job)
+			env.Give(job)
 		}
 		edit := written("a", "edit")
 		edit.GetPutJob().Job.ForDate = uint32(forDate)
-		env.give(ask(1, edit))
+		env.Give(ask(1, edit))
 		answerRead(asked[ReadJob](t, env))
 		put := asked[Propose](t, env)
-		env.give(ask(2, &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "a"}}}))
+		env.Give(ask(2, &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: "a"}}}))
 		answerRead(asked[ReadJob](t, env))
 		if waits {
-			if sent := env.taken(); len(sent) != 0 {
+			if sent := env.Taken(); len(sent) != 0 {
 				t.Fatalf("before the edit is applied: %v", sent)
 			}
-			env.give(Proposed{Ref: put.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{}})
-			env.taken()
-			env.pass(retryRefusedAfter)
+			env.Give(Proposed{Ref: put.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{}})
+			env.Taken()
+			env.Pass(retryRefusedAfter)
 			answerRead(asked[ReadJob](t, env))
 		}
 		asked[Propose](t, env)

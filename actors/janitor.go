@@ -3,6 +3,7 @@ package actors
 import (
 	"time"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -29,7 +30,7 @@ type Janitor struct {
 	env Env
 
 	term  uint64
-	clock leaderClock
+	clock actor.LeaderClock
 	ref   uint64 // grows with each step; other answers and timers are stale
 	stop  func() // the timer; only while waiting
 }
@@ -45,7 +46,7 @@ func (j *Janitor) Receive(msg any) {
 	switch m := msg.(type) {
 	case Start:
 	case LeadershipGained:
-		j.term, j.clock = m.Term, newLeaderClock(j.env, m)
+		j.term, j.clock = m.Term, actor.NewLeaderClock(j.env, m)
 		j.wait(janitorFirst)
 	case LeadershipLost:
 		j.nextStep()
@@ -59,7 +60,7 @@ func (j *Janitor) Receive(msg any) {
 	case Proposed:
 		j.proposed(m)
 	default:
-		unexpected(JanitorName, msg)
+		actor.Unexpected(JanitorName, msg)
 	}
 }
 
@@ -94,7 +95,7 @@ func (j *Janitor) wait(d time.Duration) {
 
 func (j *Janitor) read() {
 	j.nextStep()
-	j.env.Send(Address{Actor: StoreName}, ReadRetention{ReplyTo: JanitorName, Ref: j.ref, Now: j.clock.now()})
+	j.env.Send(Address{Actor: StoreName}, ReadRetention{ReplyTo: JanitorName, Ref: j.ref, Now: j.clock.Now()})
 }
 
 func (j *Janitor) propose(forget *orrerypb.Forget) {
@@ -108,7 +109,7 @@ func (j *Janitor) propose(forget *orrerypb.Forget) {
 	j.nextStep()
 	j.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: JanitorName, Ref: j.ref, Term: j.term,
-		Command: &orrerypb.Command{AtNs: wire.Nanos(j.clock.now()), Body: &orrerypb.Command_Forget{Forget: forget}},
+		Command: &orrerypb.Command{AtNs: wire.Nanos(j.clock.Now()), Body: &orrerypb.Command_Forget{Forget: forget}},
 	})
 }
 

@@ -7,42 +7,43 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-func newTestJanitor() *fakeEnv {
+func newTestJanitor() *actortest.Env {
 	env := newFakeEnv("m1")
-	env.actor = NewJanitor(env)
-	env.give(Start{}, gained(env, 1, time.Time{}))
+	env.Actor = NewJanitor(env)
+	env.Give(Start{}, gained(env, 1, time.Time{}))
 	return env
 }
 
 // The Janitor deletes until nothing remains, and checks again every minute.
 func TestJanitorForgetsUntilNothingIsLeft(t *testing.T) {
 	env := newTestJanitor()
-	env.pass(janitorFirst - 1)
-	if sent := env.taken(); len(sent) != 0 {
+	env.Pass(janitorFirst - 1)
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("a new leader began with %v", sent)
 	}
-	env.pass(1)
+	env.Pass(1)
 	for range 3 {
 		read := asked[ReadRetention](t, env)
-		if !read.Now.Equal(env.wall) {
-			t.Fatalf("asked %+v at %v", read, env.wall)
+		if !read.Now.Equal(env.Wall) {
+			t.Fatalf("asked %+v at %v", read, env.Wall)
 		}
 		forget := &orrerypb.Forget{Limit: 7}
-		env.give(RetentionRead{Ref: read.Ref, Forget: forget}, RetentionRead{Ref: read.Ref, Forget: forget})
+		env.Give(RetentionRead{Ref: read.Ref, Forget: forget}, RetentionRead{Ref: read.Ref, Forget: forget})
 		p := asked[Propose](t, env)
-		if p.Term != 1 || p.Command.GetForget() != forget || p.Command.GetAtNs() != env.wall.UnixNano() {
+		if p.Term != 1 || p.Command.GetForget() != forget || p.Command.GetAtNs() != env.Wall.UnixNano() {
 			t.Fatalf("proposed %+v", p)
 		}
-		env.give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}})
+		env.Give(Proposed{Ref: p.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}})
 	}
-	env.give(RetentionRead{Ref: asked[ReadRetention](t, env).Ref})
-	if env.nextTimer().at-env.boot != janitorEvery {
+	env.Give(RetentionRead{Ref: asked[ReadRetention](t, env).Ref})
+	if env.NextTimer().At-env.Uptime != janitorEvery {
 		t.Fatal("it does not wait a minute")
 	}
-	env.pass(janitorEvery)
+	env.Pass(janitorEvery)
 	asked[ReadRetention](t, env)
 }
 
@@ -55,14 +56,14 @@ func TestJanitorWaitsAfterAForgetThatDidNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestJanitor()
-			env.pass(janitorFirst)
-			env.give(RetentionRead{Ref: asked[ReadRetention](t, env).Ref, Forget: &orrerypb.Forget{}})
+			env.Pass(janitorFirst)
+			env.Give(RetentionRead{Ref: asked[ReadRetention](t, env).Ref, Forget: &orrerypb.Forget{}})
 			outcome.Ref = asked[Propose](t, env).Ref
-			env.give(outcome)
-			if sent := env.taken(); len(sent) != 0 {
+			env.Give(outcome)
+			if sent := env.Taken(); len(sent) != 0 {
 				t.Fatalf("sent without a pause: %v", sent)
 			}
-			env.pass(janitorEvery)
+			env.Pass(janitorEvery)
 			asked[ReadRetention](t, env)
 		})
 	}
@@ -70,24 +71,24 @@ func TestJanitorWaitsAfterAForgetThatDidNothing(t *testing.T) {
 
 func TestJanitorIdlesWithoutLeadership(t *testing.T) {
 	env := newTestJanitor()
-	env.pass(janitorFirst)
+	env.Pass(janitorFirst)
 	read := asked[ReadRetention](t, env)
-	env.give(LeadershipLost{Term: 1}, RetentionRead{Ref: read.Ref, Forget: &orrerypb.Forget{}}, Proposed{Ref: read.Ref})
-	for _, timer := range env.spent {
-		env.fire(timer)
+	env.Give(LeadershipLost{Term: 1}, RetentionRead{Ref: read.Ref, Forget: &orrerypb.Forget{}}, Proposed{Ref: read.Ref})
+	for _, timer := range env.Spent {
+		env.Fire(timer)
 	}
-	env.pass(2 * janitorEvery)
-	if sent := env.taken(); len(sent) != 0 {
+	env.Pass(2 * janitorEvery)
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("it sent %v", sent)
 	}
 }
 
 func TestJanitorThatNeverForgetsIsNoticed(t *testing.T) {
 	env := newTestJanitor()
-	env.knobs[KnobNeverForget] = true
-	env.pass(janitorFirst)
-	env.give(RetentionRead{Ref: asked[ReadRetention](t, env).Ref, Forget: &orrerypb.Forget{}})
-	if sent := env.taken(); len(sent) != 0 {
+	env.Knobs[KnobNeverForget] = true
+	env.Pass(janitorFirst)
+	env.Give(RetentionRead{Ref: asked[ReadRetention](t, env).Ref, Forget: &orrerypb.Forget{}})
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("it proposed %v", sent)
 	}
 }
@@ -97,7 +98,7 @@ const forgetPiece = 3
 
 // janitorWorld is the Janitor with a Store and a Proposer that answer late, out of order and repeatedly.
 type janitorWorld struct {
-	env  *fakeEnv
+	env  *actortest.Env
 	term uint64 // the latest
 	lead bool
 
@@ -117,30 +118,30 @@ type janitorWorld struct {
 func newJanitorWorld(knobs ...string) *janitorWorld {
 	w := &janitorWorld{env: newFakeEnv("m1")}
 	for _, k := range knobs {
-		w.env.knobs[k] = true
+		w.env.Knobs[k] = true
 	}
-	w.env.onSend = w.hear
-	w.env.actor = NewJanitor(w.env)
-	w.env.give(Start{})
+	w.env.OnSend = w.hear
+	w.env.Actor = NewJanitor(w.env)
+	w.env.Give(Start{})
 	return w
 }
 
 // hear takes a question or a command of the Janitor: one at a time, only while it leads,
 // and not while it ought to rest.
-func (w *janitorWorld) hear(s sentMessage) {
+func (w *janitorWorld) hear(s actortest.Message) {
 	w.asks++
 	switch {
 	case !w.lead:
 		w.breach("without a leadership it sent %v", s)
 	case w.current != nil:
 		w.breach("while %v had no answer it sent %v", w.current, s)
-	case w.env.boot < w.restful:
-		w.breach("%v before the end of its rest it sent %v", w.restful-w.env.boot, s)
+	case w.env.Uptime < w.restful:
+		w.breach("%v before the end of its rest it sent %v", w.restful-w.env.Uptime, s)
 	}
 	switch m := s.Msg.(type) {
 	case ReadRetention:
-		if s.To != (Address{Actor: StoreName}) || m.ReplyTo != JanitorName || !m.Now.Equal(w.env.wall) {
-			w.breach("at %v it asked %v", w.env.wall, s)
+		if s.To != (Address{Actor: StoreName}) || m.ReplyTo != JanitorName || !m.Now.Equal(w.env.Wall) {
+			w.breach("at %v it asked %v", w.env.Wall, s)
 		}
 	case Propose:
 		w.checkProposed(s.To, m)
@@ -154,8 +155,8 @@ func (w *janitorWorld) hear(s sentMessage) {
 // checkProposed: what this leadership's latest question was answered, under its term, once.
 func (w *janitorWorld) checkProposed(to Address, m Propose) {
 	if to != (Address{Actor: ProposerName}) || m.ReplyTo != JanitorName ||
-		m.Term != w.term || m.Command.GetAtNs() != w.env.wall.UnixNano() {
-		w.breach("at %v in term %d it proposed %v to %v", w.env.wall, w.term, m, to)
+		m.Term != w.term || m.Command.GetAtNs() != w.env.Wall.UnixNano() {
+		w.breach("at %v in term %d it proposed %v to %v", w.env.Wall, w.term, m, to)
 	}
 	if w.offered == nil || m.Command.GetForget() != w.offered {
 		w.breach("it proposed %v, it received %v", m.Command, w.offered)
@@ -170,8 +171,8 @@ func (w *janitorWorld) gain() {
 	w.lose()
 	w.term++
 	w.lead = true
-	w.restful = w.env.boot + janitorFirst
-	w.env.give(gained(w.env, w.term, time.Time{}))
+	w.restful = w.env.Uptime + janitorFirst
+	w.env.Give(gained(w.env, w.term, time.Time{}))
 }
 
 func (w *janitorWorld) lose() {
@@ -179,7 +180,7 @@ func (w *janitorWorld) lose() {
 		w.lead = false
 		w.current = nil
 		w.offered = nil
-		w.env.give(LeadershipLost{Term: w.term})
+		w.env.Give(LeadershipLost{Term: w.term})
 	}
 }
 
@@ -231,7 +232,7 @@ func (w *janitorWorld) forget() { w.surplus -= min(w.surplus, forgetPiece) }
 // rest: after an answer that led nowhere it must not make a busy loop.
 func (w *janitorWorld) rest(current bool) {
 	if current {
-		w.restful = w.env.boot + janitorEvery
+		w.restful = w.env.Uptime + janitorEvery
 	}
 }
 
@@ -239,7 +240,7 @@ func (w *janitorWorld) rest(current bool) {
 func (w *janitorWorld) deliver(current bool, answer any) {
 	asks := w.asks
 	w.answers = append(w.answers, answer)
-	w.env.give(answer)
+	w.env.Give(answer)
 	if !current && w.asks != asks {
 		w.breach("an answer that is over, %v, led to something", answer)
 	}
@@ -268,14 +269,14 @@ func (w *janitorWorld) act(draw func(int) int) {
 		if draw(3) == 0 {
 			w.lose()
 		} else {
-			w.env.give(LeadershipLost{Term: w.term - uint64(1+draw(2))}) // stale
+			w.env.Give(LeadershipLost{Term: w.term - uint64(1+draw(2))}) // stale
 		}
 	case 8:
 		w.outOfLimbo()
 	case 9:
-		w.env.sleep(time.Duration(draw(90)) * time.Second) // timers will be late
+		w.env.Sleep(time.Duration(draw(90)) * time.Second) // timers will be late
 	case 10:
-		w.env.pass(time.Duration(draw(90)) * time.Second)
+		w.env.Pass(time.Duration(draw(90)) * time.Second)
 	case 11:
 		w.again(draw)
 	}
@@ -291,11 +292,11 @@ func (w *janitorWorld) outOfLimbo() {
 
 // again delivers a timer that was fired or stopped already.
 func (w *janitorWorld) again(draw func(int) int) {
-	if len(w.env.spent) == 0 {
+	if len(w.env.Spent) == 0 {
 		return
 	}
 	asks := w.asks
-	w.env.fire(w.env.spent[draw(len(w.env.spent))])
+	w.env.Fire(w.env.Spent[draw(len(w.env.Spent))])
 	if w.asks != asks {
 		w.breach("a timer that is over led to something")
 	}
@@ -319,18 +320,18 @@ func (w *janitorWorld) quiet() {
 		w.gain()
 	}
 	w.settle()
-	w.env.pass(janitorEvery)
+	w.env.Pass(janitorEvery)
 	w.settle()
 	if w.surplus != 0 {
 		w.breach("after a quiet time %d are left to forget", w.surplus)
 	}
 	for range 3 {
 		asks := w.asks
-		w.env.pass(janitorEvery)
+		w.env.Pass(janitorEvery)
 		_, looks := w.current.(ReadRetention)
 		w.settle()
-		if !looks || w.asks != asks+1 || len(w.env.armed) != 1 {
-			w.breach("with nothing to forget it said %d things, %d timers are armed", w.asks-asks, len(w.env.armed))
+		if !looks || w.asks != asks+1 || len(w.env.Armed) != 1 {
+			w.breach("with nothing to forget it said %d things, %d timers are armed", w.asks-asks, len(w.env.Armed))
 		}
 	}
 }

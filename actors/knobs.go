@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 )
 
@@ -11,34 +12,32 @@ import (
 const (
 	KnobIgnoreFence           = "ignore-fence"
 	KnobIgnoreLease           = "ignore-lease"
-	KnobIgnoreIncarnation     = "ignore-incarnation"
+	KnobIgnoreIncarnation     = actor.KnobIgnoreIncarnation
 	KnobDropResult            = "drop-result"
-	KnobLostAtOnce            = "lost-at-once"
-	KnobAckBeforeCommit       = "ack-before-commit"
-	KnobIgnoreTags            = "ignore-tags"
-	KnobNeverRedeliver        = "never-redeliver"
-	KnobAssignWithoutSession  = "assign-without-session"
-	KnobGrantWithoutQuorum    = "grant-without-quorum"
+	KnobLostAtOnce            = actor.KnobLostAtOnce
+	KnobAckBeforeCommit       = actor.KnobAckBeforeCommit
+	KnobIgnoreTags            = actor.KnobIgnoreTags
+	KnobNeverRedeliver        = actor.KnobNeverRedeliver
+	KnobAssignWithoutSession  = actor.KnobAssignWithoutSession
+	KnobGrantWithoutQuorum    = actor.KnobGrantWithoutQuorum
 	KnobLeaseByWallClock      = "lease-by-wall-clock"
-	KnobRaiseFloorEarly       = "raise-floor-early"
+	KnobRaiseFloorEarly       = actor.KnobRaiseFloorEarly
 	KnobBelieveOld            = "believe-old-incarnation"
-	KnobWaitForEver           = "wait-for-ever"
-	KnobMissAtOnce            = "miss-at-once"
-	KnobIgnoreStarts          = "ignore-starts"
-	KnobKeepLostSlot          = "keep-lost-slot"
+	KnobWaitForEver           = actor.KnobWaitForEver
+	KnobMissAtOnce            = actor.KnobMissAtOnce
+	KnobIgnoreStarts          = actor.KnobIgnoreStarts
+	KnobKeepLostSlot          = actor.KnobKeepLostSlot
 	KnobIgnoreCapacity        = queue.KnobIgnoreCapacity
 	KnobIgnoreMemberResources = queue.KnobIgnoreMemberResources
-	KnobHoldInBackoff         = "hold-in-backoff"
+	KnobHoldInBackoff         = actor.KnobHoldInBackoff
 	KnobOvertakeInLine        = queue.KnobOvertakeInLine
 	KnobServeLatestFirst      = queue.KnobServeLatestFirst
-	KnobPlaceOnPausedMember   = "place-on-paused-member"
-	KnobIgnoreScope           = "ignore-scope"
+	KnobPlaceOnPausedMember   = actor.KnobPlaceOnPausedMember
+	KnobIgnoreScope           = actor.KnobIgnoreScope
 	KnobStartOutsideScope     = "start-outside-scope"
-	KnobTrustSuccessor        = "trust-successor"
-	KnobStepAtOnce            = "step-at-once"
-	KnobSendWithoutOffer      = "send-without-offer"
-	knobPlaceBeforeReport     = "place-before-report"
-	knobHandOverBlindly       = "hand-over-blindly"
+	KnobTrustSuccessor        = actor.KnobTrustSuccessor
+	KnobStepAtOnce            = actor.KnobStepAtOnce
+	KnobSendWithoutOffer      = actor.KnobSendWithoutOffer
 
 	KnobForgetDue                   = "forget-due"
 	KnobForgetSlow                  = "forget-slow"
@@ -110,12 +109,12 @@ var Knobs = append(orrery.Knobs{
 		Breaks:    "the dispatcher declares attempts lost as soon as another machine has taken their member's name",
 	},
 	{
-		Name:      knobPlaceBeforeReport,
+		Name:      actor.KnobPlaceBeforeReport,
 		Component: "Dispatcher",
 		Breaks:    "the dispatcher places attempts on a member that is back, before the state has what it reports",
 	},
 	{
-		Name:      knobHandOverBlindly,
+		Name:      actor.KnobHandOverBlindly,
 		Component: "Dispatcher",
 		Breaks:    "a leader hands over to the server that answers fastest, even if that has the same fault",
 	},

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -31,14 +32,10 @@ const (
 	KnobLinkAsServer      = "link-as-server"
 	KnobLinkAnyRequest    = "link-any-request"
 	KnobLinkAnyMessage    = "link-any-message"
-	KnobCountWorkerClocks = "count-worker-clocks"
-	KnobPlaceOnAnyWorker  = "place-on-any-worker"
-	KnobBrokerToWorker    = "broker-to-worker"
+	KnobCountWorkerClocks = actor.KnobCountWorkerClocks
+	KnobPlaceOnAnyWorker  = actor.KnobPlaceOnAnyWorker
+	KnobBrokerToWorker    = actor.KnobBrokerToWorker
 	KnobKeepRemovedWorker = "keep-removed-worker"
-
-	knobForgetEarly       = "forget-early"
-	knobForgetBusyWorker  = "forget-busy-worker"
-	knobIgnoreWorkerDrain = "ignore-worker-drain"
 )
 
 var linkKnobs = orrery.Knobs{
@@ -62,9 +59,34 @@ var linkKnobs = orrery.Knobs{
 		Component: "Store",
 		Breaks:    "a remote worker keeps its links and gets work after its removal",
 	},
-	{Name: knobForgetEarly, Component: "Dispatcher", Breaks: "a remote worker is forgotten as soon as it is away"},
-	{Name: knobForgetBusyWorker, Component: "Dispatcher", Breaks: "a remote worker with an open attempt is forgotten"},
-	{Name: knobIgnoreWorkerDrain, Component: "Dispatcher", Breaks: "a remote worker gets work although it was drained"},
+	{
+		Name:      actor.KnobForgetEarly,
+		Component: "Dispatcher",
+		Breaks:    "a remote worker is forgotten as soon as it is away",
+	},
+	{
+		Name:      actor.KnobForgetBusyWorker,
+		Component: "Dispatcher",
+		Breaks:    "a remote worker with an open attempt is forgotten",
+	},
+	{
+		Name:      actor.KnobIgnoreWorkerDrain,
+		Component: "Dispatcher",
+		Breaks:    "a remote worker gets work although it was drained",
+	},
+}
+
+var secretKnobs = orrery.Knobs{
+	{
+		Name:      actor.KnobAllSecretsToWorker,
+		Component: "Dispatcher",
+		Breaks:    "a remote worker gets the secrets of its jobs' webhooks and triggers",
+	},
+	{
+		Name:      actor.KnobNoSecretsToWorker,
+		Component: "Dispatcher",
+		Breaks:    "a remote worker gets attempts without their secrets",
+	},
 }
 
 // Bounds on what a remote worker sends, far above what its agent does.

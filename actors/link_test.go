@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -64,7 +65,7 @@ func TestTheLinkFilterHasARuleForEveryMessage(t *testing.T) {
 		if got == "" || got != rules[name] {
 			t.Errorf("%s goes %q, want %q", name, got, rules[name])
 		}
-		if err == nil && wire.ReceiverOf(in) == DispatcherName && !fromRemote(in) {
+		if err == nil && wire.ReceiverOf(in) == DispatcherName && !members.FromRemote(in) {
 			t.Errorf("%s is not stamped", name)
 		}
 		if _, _, err := testLink.Inbound(other.as(kind), nil); err == nil {

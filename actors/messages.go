@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
-	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -13,37 +13,16 @@ import (
 // delivered once and in order. A Ref is chosen by the sender and returned in the answer.
 //
 // The names of message types and their exported fields appear in simulation traces and recordings.
+//
+// The messages of the Dispatcher are aliases. Package internal/actor declares them, and documents their fields.
 
-// LeadershipGained activates the actors of a leader. The Store sends it after it has applied
-// all entries of earlier terms, and once the cluster's time is known. Only Proposer and
-// Dispatcher get it before that: the Dispatcher then finds the time.
-type LeadershipGained struct {
-	Term     uint64
-	Wall     time.Time     // the cluster's time; zero: unknown
-	Boot     time.Duration // at the same moment
-	LastAt   time.Time     // latest stamp in the state, by earlier leaders
-	ClockSet uint64        // see ClockSet.Index
-	Config   orrery.ClusterConfig
-	Version  uint32 // current version of Apply
-
-	// Silence is how long after the gain a silent member's attempts have certainly ended:
-	// LostAfter, or its larger value when the member's lease was granted.
-	Silence time.Duration
-
-	Lined, Watches bool // executions are in line for resources; there are watches. See [store.State.Pending]
-	Holds          bool // see [store.State.HasHolds]
-	Archives       bool // the cluster has an archive
-
-	// Tests has only the holds of test runs; nil: there are none.
-	Tests *orrerypb.StateMeta
-
-	// Report has the [store.State.DroppedWrites] for the command that raises the version; nil: there are none. A list
-	// here would keep programs from comparing two messages.
-	Report *orrerypb.RaiseVersion
-}
+// LeadershipGained activates the actors of a leader. The Store sends it after it has applied all entries of earlier
+// terms, and once the cluster's time is known. Only the Proposer and the Dispatcher get it while the time is still
+// unknown, because the Dispatcher must then find the time.
+type LeadershipGained = actor.LeadershipGained
 
 // LeadershipLost makes the actors of a leader discard everything they know. From the Store.
-type LeadershipLost struct{ Term uint64 }
+type LeadershipLost = actor.LeadershipLost
 
 // ClockHeard passes the cluster's time from a grant to a server's Store. From the Executor.
 type ClockHeard struct {
@@ -51,20 +30,15 @@ type ClockHeard struct {
 	Index uint64 // see ClockSet
 }
 
-// SetClock asks the Store to give all leader actors a clock. From the Dispatcher.
-type SetClock struct {
-	Term  uint64
-	Clock Clock
-}
+// SetClock asks the Store to give a clock to all actors of the leader. From the Dispatcher.
+type SetClock = actor.SetClock
 
-// StampedAhead tells the Dispatcher that the state has a stamp in the future, which a step of zero corrects.
-type StampedAhead struct{ At time.Time }
+// StampedAhead tells the Dispatcher that the state's latest stamp, At, lies in the future. The Dispatcher corrects the
+// stamp by proposing to step the time by zero.
+type StampedAhead = actor.StampedAhead
 
-// ClockSet gives a leader actor the cluster's time. From the Store.
-type ClockSet struct {
-	Clock Clock
-	Index uint64 // of the last entry that set the time; 0: none did
-}
+// ClockSet gives the cluster's time to an actor of the leader. From the Store.
+type ClockSet = actor.ClockSet
 
 // ClockBad and ClockGood are never sent.
 //
@@ -74,18 +48,12 @@ type (
 	ClockGood struct{ Term uint64 }
 )
 
-// Happened carries the events of one applied entry from the Store to the leader's actors on the
-// same server.
-type Happened struct {
-	Index  uint64
-	Events []*orrerypb.Event
+// Happened carries the events of one applied entry from the Store to the leader's actors on the same server.
+type Happened = actor.Happened
 
-	Archives bool // the cluster has an archive after the entry
-}
-
-// CatalogChanged gives the leader's Scheduler and Dispatcher the calendars and pauses. The Store sends it
-// after LeadershipGained unless there never were any, and before anything that follows from a change.
-type CatalogChanged struct{ Catalog *store.Catalog }
+// CatalogChanged gives the calendars and pauses to the leader's Scheduler and Dispatcher. The Store sends it after
+// LeadershipGained, unless the catalog was always empty, and after each change, ahead of the events of that change.
+type CatalogChanged = actor.CatalogChanged
 
 // Applied reports to the Proposer that one of its entries was applied. From the Store.
 type Applied struct {
@@ -95,68 +63,34 @@ type Applied struct {
 	Jobs    []*orrerypb.JobView // likewise: the jobs that clients wrote or ran, in their new state; nil: none
 }
 
-// Propose asks the Proposer to submit a command. The answer is Proposed.
-type Propose struct {
-	ReplyTo string // actor
-	Ref     uint64
-	Term    uint64 // the leadership in which the command was computed
-	Command *orrerypb.Command
-	More    bool // the sender's next message is a Propose in the same term, which may share the entry
-}
+// Propose asks the Proposer to submit a command to the log. The answer is Proposed.
+type Propose = actor.Propose
 
-// Proposed is the outcome of a command.
-type Proposed struct {
-	Ref    uint64
-	Fate   Fate
-	Answer *orrerypb.Answer  // with FateApplied
-	Job    *orrerypb.JobView // the job that a client wrote or ran, in its new state; nil: none, or it is gone
-
-	Overloaded bool // of a FireDue: some of its calls have waited for room
-}
+// Proposed reports the outcome of a Propose or a FireDue.
+type Proposed = actor.Proposed
 
 // Fate is the outcome of a proposal.
-type Fate uint8
+type Fate = actor.Fate
 
 const (
-	FateApplied Fate = iota // it was applied; the answer says what it did
-	FateRefused             // it will never be applied
-	FateUnknown             // it may have been applied, or still be
+	FateApplied = actor.FateApplied // the command was applied; the answer says what it did
+	FateRefused = actor.FateRefused // the command will never be applied
+	FateUnknown = actor.FateUnknown // the command may have been applied, or may be applied later
 )
 
-// FireDue passes the Scheduler's decisions to the Dispatcher, which chooses members and
-// proposes them. The answer is Proposed.
-type FireDue struct {
-	Ref   uint64
-	Term  uint64
-	At    time.Time // the leader's time of the decision; the command's stamp
-	Items []DueItem
+// FireDue passes the Scheduler's decisions to the Dispatcher, which chooses members and proposes the decisions. The
+// answer is Proposed.
+type FireDue = actor.FireDue
 
-	Revision uint64 // of the catalog that the decisions were computed from
-}
+// DueItem is the Scheduler's decision about one job, with what the Dispatcher needs to choose members for the job.
+type DueItem = actor.DueItem
 
-// DueItem is one job's decision, and what is needed to choose its members.
-type DueItem struct {
-	Item      *orrerypb.FireItem
-	Placement orrery.Placement
-	Priority  int    // the highest is placed first
-	Start     bool   // one of its fires may start immediately, so it needs members
-	Key       uint64 // spreads the choice of members evenly
-}
-
-// BurstAhead reports the next instant at which a burst is due: see [store.MinBurst]. From the Scheduler to the
-// Dispatcher, once for each.
-type BurstAhead struct {
-	Term uint64
-	At   time.Time
-}
+// BurstAhead reports the next instant at which many jobs are due together: see [store.MinBurst]. From the Scheduler to
+// the Dispatcher, once for each such burst.
+type BurstAhead = actor.BurstAhead
 
 // BackoffElapsed reports that a slot's next attempt is due. From the Scheduler to the Dispatcher.
-type BackoffElapsed struct {
-	Term      uint64
-	Execution orrery.ExecutionID
-	Slot      int
-	N         int // the attempt that failed
-}
+type BackoffElapsed = actor.BackoffElapsed
 
 // LeaderHeard reports the leader to Gateway and Executor. From the Roster. An empty Leader means
 // that none is known.
@@ -172,40 +106,27 @@ type WatchesHeard struct{ Watches []*orrerypb.WatchedTrigger }
 type WatchProblems struct{ ByJob map[string]string }
 
 // MemberStatus is the status of a member according to gossip.
-type MemberStatus uint8
+type MemberStatus = actor.MemberStatus
 
 const (
-	MemberAlive MemberStatus = iota
-	MemberSuspect
-	MemberFailed
-	MemberLeft
+	MemberAlive   = actor.MemberAlive
+	MemberSuspect = actor.MemberSuspect
+	MemberFailed  = actor.MemberFailed
+	MemberLeft    = actor.MemberLeft
 )
 
 // Member is what the Roster knows of a member.
-type Member struct {
-	Name        string
-	Incarnation uint64
-	Status      MemberStatus
-	Server      bool
-	Tags        map[string]string // must not be modified
-	Remote      orrery.Remote
+type Member = actor.Member
 
-	life workerLife // of a remote worker, on a server
-}
-
-// MemberChanged is sent by the membership port to the Roster, and by the Roster to the
-// Dispatcher, Gateway and Executor of its member. Updates of an older incarnation are ignored.
-type MemberChanged struct{ Member Member }
+// MemberChanged is sent by the membership port to the Roster, and by the Roster to the Dispatcher, Gateway and Executor
+// of its member. Updates of an older incarnation are ignored.
+type MemberChanged = actor.MemberChanged
 
 // RosterWanted asks the Roster for all members. The answer is RosterRead.
-type RosterWanted struct{ ReplyTo string }
+type RosterWanted = actor.RosterWanted
 
-// RosterRead lists all members by name. Led is the last known leader other than this member, or
-// "".
-type RosterRead struct {
-	Members []Member
-	Led     string
-}
+// RosterRead lists all members, sorted by name. Led is the last known leader other than this member, or "".
+type RosterRead = actor.RosterRead
 
 // The Store answers queries from the actors of its member. Records in answers are shared and
 // must not be modified.
@@ -247,20 +168,11 @@ type DueRead struct {
 	NextBurst time.Time
 }
 
-// ReadBurst requests a page of the jobs that are next due at one instant, by uid, after a given one. The answer is
-// BurstRead.
-type ReadBurst struct {
-	ReplyTo string
-	Ref     uint64
-	At      time.Time
-	After   orrery.UID
-	Limit   int
-}
+// ReadBurst requests a page of the jobs that are next due at one instant, sorted by uid. The answer is BurstRead.
+type ReadBurst = actor.ReadBurst
 
-type BurstRead struct {
-	Ref  uint64
-	Jobs []store.DueJob
-}
+// BurstRead answers ReadBurst.
+type BurstRead = actor.BurstRead
 
 // ReadNextDues requests the next due times of a page of jobs, by uid, after a given one. The
 // answer is NextDuesRead.
@@ -277,91 +189,44 @@ type NextDuesRead struct {
 	Last orrery.UID // the highest one examined; 0: there are no more
 }
 
-// ReadReady requests executions that wait for members, in order, after a given one. The answer
+// ReadReady requests a page of the executions that wait for members, in the order in which they are served. The answer
 // is ReadyRead.
-type ReadReady struct {
-	ReplyTo string
-	Ref     uint64
-	After   orrery.ExecutionID
-	Rank    uint32 // of After
-	Limit   int
-}
+type ReadReady = actor.ReadReady
 
-type ReadyRead struct {
-	Ref        uint64
-	Executions []store.JobExecution
-}
+// ReadyRead answers ReadReady.
+type ReadyRead = actor.ReadyRead
 
-// ReadOpen requests open executions with assigned attempts, by id, after a given one. The
-// answer is OpenRead.
-type ReadOpen struct {
-	ReplyTo string
-	Ref     uint64
-	After   orrery.ExecutionID
-	Limit   int
-	Lined   bool // instead, the executions that are in line for resources; see [store.State.Lined]
-}
+// ReadOpen requests a page of the open executions that have assigned attempts, sorted by id. The answer is OpenRead.
+type ReadOpen = actor.ReadOpen
 
-type OpenRead struct {
-	Ref        uint64
-	Executions []store.JobExecution
-}
+// OpenRead answers ReadOpen.
+type OpenRead = actor.OpenRead
 
-// ReadExecutions requests executions by id, open or closed; missing ones are omitted. The
-// answer is ExecutionsRead.
-type ReadExecutions struct {
-	ReplyTo string
-	Ref     uint64
-	IDs     []orrery.ExecutionID
-	Slots   map[orrery.ExecutionID][]int // see [store.State.ExecutionsWith]
-}
+// ReadExecutions requests open or closed executions by id. The answer is ExecutionsRead.
+type ReadExecutions = actor.ReadExecutions
 
-type ExecutionsRead struct {
-	Ref        uint64
-	Executions []store.JobExecution
-}
+// ExecutionsRead answers ReadExecutions. It omits the executions that do not exist.
+type ExecutionsRead = actor.ExecutionsRead
 
-// ReadSecrets requests the current sealed values of secrets; see [store.State.Secrets]. The
-// answer is SecretsRead.
-type ReadSecrets struct {
-	ReplyTo string
-	Ref     uint64
-	Names   []string
-	Admin   bool   // for a job written by an admin
-	Scope   string // of that job
-}
+// ReadSecrets requests the current encrypted values of a job's secrets; see [store.State.Secrets]. The answer is
+// SecretsRead.
+type ReadSecrets = actor.ReadSecrets
 
-type SecretsRead struct {
-	Ref    uint64
-	Sealed map[string][]byte // must not be modified
-}
+// SecretsRead answers ReadSecrets.
+type SecretsRead = actor.SecretsRead
 
-// ReadStarts asks which members' boot ids are new to the state, and which jobs run at a boot. The
-// answer is StartsRead.
-type ReadStarts struct {
-	ReplyTo string
-	Ref     uint64
-	Starts  map[string]string // must not be modified
-}
+// ReadStarts asks which members' boot ids are new to the state, and which jobs run when a machine boots. The answer is
+// StartsRead.
+type ReadStarts = actor.ReadStarts
 
-type StartsRead struct {
-	Ref    uint64
-	News   map[string]bool
-	Jobs   []*store.Definition // boot jobs; none without new boot ids or while the schedule is paused
-	Noted  []string            // members with a recorded boot id
-	Paused bool                // boot jobs wait until scheduling resumes
-}
+// StartsRead answers ReadStarts.
+type StartsRead = actor.StartsRead
 
 // ReadWatches requests all triggers on files and brokers. The answer is WatchesRead.
-type ReadWatches struct {
-	ReplyTo string
-	Ref     uint64
-}
+type ReadWatches = actor.ReadWatches
 
-type WatchesRead struct {
-	Ref     uint64
-	Watches []store.Watched
-}
+// WatchesRead answers ReadWatches.
+type WatchesRead = actor.WatchesRead
 
 // ReadOutbox requests due chain decisions, in order. The answer is OutboxRead.
 type ReadOutbox struct {
@@ -402,26 +267,10 @@ type RetentionRead struct {
 }
 
 // ReadJob requests the current version of a job. The answer is JobRead.
-type ReadJob struct {
-	ReplyTo string
-	Ref     uint64
-	Name    string
-	UUID    string           // its hash, instead of Name
-	Author  *orrerypb.Author // a job that it may not read counts as missing; nil: it reads all
-	Request string           // id of the write that asks; "": none
-}
+type ReadJob = actor.ReadJob
 
-type JobRead struct {
-	Ref               uint64
-	*store.Definition                     // nil: no such job
-	Record            *orrerypb.JobRecord // that of Definition
-	State             *orrerypb.JobState
-	Paused            bool
-	Config            orrery.ClusterConfig
-	Catalog           *store.Catalog
-	Version           uint32           // current version of Apply
-	Done              *orrerypb.Answer // of the request, if it has succeeded before
-}
+// JobRead answers ReadJob. It has the cluster's settings even if the job does not exist.
+type JobRead = actor.JobRead
 
 // ReadVersion requests the current version of Apply. The answer is VersionRead.
 type ReadVersion struct {
@@ -467,8 +316,8 @@ type ReadDone struct {
 	Response *orrerypb.Response
 }
 
-// Start is the first message to every actor of a member, from its host, once.
-type Start struct{}
+// Start is the first message to every actor of a member. The host sends it once.
+type Start = actor.Start
 
 // Letter wraps a message between actors of a member, or of a timer, with its origin: the Nth
 // message that the actor From sent in Step. A recorder wraps and unwraps messages; hosts
@@ -478,175 +327,4 @@ type Letter struct {
 	Step    uint64
 	Nth     uint32
 	From    uint8
-}
-
-// Kinds returns a value of each type that actors receive or emit, and of each type behind an
-// interface in their fields, for serialization.
-func Kinds() []any {
-	return append([]any{
-		// Between the actors of a member.
-		Start{},
-		LeadershipGained{},
-		LeadershipLost{},
-		Happened{},
-		Applied{},
-		Propose{},
-		Proposed{},
-		FireDue{},
-		BackoffElapsed{},
-		LeaderHeard{},
-		MemberChanged{},
-		RosterWanted{},
-		RosterRead{},
-		ClockHeard{},
-		SetClock{},
-		ClockSet{},
-		StampedAhead{},
-		Ask{},
-		Answered{},
-		Drain{},
-		ReadDue{},
-		DueRead{},
-		ReadNextDues{},
-		NextDuesRead{},
-		ReadReady{},
-		ReadyRead{},
-		ReadOpen{},
-		OpenRead{},
-		ReadExecutions{},
-		ExecutionsRead{},
-		ReadSecrets{},
-		SecretsRead{},
-		ReadStarts{},
-		StartsRead{},
-		ReadOutbox{},
-		OutboxRead{},
-		ReadNotifications{},
-		NotificationsRead{},
-		ReadRetention{},
-		RetentionRead{},
-		ReadJob{},
-		JobRead{},
-		ReadVersion{},
-		VersionRead{},
-		Read{},
-		ReadDone{},
-		CatalogChanged{},
-		ReadWatches{},
-		WatchesRead{},
-		WatchesHeard{},
-		WatchProblems{},
-		ReadHash{},
-		HashRead{},
-		SetDiverged{},
-		BurstAhead{},
-		ReadBurst{},
-		BurstRead{},
-		Withdraw{},
-		AbandonRead{},
-		readTurn{},
-		WorkersChanged{},
-		message.MemberForgotten{},
-		LinkChanged{},
-
-		// Of the Comparer.
-		comparerWake{},
-		ChooseState{},
-		Rebuilt{},
-		Compared{},
-		(*orrerypb.AskHash)(nil),
-		(*orrerypb.HashKnown)(nil),
-
-		// Their timers.
-		beat{},
-		chainWake{},
-		collected{},
-		dispatcherTick{},
-		finishTurn{},
-		pausesTurn{},
-		offerTimer{},
-		resend{},
-		gatewayAgain{},
-		gatewayOverdue{},
-		janitorWake{},
-		notifierWake{},
-		proposeOverdue{},
-		rosterAsk{},
-		schedulerWake{},
-		burstNear{},
-		fireOverdue{},
-		renewalTurn{},
-
-		// From their ports.
-		store.Committed{},
-		store.LeadershipGained{},
-		store.LeadershipLost{},
-		store.LeaderChanged{},
-		store.ProposalFailed{},
-		store.Verified{},
-		store.SnapshotWanted{},
-		store.NextChunk{},
-		store.Restore{},
-		store.DiskDone{},
-		ProcessStarted{},
-		ProcessEnded{},
-		NotifyDone{},
-		Offer{},
-
-		// Between members.
-		(*orrerypb.Heartbeat)(nil),
-		(*orrerypb.HeartbeatGranted)(nil),
-		(*orrerypb.NotLeader)(nil),
-		(*orrerypb.LeaderKnown)(nil),
-		(*orrerypb.AskLeader)(nil),
-		(*orrerypb.RunAttempt)(nil),
-		(*orrerypb.AttemptStarted)(nil),
-		(*orrerypb.AttemptRefused)(nil),
-		(*orrerypb.CancelAttempt)(nil),
-		(*orrerypb.UpdateAttempt)(nil),
-		(*orrerypb.AttemptDone)(nil),
-		(*orrerypb.AttemptDoneAck)(nil),
-		(*orrerypb.ClientRequest)(nil),
-		(*orrerypb.ClientReply)(nil),
-		(*orrerypb.Watches)(nil),
-		(*orrerypb.OfferAttempts)(nil),
-		(*orrerypb.OfferAccepted)(nil),
-		(*orrerypb.ExpectCalls)(nil),
-		(*orrerypb.CheckRoute)(nil),
-
-		// Emitted events.
-		(*orrerypb.Event)(nil),
-		Probe(""),
-		StateHash{},
-		SnapshotRefused{},
-		Drained{},
-		ScopesChanged{},
-		AttemptBegun{},
-		AttemptEnded{},
-		ScheduleUnreadable{},
-		PauseUnreadable{},
-		DecisionIgnored{},
-		SessionOpened{},
-		SessionClosed{},
-		ClockCompared{},
-		MemberReported{},
-		Unwatched{},
-		NotificationDropped{},
-		CallsExpected{},
-		HandingOver{},
-
-		// Handlers of proposals.
-		assignsProposed{},
-		holdsProposed{},
-		expiryProposed{},
-		finishProposed{},
-		fireProposed{},
-		lossesProposed{},
-		raiseProposed{},
-		startProposed{},
-		clockProposed{},
-		markProposed{},
-		workersProposed{},
-		resumeProposed{},
-	}, append(watcherKinds(), archiverKinds()...)...)
 }

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -97,7 +98,7 @@ type Notifier struct {
 	port Notify
 
 	term  uint64 // 0: idle
-	clock leaderClock
+	clock actor.LeaderClock
 	fresh bool // nothing was read in this leadership yet
 
 	notices  map[uint64]*notice // rows that were read and still exist, by id
@@ -177,7 +178,7 @@ func (n *Notifier) Receive(msg any) {
 	case LeadershipGained:
 		n.reset()
 		n.term = m.Term
-		n.clock = newLeaderClock(n.env, m)
+		n.clock = actor.NewLeaderClock(n.env, m)
 		n.notices = make(map[uint64]*notice)
 		n.fresh = true
 		n.lanes, n.previous = make(map[string]*noticeLane), make(map[noticeAbout]*notice)
@@ -199,7 +200,7 @@ func (n *Notifier) Receive(msg any) {
 	case notifierWake:
 		n.work()
 	default:
-		unexpected(NotifierName, msg)
+		actor.Unexpected(NotifierName, msg)
 	}
 }
 
@@ -293,7 +294,7 @@ func (n *Notifier) rowsRead(rows []*orrerypb.Notification) {
 	n.fresh = false
 	for _, row := range rows {
 		fresh := &notice{row: row, lanes: lanesOf(row), from: n.env.Boot()}
-		age := max(0, n.clock.now().Sub(wire.Time(row.GetAtNs())))
+		age := max(0, n.clock.Now().Sub(wire.Time(row.GetAtNs())))
 		fresh.until = fresh.from + noticeKept - age
 		n.notices[row.GetId()] = fresh
 		n.last = row.GetId()
@@ -535,7 +536,7 @@ func (n *Notifier) startDrain() {
 	n.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: NotifierName, Ref: n.draining, Term: n.term,
 		Command: &orrerypb.Command{
-			AtNs: wire.Nanos(n.clock.now()),
+			AtNs: wire.Nanos(n.clock.Now()),
 			Body: &orrerypb.Command_Drained{Drained: &orrerypb.Drained{Notification: n.drained}},
 		},
 	})

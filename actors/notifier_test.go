@@ -9,13 +9,14 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // notifierWorld is the Notifier between an outbox and receivers that fail and hang.
 type notifierWorld struct {
-	env     *fakeEnv
+	env     *actortest.Env
 	term    uint64
 	last    uint64
 	outbox  map[uint64]*orrerypb.Notification
@@ -42,10 +43,10 @@ func newNotifierWorld(knobs ...string) *notifierWorld {
 		begun: map[uint64]*beginning{}, ended: map[uint64]time.Duration{},
 	}
 	for _, k := range knobs {
-		w.env.knobs[k] = true
+		w.env.Knobs[k] = true
 	}
-	w.env.actor = NewNotifier(w.env, w)
-	w.env.give(Start{})
+	w.env.Actor = NewNotifier(w.env, w)
+	w.env.Give(Start{})
 	return w
 }
 
@@ -63,7 +64,7 @@ func (w *notifierWorld) Notify(n *orrerypb.Notification) {
 // addRow adds a row for the start or the end of an execution.
 func (w *notifierWorld) addRow(kind string, execution uint64, host string) {
 	w.last++
-	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.wall.UnixNano(), Kind: kind, Execution: execution}
+	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.Wall.UnixNano(), Kind: kind, Execution: execution}
 	if host != "" {
 		row.Webhook = &orrerypb.Webhook{Url: "http://" + host + "/hook"}
 	}
@@ -71,16 +72,16 @@ func (w *notifierWorld) addRow(kind string, execution uint64, host string) {
 	if kind == store.NotificationBefore {
 		w.begun[execution] = &beginning{id: w.last, host: host}
 	} else {
-		w.ended[execution] = w.env.boot
+		w.ended[execution] = w.env.Uptime
 	}
-	w.env.give(closedOne)
+	w.env.Give(closedOne)
 }
 
 // forgive counts start notifications as delivered if they were rightly abandoned.
 func (w *notifierWorld) forgive() {
-	for _, dropped := range ofAny[NotificationDropped](w.env.emitted) {
+	for _, dropped := range ofAny[NotificationDropped](w.env.Emitted) {
 		end, over := w.ended[dropped.Notification.GetExecution()]
-		if dropped.Notification.GetKind() == store.NotificationBefore && over && w.env.boot-end >= supersededKept {
+		if dropped.Notification.GetKind() == store.NotificationBefore && over && w.env.Uptime-end >= supersededKept {
 			w.had[dropped.Notification.GetId()] = true
 		}
 	}
@@ -88,19 +89,19 @@ func (w *notifierWorld) forgive() {
 
 func (w *notifierWorld) collect() {
 	w.forgive()
-	for _, s := range w.env.taken() {
+	for _, s := range w.env.Taken() {
 		w.asked = append(w.asked, s.Msg)
 	}
 }
 
 func (w *notifierWorld) add() {
 	w.last++
-	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.wall.UnixNano()}
+	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.Wall.UnixNano()}
 	if w.hosts > 0 {
 		row.Webhook = &orrerypb.Webhook{Url: fmt.Sprintf("http://h%d/hook", w.last%w.hosts)}
 	}
 	w.outbox[w.last] = row
-	w.env.give(closedOne)
+	w.env.Give(closedOne)
 }
 
 // closedOne is what a row may have come of.
@@ -111,13 +112,13 @@ func (w *notifierWorld) crowdOut() {
 	if oldest := slices.Sorted(maps.Keys(w.outbox)); len(oldest) > 0 {
 		delete(w.outbox, oldest[0])
 		w.had[oldest[0]] = true // it need not be delivered
-		w.env.give(Happened{Events: []*orrerypb.Event{{Kind: store.EventNotificationDropped, Notification: oldest[0]}}})
+		w.env.Give(Happened{Events: []*orrerypb.Event{{Kind: store.EventNotificationDropped, Notification: oldest[0]}}})
 	}
 }
 
 func (w *notifierWorld) lead() {
 	w.term++
-	w.env.give(gained(w.env, w.term, time.Time{}))
+	w.env.Give(gained(w.env, w.term, time.Time{}))
 }
 
 // effect ends an effect on its way; it may be had and reported failed.
@@ -129,7 +130,7 @@ func (w *notifierWorld) effect(i int, had, ok bool) {
 	if !ok {
 		done.Err = "no answer"
 	}
-	w.env.give(done)
+	w.env.Give(done)
 	w.done = done
 }
 
@@ -145,7 +146,7 @@ func (w *notifierWorld) answer(fate Fate) {
 				rows = append(rows, w.outbox[id])
 			}
 		}
-		w.env.give(NotificationsRead{Ref: m.Ref, Notifications: rows})
+		w.env.Give(NotificationsRead{Ref: m.Ref, Notifications: rows})
 	case Propose:
 		if fate != FateRefused && m.Term == w.term {
 			for _, id := range m.Command.GetDrained().GetNotification() {
@@ -155,7 +156,7 @@ func (w *notifierWorld) answer(fate Fate) {
 				delete(w.outbox, id)
 			}
 		}
-		w.env.give(Proposed{Ref: m.Ref, Fate: fate})
+		w.env.Give(Proposed{Ref: m.Ref, Fate: fate})
 	}
 }
 
@@ -169,7 +170,7 @@ func (w *notifierWorld) settle() {
 				w.effect(0, true, true)
 			}
 		}
-		w.env.pass(noticePauseMax)
+		w.env.Pass(noticePauseMax)
 	}
 }
 
@@ -184,7 +185,7 @@ func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 				if w.broken != "" {
 					t.Fatal(w.broken)
 				}
-				if n := len(w.env.actor.(*Notifier).sent); n > maxNotices {
+				if n := len(w.env.Actor.(*Notifier).sent); n > maxNotices {
 					t.Fatalf("%d on their way", n)
 				}
 			},
@@ -224,15 +225,15 @@ func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 				)
 			},
 			"crowded":        func(*rapid.T) { w.crowdOut() },
-			"answered twice": func(*rapid.T) { w.env.give(w.done) },
+			"answered twice": func(*rapid.T) { w.env.Give(w.done) },
 			"lead":           func(*rapid.T) { w.lead() },
-			"lose":           func(*rapid.T) { w.env.give(LeadershipLost{Term: w.term}) },
+			"lose":           func(*rapid.T) { w.env.Give(LeadershipLost{Term: w.term}) },
 			"time": func(t *rapid.T) {
-				w.env.pass(time.Duration(rapid.IntRange(0, 600).Draw(t, "s")) * time.Second)
+				w.env.Pass(time.Duration(rapid.IntRange(0, 600).Draw(t, "s")) * time.Second)
 			},
 			"stale timer": func(t *rapid.T) {
-				if n := len(w.env.spent); n > 0 {
-					w.env.fire(w.env.spent[rapid.IntRange(0, n-1).Draw(t, "timer")])
+				if n := len(w.env.Spent); n > 0 {
+					w.env.Fire(w.env.Spent[rapid.IntRange(0, n-1).Draw(t, "timer")])
 				}
 			},
 		})
@@ -253,12 +254,12 @@ func TestNotifierIdlesWithoutLeadership(t *testing.T) {
 	w.collect()
 	read := w.asked[0].(ReadNotifications)
 	w.answer(FateApplied)
-	w.env.give(LeadershipLost{Term: w.term}, NotifyDone{ID: 1}, closedOne, NotificationsRead{
+	w.env.Give(LeadershipLost{Term: w.term}, NotifyDone{ID: 1}, closedOne, NotificationsRead{
 		Ref:           read.Ref,
 		Notifications: []*orrerypb.Notification{{Id: 2}},
 	})
-	w.env.give(notifierWake{}, Proposed{Ref: read.Ref})
-	if sent := w.env.taken(); len(sent) != 0 || len(w.hanging) != 1 {
+	w.env.Give(notifierWake{}, Proposed{Ref: read.Ref})
+	if sent := w.env.Taken(); len(sent) != 0 || len(w.hanging) != 1 {
 		t.Fatalf("it sent %v, %d effects are on their way", sent, len(w.hanging))
 	}
 }
@@ -292,9 +293,9 @@ func TestNotifierRepeatsAFailedDrain(t *testing.T) {
 	w.answer(FateApplied)
 	w.effect(0, true, true)
 	w.collect()
-	w.env.give(Proposed{Ref: ofAny[Propose](w.asked)[0].Ref, Fate: FateRefused})
+	w.env.Give(Proposed{Ref: ofAny[Propose](w.asked)[0].Ref, Fate: FateRefused})
 	w.asked = nil
-	w.env.pass(drainPause)
+	w.env.Pass(drainPause)
 	w.collect()
 	if len(ofAny[Propose](w.asked)) != 1 {
 		t.Fatalf("after a pause %v", w.asked)
@@ -335,11 +336,11 @@ func TestNotifierRetriesWithBackoff(t *testing.T) {
 		}
 		w.effect(0, false, false)
 		pause := min(noticePause<<(try-1), noticePauseMax)
-		w.env.pass(pause - 1)
+		w.env.Pass(pause - 1)
 		if len(w.hanging) != 0 {
 			t.Fatalf("try %d came before %v had passed", try+1, pause)
 		}
-		w.env.pass(1)
+		w.env.Pass(1)
 	}
 }
 
@@ -356,12 +357,12 @@ func TestNotifierTimesOut(t *testing.T) {
 		t.Fatalf("%d are on their way, want %d", len(w.hanging), maxNotices)
 	}
 	w.hanging = nil // and never answer
-	w.env.pass(noticeTimeout)
+	w.env.Pass(noticeTimeout)
 	w.work()
 	if len(w.hanging) != 1 || w.hanging[0] != maxNotices+1 {
 		t.Fatalf("after %v %v are on their way, want the one that was parked", noticeTimeout, w.hanging)
 	}
-	w.env.pass(noticePause)
+	w.env.Pass(noticePause)
 	w.work()
 	if len(w.hanging) != maxNotices {
 		t.Errorf("a pause later %d are on their way, want %d: the others again", len(w.hanging), maxNotices)
@@ -388,7 +389,7 @@ func TestNotifierDeliversTheStartFirst(t *testing.T) {
 		t.Fatalf("%v are on their way", w.hanging)
 	}
 	w.effect(0, false, false)
-	w.env.pass(noticePause)
+	w.env.Pass(noticePause)
 	if !slices.Equal(w.hanging, []uint64{3, 4, 1}) {
 		t.Fatalf("after a failure %v are on their way", w.hanging)
 	}
@@ -427,34 +428,34 @@ func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 		"silence":   func(w *notifierWorld) { w.hanging = nil },
 		"left alone": func(w *notifierWorld) {
 			w.hanging = nil
-			w.env.give(NotifyDone{ID: 1, Err: "left alone", Wait: time.Hour})
+			w.env.Give(NotifyDone{ID: 1, Err: "left alone", Wait: time.Hour})
 		},
 	} {
 		w := newNotifierWorld()
 		w.lead()
 		w.addRow(store.NotificationBefore, 7, "h")
 		w.work()
-		for w.env.boot < 30*time.Minute { // by now the pauses are long
+		for w.env.Uptime < 30*time.Minute { // by now the pauses are long
 			if len(w.hanging) > 0 {
 				answer(w)
 			}
-			w.env.pass(time.Second)
+			w.env.Pass(time.Second)
 		}
 		w.addRow(store.NotificationAfter, 7, "h")
 		w.work()
-		reported := w.env.boot
+		reported := w.env.Uptime
 		for !slices.Contains(w.hanging, 2) {
 			if len(w.hanging) > 0 {
 				answer(w)
 			}
-			w.env.pass(time.Second)
+			w.env.Pass(time.Second)
 			w.work()
-			if w.env.boot > reported+supersededKept+noticeTimeout+time.Second {
-				t.Fatalf("%s: after %v the end is not notified", name, w.env.boot-reported)
+			if w.env.Uptime > reported+supersededKept+noticeTimeout+time.Second {
+				t.Fatalf("%s: after %v the end is not notified", name, w.env.Uptime-reported)
 			}
 		}
-		if w.broken != "" || w.env.boot < reported+supersededKept {
-			t.Errorf("%s: after %v the end is notified; %s", name, w.env.boot-reported, w.broken)
+		if w.broken != "" || w.env.Uptime < reported+supersededKept {
+			t.Errorf("%s: after %v the end is notified; %s", name, w.env.Uptime-reported, w.broken)
 		}
 	}
 }
@@ -478,7 +479,7 @@ func TestOneReceiverBlocksNoOther(t *testing.T) {
 	if len(w.outbox) != 0 {
 		t.Fatalf("%d rows are left", len(w.outbox))
 	}
-	if n := w.env.actor.(*Notifier); len(n.lanes)+len(n.previous)+len(n.notices) != 0 {
+	if n := w.env.Actor.(*Notifier); len(n.lanes)+len(n.previous)+len(n.notices) != 0 {
 		t.Errorf("it remembers %d receivers, %d executions and %d notices",
 			len(n.lanes), len(n.previous), len(n.notices))
 	}
@@ -504,7 +505,7 @@ func TestOneAddressHoldsUpNoOtherOnItsHost(t *testing.T) {
 	if len(w.outbox) != 0 {
 		t.Fatalf("%d rows are left", len(w.outbox))
 	}
-	if n := w.env.actor.(*Notifier); len(n.lanes) != 0 {
+	if n := w.env.Actor.(*Notifier); len(n.lanes) != 0 {
 		t.Errorf("it remembers %d lanes", len(n.lanes))
 	}
 }
@@ -528,8 +529,8 @@ func TestNotifierDropsAfterAFinalError(t *testing.T) {
 	w.collect()
 	w.answer(FateApplied)
 	w.had[1] = true // so that the drop is not taken for a breach
-	w.env.give(NotifyDone{ID: 1, Err: "400 Bad Request", Final: true})
-	dropped := ofAny[NotificationDropped](w.env.takenEvents())
+	w.env.Give(NotifyDone{ID: 1, Err: "400 Bad Request", Final: true})
+	dropped := ofAny[NotificationDropped](w.env.TakenEvents())
 	if len(dropped) != 1 || dropped[0].Err != "400 Bad Request" {
 		t.Fatalf("dropped %v", dropped)
 	}
@@ -552,12 +553,12 @@ func TestNotifierHonoursWait(t *testing.T) {
 			t.Fatalf("try %d: %d on their way", try, len(w.hanging))
 		}
 		w.hanging = nil
-		w.env.give(NotifyDone{ID: 1, Err: "left alone", Wait: wait})
-		w.env.pass(wait - 1)
+		w.env.Give(NotifyDone{ID: 1, Err: "left alone", Wait: wait})
+		w.env.Pass(wait - 1)
 		if len(w.hanging) != 0 {
 			t.Fatalf("try %d came before %v had passed", try+1, wait)
 		}
-		w.env.pass(1)
+		w.env.Pass(1)
 	}
 }
 
@@ -571,24 +572,24 @@ func TestNotifierAbandonsDroppedRows(t *testing.T) {
 	}
 	w.work()
 	w.effect(0, false, false)
-	w.env.takenEvents()
+	w.env.TakenEvents()
 	w.crowdOut()
-	dropped := ofAny[NotificationDropped](w.env.takenEvents())
+	dropped := ofAny[NotificationDropped](w.env.TakenEvents())
 	if len(dropped) != 1 || dropped[0].Notification.GetId() != 1 {
 		t.Fatalf("for a waiting row it dropped %v", dropped)
 	}
 	w.crowdOut()
-	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 0 {
+	if dropped := ofAny[NotificationDropped](w.env.TakenEvents()); len(dropped) != 0 {
 		t.Fatalf("for a row being sent it dropped %v", dropped)
 	}
 	w.effect(0, false, false)
-	if dropped := ofAny[NotificationDropped](w.env.takenEvents()); len(dropped) != 1 ||
+	if dropped := ofAny[NotificationDropped](w.env.TakenEvents()); len(dropped) != 1 ||
 		dropped[0].Notification.GetId() != 2 {
 		t.Fatalf("for a row that failed it dropped %v", dropped)
 	}
-	w.env.pass(time.Hour)
+	w.env.Pass(time.Hour)
 	w.settle()
-	if len(w.hanging) != 0 || len(w.env.actor.(*Notifier).notices) != 0 {
+	if len(w.hanging) != 0 || len(w.env.Actor.(*Notifier).notices) != 0 {
 		t.Fatal("it holds on to them")
 	}
 }
@@ -625,10 +626,10 @@ func TestNotifierDropsOldNotifications(t *testing.T) {
 	w.lead()
 	w.collect()
 	w.answer(FateApplied)
-	w.env.sleep(noticeKept)
+	w.env.Sleep(noticeKept)
 	w.had[1] = true // so that the drop is not taken for a breach
 	w.effect(0, false, false)
-	dropped := w.env.takenEvents()
+	dropped := w.env.TakenEvents()
 	if len(dropped) != 1 || dropped[0].(NotificationDropped).Notification.GetId() != 1 {
 		t.Fatalf("dropped %v", dropped)
 	}

@@ -1,9 +1,12 @@
 package actors
 
-import "github.com/orrery-scheduler/orrery"
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+)
 
 // Probe is emitted when a rare event happens.
-type Probe string
+type Probe = actor.Probe
 
 // The probes of this package, by actor.
 const (
@@ -27,37 +30,35 @@ const (
 	ProbeSlow              Probe = "scheduler-slow"
 	ProbeAcrossClockChange Probe = "scheduler-across-clock-change"
 
-	ProbeFireHeldBack     Probe = "dispatcher-fire-held-back"
-	ProbeKeptResource     Probe = "dispatcher-kept-resource"
-	ProbeKeptMember       Probe = "dispatcher-kept-member"
-	ProbeKeptSeveral      Probe = "dispatcher-kept-several"
-	probeKeptHeadroom     Probe = "dispatcher-kept-headroom"
-	probeBurstSplit       Probe = "dispatcher-burst-split"
-	ProbeMemberPaused     Probe = "dispatcher-member-paused"
-	ProbeMemberAwaited    Probe = "dispatcher-member-awaited"
-	ProbeMemberSilent     Probe = "dispatcher-member-silent"
-	ProbeMemberDeaf       Probe = "dispatcher-member-deaf"
-	ProbeOrphan           Probe = "dispatcher-orphan"
-	ProbeOfferUnanswered  Probe = "dispatcher-offer-unanswered"
-	ProbeMemberRestarted  Probe = "dispatcher-member-restarted"
-	ProbeAttemptRepeated  Probe = "dispatcher-attempt-repeated"
-	ProbeAttemptRefused   Probe = "dispatcher-attempt-refused"
-	ProbeResultLate       Probe = "dispatcher-result-late"
-	ProbeResultAgain      Probe = "dispatcher-result-again"
-	ProbeAssignAgain      Probe = "dispatcher-assign-again"
-	ProbeLossUnknown      Probe = "dispatcher-loss-unknown"
-	ProbeStray            Probe = "dispatcher-stray"
-	ProbeNoRoom           Probe = "dispatcher-no-room"
-	ProbeUnplaced         Probe = "dispatcher-unplaced"
-	ProbeStranded         Probe = "dispatcher-stranded"
-	ProbeCheckOverdue     Probe = "dispatcher-check-overdue"
-	ProbeCheckFailed      Probe = "dispatcher-check-failed"
-	ProbeTickLate         Probe = "dispatcher-tick-late"
-	ProbeLeaderLags       Probe = "dispatcher-leader-lags"
-	ProbeLeaderLinksPoor  Probe = "dispatcher-leader-links-poor"
-	ProbeLeaderCutOff     Probe = "dispatcher-leader-cut-off"
-	ProbeClockOff         Probe = "dispatcher-clock-off"
-	ProbeRestartableAfter Probe = "dispatcher-restartable-edited"
+	ProbeFireHeldBack     = actor.ProbeFireHeldBack
+	ProbeKeptResource     = actor.ProbeKeptResource
+	ProbeKeptMember       = actor.ProbeKeptMember
+	ProbeKeptSeveral      = actor.ProbeKeptSeveral
+	ProbeMemberPaused     = actor.ProbeMemberPaused
+	ProbeMemberAwaited    = actor.ProbeMemberAwaited
+	ProbeMemberSilent     = actor.ProbeMemberSilent
+	ProbeMemberDeaf       = actor.ProbeMemberDeaf
+	ProbeOrphan           = actor.ProbeOrphan
+	ProbeOfferUnanswered  = actor.ProbeOfferUnanswered
+	ProbeMemberRestarted  = actor.ProbeMemberRestarted
+	ProbeAttemptRepeated  = actor.ProbeAttemptRepeated
+	ProbeAttemptRefused   = actor.ProbeAttemptRefused
+	ProbeResultLate       = actor.ProbeResultLate
+	ProbeResultAgain      = actor.ProbeResultAgain
+	ProbeAssignAgain      = actor.ProbeAssignAgain
+	ProbeLossUnknown      = actor.ProbeLossUnknown
+	ProbeStray            = actor.ProbeStray
+	ProbeNoRoom           = actor.ProbeNoRoom
+	ProbeUnplaced         = actor.ProbeUnplaced
+	ProbeStranded         = actor.ProbeStranded
+	ProbeCheckOverdue     = actor.ProbeCheckOverdue
+	ProbeCheckFailed      = actor.ProbeCheckFailed
+	ProbeTickLate         = actor.ProbeTickLate
+	ProbeLeaderLags       = actor.ProbeLeaderLags
+	ProbeLeaderLinksPoor  = actor.ProbeLeaderLinksPoor
+	ProbeLeaderCutOff     = actor.ProbeLeaderCutOff
+	ProbeClockOff         = actor.ProbeClockOff
+	ProbeRestartableAfter = actor.ProbeRestartableAfter
 
 	ProbeDecisionTaken Probe = "chain-decision-taken"
 	ProbeTriggerLost   Probe = "chain-trigger-lost"
@@ -215,9 +216,9 @@ var Probes = orrery.Probes{
 		Component: "Dispatcher",
 		Marks:     "several things are kept for a run that has waited a minute",
 	},
-	{Name: string(probeBurstSplit), Component: "Dispatcher", Marks: "a burst is proposed in small parts"},
+	{Name: string(actor.ProbeBurstSplit), Component: "Dispatcher", Marks: "a burst is proposed in small parts"},
 	{
-		Name:      string(probeKeptHeadroom),
+		Name:      string(actor.ProbeKeptHeadroom),
 		Component: "Dispatcher",
 		Marks:     "an item waits, to leave slots or a part of a quota free",
 	},

@@ -4,7 +4,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"os"
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,15 +76,8 @@ func checkListed(t *testing.T, name, component, sentence string) {
 func probesInCode(t *testing.T) (constants map[string]string, used map[string]bool) {
 	t.Helper()
 	constants, used = make(map[string]string), make(map[string]bool)
-	files, err := os.ReadDir(".")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range files {
-		if !strings.HasSuffix(f.Name(), ".go") || strings.HasSuffix(f.Name(), "_test.go") {
-			continue
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), f.Name(), nil, parser.SkipObjectResolution)
+	for _, path := range sources(t) {
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,7 +89,7 @@ func probesInCode(t *testing.T) (constants map[string]string, used map[string]bo
 					constants[n.Names[0].Name] = name
 				}
 			case *ast.Ident:
-				used[n.Name] = used[n.Name] || f.Name() != "probes.go"
+				used[n.Name] = used[n.Name] || filepath.Base(path) != "probes.go"
 			}
 			return true
 		})
@@ -103,15 +97,30 @@ func probesInCode(t *testing.T) (constants map[string]string, used map[string]bo
 	return constants, used
 }
 
+// sources returns the Go files of this package and of the packages below it, without tests.
+func sources(t *testing.T) (paths []string) {
+	t.Helper()
+	err := filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
+			paths = append(paths, path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return paths
+}
+
 // The knobs here break rules of one actor that a short test shows better than a storm.
 
 func TestALeaseIgnoresTheWallClock(t *testing.T) {
 	for knob, starts := range map[string]int{"": 0, KnobLeaseByWallClock: 1} {
 		b := newExecutorHarness(t)
-		b.knobs[knob] = knob != ""
+		b.Knobs[knob] = knob != ""
 		b.lead(benchTerm)
-		b.wall = b.wall.Add(-time.Hour)
-		b.pass(time.Minute)
+		b.Wall = b.Wall.Add(-time.Hour)
+		b.Pass(time.Minute)
 		b.run(1)
 		if got := len(b.sup.every); got != starts {
 			t.Errorf("knob %q: %d processes were begun an hour after the clock was set back an hour, and a minute after the last grant; want %d", knob, got, starts)
@@ -122,9 +131,9 @@ func TestALeaseIgnoresTheWallClock(t *testing.T) {
 func TestTheRosterBelievesTheLaterIncarnation(t *testing.T) {
 	for knob, want := range map[string]uint64{"": 2, KnobBelieveOld: 1} {
 		env := newTestRoster(true)
-		env.knobs[knob] = knob != ""
+		env.Knobs[knob] = knob != ""
 		for _, incarnation := range []uint64{1, 2, 1} {
-			env.give(MemberChanged{Member{Name: "m2", Incarnation: incarnation, Server: true}})
+			env.Give(MemberChanged{Member: Member{Name: "m2", Incarnation: incarnation, Server: true}})
 		}
 		if known := roster(env); known[1].Incarnation != want {
 			t.Errorf("knob %q: m2 is known under incarnation %d, want %d", knob, known[1].Incarnation, want)

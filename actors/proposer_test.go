@@ -8,6 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -49,10 +51,10 @@ func (l *sinkLog) SnapshotChunk(id, index uint64, chunk []byte, last bool) {
 }
 func (l *sinkLog) Restored(_ uint64, err error) { l.restored = append(l.restored, err) }
 
-func newTestProposer() (*fakeEnv, *sinkLog) {
+func newTestProposer() (*actortest.Env, *sinkLog) {
 	env, log := newFakeEnv("m1"), &sinkLog{}
-	env.actor = NewProposer(env, log)
-	env.give(Start{})
+	env.Actor = NewProposer(env, log)
+	env.Give(Start{})
 	return env, log
 }
 
@@ -84,7 +86,7 @@ func answersFor(e *orrerypb.Entry) []*orrerypb.Answer {
 // proposerWorld is the Proposer against a log that may do anything, and what is known
 // of each command.
 type proposerWorld struct {
-	env  *fakeEnv
+	env  *actortest.Env
 	log  *sinkLog
 	term uint64
 
@@ -103,7 +105,7 @@ func (w *proposerWorld) outcomes(t *rapid.T) {
 		}
 		w.flying = append(w.flying, entry)
 	}
-	for _, p := range ofType[Proposed](w.env.taken()) {
+	for _, p := range actortest.OfType[Proposed](w.env.Taken()) {
 		if fate, reported := w.fates[p.Ref]; reported {
 			t.Fatalf("command %d got fate %d after %d", p.Ref, p.Fate, fate)
 		}
@@ -127,15 +129,15 @@ func TestProposerGivesEachCommandOneTrueOutcome(t *testing.T) {
 			"": w.outcomes,
 			"gain": func(t *rapid.T) {
 				w.term += 1 + uint64(rapid.IntRange(0, 2).Draw(t, "skipped terms"))
-				w.env.give(LeadershipGained{Term: w.term})
+				w.env.Give(LeadershipGained{Term: w.term})
 			},
 			"lose": func(t *rapid.T) {
-				w.env.give(LeadershipLost{Term: w.term - uint64(rapid.IntRange(0, 1).Draw(t, "older"))})
+				w.env.Give(LeadershipLost{Term: w.term - uint64(rapid.IntRange(0, 1).Draw(t, "older"))})
 			},
 			"propose": func(t *rapid.T) {
 				for range rapid.IntRange(1, 700).Draw(t, "commands") {
 					w.asked++
-					w.env.give(propose(w.term-uint64(rapid.IntRange(0, 20).Draw(t, "older")/20), w.asked))
+					w.env.Give(propose(w.term-uint64(rapid.IntRange(0, 20).Draw(t, "older")/20), w.asked))
 				}
 			},
 			"comes out of the log, late or not": func(t *rapid.T) {
@@ -152,7 +154,7 @@ func TestProposerGivesEachCommandOneTrueOutcome(t *testing.T) {
 					}
 					w.applied[n] = !reported
 				}
-				w.env.give(Applied{Seq: entry.seq, Answers: answersFor(entry.entry)})
+				w.env.Give(Applied{Seq: entry.seq, Answers: answersFor(entry.entry)})
 			},
 			"refused": func(t *rapid.T) {
 				if len(w.flying) == 0 {
@@ -160,22 +162,22 @@ func TestProposerGivesEachCommandOneTrueOutcome(t *testing.T) {
 				}
 				entry := w.flying[len(w.flying)-1]
 				w.flying = w.flying[:len(w.flying)-1]
-				w.env.give(store.ProposalFailed{Seq: entry.seq})
+				w.env.Give(store.ProposalFailed{Seq: entry.seq})
 			},
 			"unknown": func(t *rapid.T) { // it may come out of the log later
 				if len(w.flying) == 0 {
 					t.Skip()
 				}
-				w.env.give(store.ProposalFailed{Seq: w.flying[0].seq, Unknown: true})
+				w.env.Give(store.ProposalFailed{Seq: w.flying[0].seq, Unknown: true})
 			},
-			"time": func(t *rapid.T) { w.env.pass(proposeDeadline / 3) },
+			"time": func(t *rapid.T) { w.env.Pass(proposeDeadline / 3) },
 			"stale timer": func(t *rapid.T) {
-				if n := len(w.env.spent); n > 0 {
-					w.env.fire(w.env.spent[rapid.IntRange(0, n-1).Draw(t, "timer")])
+				if n := len(w.env.Spent); n > 0 {
+					w.env.Fire(w.env.Spent[rapid.IntRange(0, n-1).Draw(t, "timer")])
 				}
 			},
 		})
-		w.env.give(LeadershipLost{Term: w.term})
+		w.env.Give(LeadershipLost{Term: w.term})
 		w.outcomes(t)
 		for n := uint64(1); n <= w.asked; n++ {
 			if _, reported := w.fates[n]; !reported {
@@ -187,15 +189,15 @@ func TestProposerGivesEachCommandOneTrueOutcome(t *testing.T) {
 
 func TestProposerKeepsTheOrderOfCommands(t *testing.T) {
 	env, log := newTestProposer()
-	env.give(LeadershipGained{Term: 1})
+	env.Give(LeadershipGained{Term: 1})
 	var want, got []uint64
 	for n := range uint64(3000) {
-		env.give(propose(1, n))
+		env.Give(propose(1, n))
 		want = append(want, n)
 	}
 	for i := 0; i < len(log.proposed); i++ {
 		got = append(got, commandsOf(log.proposed[i].entry)...)
-		env.give(Applied{Seq: log.proposed[i].seq, Answers: answersFor(log.proposed[i].entry)})
+		env.Give(Applied{Seq: log.proposed[i].seq, Answers: answersFor(log.proposed[i].entry)})
 	}
 	if !slices.Equal(want, got) {
 		t.Fatalf("%d commands came out as %v…", len(want), got[:10])
@@ -206,36 +208,38 @@ func TestProposerKeepsTheOrderOfCommands(t *testing.T) {
 }
 
 func TestProposerBatches(t *testing.T) {
-	fill := func(env *fakeEnv) { // the first commands fill all entries in flight
+	fill := func(env *actortest.Env) { // the first commands fill all entries in flight
 		for n := range uint64(maxInFlight) {
-			env.give(propose(1, n))
+			env.Give(propose(1, n))
 		}
 	}
 	t.Run("at most 512 commands an entry", func(t *testing.T) {
 		env, log := newTestProposer()
-		env.give(LeadershipGained{Term: 1})
+		env.Give(LeadershipGained{Term: 1})
 		fill(env)
 		for n := range uint64(maxBatch + 1) {
-			env.give(propose(1, 100+n))
+			env.Give(propose(1, 100+n))
 		}
-		env.give(Applied{Seq: 1, Answers: answersFor(log.proposed[0].entry)})
+		env.Give(Applied{Seq: 1, Answers: answersFor(log.proposed[0].entry)})
 		if n := len(log.proposed[maxInFlight].entry.GetCommands()); n != maxBatch {
 			t.Fatalf("%d commands in an entry", n)
 		}
 	})
 	t.Run("at most 1 MB an entry, and one command at least", func(t *testing.T) {
 		env, log := newTestProposer()
-		env.give(LeadershipGained{Term: 1})
+		env.Give(LeadershipGained{Term: 1})
 		fill(env)
 		big := func(ref uint64, size int) Propose {
 			p := propose(1, ref)
 			p.Command.RequestId = strings.Repeat("x", size)
 			return p
 		}
-		env.give(big(10, maxBatchBytes/2), big(11, maxBatchBytes/2), big(12, maxBatchBytes+1), big(13, 1))
+		env.Give(
+			big(10, actor.MaxEntryBytes/2), big(11, actor.MaxEntryBytes/2), big(12, actor.MaxEntryBytes+1), big(13, 1),
+		)
 		var sizes []int
 		for i := range maxInFlight {
-			env.give(Applied{Seq: uint64(i + 1), Answers: answersFor(log.proposed[i].entry)})
+			env.Give(Applied{Seq: uint64(i + 1), Answers: answersFor(log.proposed[i].entry)})
 		}
 		for _, p := range log.proposed[maxInFlight:] {
 			sizes = append(sizes, len(p.entry.GetCommands()))
@@ -246,7 +250,7 @@ func TestProposerBatches(t *testing.T) {
 	})
 	t.Run("an entry carries term, ticket and version", func(t *testing.T) {
 		env, log := newTestProposer()
-		env.give(LeadershipGained{Term: 7}, propose(7, 1))
+		env.Give(LeadershipGained{Term: 7}, propose(7, 1))
 		e := log.proposed[0].entry
 		got := fmt.Sprintln(
 			e.GetTerm(),
@@ -273,9 +277,9 @@ func TestProposerRefusesImmediately(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, log := newTestProposer()
-			env.give(test.before...)
-			env.give(propose(test.term, 1))
-			reported := ofType[Proposed](env.taken())
+			env.Give(test.before...)
+			env.Give(propose(test.term, 1))
+			reported := actortest.OfType[Proposed](env.Taken())
 			if len(reported) != 1 || reported[0].Fate != FateRefused || len(log.proposed) != 0 {
 				t.Fatalf("sent %v, proposed %v", reported, log.proposed)
 			}
@@ -283,15 +287,15 @@ func TestProposerRefusesImmediately(t *testing.T) {
 	}
 	t.Run("beyond the bound of the queue", func(t *testing.T) {
 		env, _ := newTestProposer()
-		env.give(LeadershipGained{Term: 1})
+		env.Give(LeadershipGained{Term: 1})
 		for n := range uint64(maxInFlight + maxQueue) {
-			env.give(propose(1, n))
+			env.Give(propose(1, n))
 		}
-		if reported := env.taken(); len(reported) != 0 {
+		if reported := env.Taken(); len(reported) != 0 {
 			t.Fatalf("%d were answered before the bound", len(reported))
 		}
-		env.give(propose(1, 1<<20))
-		if reported := ofType[Proposed](env.taken()); len(reported) != 1 || reported[0].Fate != FateRefused {
+		env.Give(propose(1, 1<<20))
+		if reported := actortest.OfType[Proposed](env.Taken()); len(reported) != 1 || reported[0].Fate != FateRefused {
 			t.Fatalf("sent %v", reported)
 		}
 	})
@@ -300,8 +304,8 @@ func TestProposerRefusesImmediately(t *testing.T) {
 // Term 0 never counts as a leadership.
 func TestProposerRefusesTermZero(t *testing.T) {
 	env, log := newTestProposer()
-	env.give(propose(0, 1))
-	reported := ofType[Proposed](env.taken())
+	env.Give(propose(0, 1))
+	reported := actortest.OfType[Proposed](env.Taken())
 	if len(reported) != 1 || reported[0].Fate != FateRefused || len(log.proposed) != 0 {
 		t.Fatalf("sent %v", reported)
 	}
@@ -311,37 +315,37 @@ func TestProposerRefusesTermZero(t *testing.T) {
 func TestProposerReportsFailures(t *testing.T) {
 	for _, unknown := range []bool{false, true} {
 		env, log := newTestProposer()
-		env.give(LeadershipGained{Term: 1})
+		env.Give(LeadershipGained{Term: 1})
 		for n := range uint64(maxInFlight + 1) {
-			env.give(propose(1, n))
+			env.Give(propose(1, n))
 		}
-		env.give(store.ProposalFailed{Seq: 2, Unknown: unknown})
+		env.Give(store.ProposalFailed{Seq: 2, Unknown: unknown})
 		want := map[bool]Fate{false: FateRefused, true: FateUnknown}[unknown]
-		reported := ofType[Proposed](env.taken())
+		reported := actortest.OfType[Proposed](env.Taken())
 		if len(reported) != 1 || reported[0].Fate != want ||
 			reported[0].Ref != 1 || len(log.proposed) != maxInFlight+1 {
 			t.Fatalf("sent %v, %d entries", reported, len(log.proposed))
 		}
-		env.give(LeadershipLost{Term: 1})
-		if len(env.armed) != 0 {
-			t.Fatalf("%d timers are left", len(env.armed))
+		env.Give(LeadershipLost{Term: 1})
+		if len(env.Armed) != 0 {
+			t.Fatalf("%d timers are left", len(env.Armed))
 		}
 	}
 }
 
 func TestProposerTimesOut(t *testing.T) {
 	env, _ := newTestProposer()
-	env.give(LeadershipGained{Term: 1})
+	env.Give(LeadershipGained{Term: 1})
 	for n := range uint64(maxInFlight + 1) {
-		env.give(propose(1, n))
+		env.Give(propose(1, n))
 	}
-	env.pass(proposeDeadline - 1)
-	if reported := env.taken(); len(reported) != 0 {
+	env.Pass(proposeDeadline - 1)
+	if reported := env.Taken(); len(reported) != 0 {
 		t.Fatalf("sent %v before the deadline", reported)
 	}
-	env.pass(1)
+	env.Pass(1)
 	fates := map[Fate]int{}
-	for _, p := range ofType[Proposed](env.taken()) {
+	for _, p := range actortest.OfType[Proposed](env.Taken()) {
 		fates[p.Fate]++
 	}
 	if fates[FateUnknown] != maxInFlight || fates[FateRefused] != 1 {
@@ -369,14 +373,14 @@ func TestWritesOfJobsShareTheNextEntry(t *testing.T) {
 			t.Fatalf("%s: entries of %v commands, want %v", when, sizes, want)
 		}
 	}
-	env.give(LeadershipGained{Term: 1}, put(1), put(2), put(3))
+	env.Give(LeadershipGained{Term: 1}, put(1), put(2), put(3))
 	wantEntries("while the first is in flight", 1)
-	env.give(Applied{Index: 1, Seq: 1, Answers: []*orrerypb.Answer{{}}}, put(4))
+	env.Give(Applied{Index: 1, Seq: 1, Answers: []*orrerypb.Answer{{}}}, put(4))
 	wantEntries("after it", 1, 2)
-	env.give(propose(1, 5))
+	env.Give(propose(1, 5))
 	wantEntries("with another command", 1, 2, 2)
 	for n := range uint64(maxBatch) {
-		env.give(put(6 + n))
+		env.Give(put(6 + n))
 	}
 	wantEntries("with enough for an entry", 1, 2, 2, maxBatch)
 }

@@ -31,9 +31,9 @@ func TestActorsOfServersAndAgents(t *testing.T) {
 			for _, a := range test.ports.Actors() {
 				names = append(names, a.Name)
 				env := newFakeEnv("m1")
-				env.actor = a.New(env)
-				env.give(Start{})
-				if reason := panics(func() { env.give(t) }); reason != "actors: "+a.Name+" was sent *testing.T" {
+				env.Actor = a.New(env)
+				env.Give(Start{})
+				if reason := panics(func() { env.Give(t) }); reason != "actors: "+a.Name+" was sent *testing.T" {
 					t.Errorf("%s took a message from nowhere: %q", a.Name, reason)
 				}
 			}

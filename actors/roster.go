@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -80,7 +81,7 @@ func (r *Roster) Receive(msg any) {
 	case rosterAsk:
 		r.ask()
 	default:
-		unexpected(RosterName, msg)
+		actor.Unexpected(RosterName, msg)
 	}
 }
 
@@ -165,15 +166,16 @@ func (r *Roster) older(update, known Member) bool {
 func sameMember(a, b Member) bool {
 	return (a.Tags == nil) == (b.Tags == nil) && // no tags are not the same as unknown ones
 		a.Remote.Admission == b.Remote.Admission && a.Incarnation == b.Incarnation &&
-		a.life == b.life && a.Status == b.Status && a.Server == b.Server && maps.Equal(a.Tags, b.Tags)
+		*actor.LifeOf(&a) == *actor.LifeOf(&b) &&
+		a.Status == b.Status && a.Server == b.Server && maps.Equal(a.Tags, b.Tags)
 }
 
 func (r *Roster) publish(m Member) {
 	if r.self.Server {
-		r.env.Send(Address{Actor: DispatcherName}, MemberChanged{m})
+		r.env.Send(Address{Actor: DispatcherName}, MemberChanged{Member: m})
 	}
-	r.env.Send(Address{Actor: GatewayName}, MemberChanged{m})
-	r.env.Send(Address{Actor: ExecutorName}, MemberChanged{m})
+	r.env.Send(Address{Actor: GatewayName}, MemberChanged{Member: m})
+	r.env.Send(Address{Actor: ExecutorName}, MemberChanged{Member: m})
 }
 
 func (r *Roster) list() []Member {

@@ -5,8 +5,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
-// claim returns a member's claim to its name. The zero Member has none.
-func (m Member) claim() placement.Claim {
+// claimOf returns a member's claim to its name. The zero Member has none.
+func claimOf(m Member) placement.Claim {
 	if m.Name == "" {
 		return placement.NoClaim
 	}
@@ -16,7 +16,7 @@ func (m Member) claim() placement.Claim {
 // holder returns who has a name, or the zero Member.
 func (r *Roster) holder(name string) Member {
 	member, worker := r.members[name], r.workers[name]
-	if worker.claim() > member.claim() {
+	if claimOf(worker) > claimOf(member) {
 		return worker
 	}
 	return member

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -41,7 +42,7 @@ func (r *Roster) workersChanged(m WorkersChanged) {
 			w = Member{Name: record.GetName(), Status: MemberFailed, Tags: remote.WithTags(nil), Remote: remote}
 		}
 		listed[w.Name] = true
-		w.life.adopt(record)
+		actor.LifeOf(&w).Adopt(record)
 		if record.GetRemovedNs() != 0 {
 			w.Status = MemberLeft
 		}
@@ -70,7 +71,7 @@ func (r *Roster) linkChanged(m LinkChanged) {
 	w.Status = MemberFailed
 	if m.Up {
 		w.Status, w.Tags = MemberAlive, w.Remote.WithTags(m.Tags)
-		w.life.linked = presence{address: m.Address, trustEndsNs: wire.Nanos(m.TrustEnds)}
+		actor.LifeOf(&w).SetLink(m.Address, m.TrustEnds)
 	}
 	r.setWorker(w)
 }

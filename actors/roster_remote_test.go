@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
+
+var inBerlin = map[string]string{"site": "berlin"}
 
 func TestRosterFollowsARemoteWorker(t *testing.T) {
 	record := func(admission uint64, removed int64) WorkersChanged {
@@ -32,20 +35,22 @@ func TestRosterFollowsARemoteWorker(t *testing.T) {
 		{record(2, 0), is(MemberFailed, 2, "site:berlin")},
 		{LinkChanged{Link: Link{"w1", 1, 11}, Up: true}, ""},
 		{LinkChanged{Link: Link{"w1", 2, 1}, Up: true}, is(MemberAlive, 2, "site:berlin")},
-		{MemberChanged{Member{Name: "w1", Incarnation: 1}}, is(MemberAlive, 0, "")},
+		{MemberChanged{Member: Member{Name: "w1", Incarnation: 1}}, is(MemberAlive, 0, "")},
 		{LinkChanged{Link: Link{"w1", 2, 1}}, ""},
-		{MemberChanged{Member{Name: "w1", Incarnation: 1, Status: MemberLeft}}, is(MemberFailed, 2, "site:berlin")},
+		{MemberChanged{Member: Member{
+			Name: "w1", Incarnation: 1, Status: MemberLeft,
+		}}, is(MemberFailed, 2, "site:berlin")},
 	} {
-		env.give(step.msg)
+		env.Give(step.msg)
 		got := ""
-		for _, c := range ofType[MemberChanged](env.taken()) {
+		for _, c := range actortest.OfType[MemberChanged](env.Taken()) {
 			got = fmt.Sprint(c.Member.Status, c.Member.Remote.Admission, " ", c.Member.Tags)
 		}
 		if got != step.want {
 			t.Errorf("step %d publishes %q, want %q", i, got, step.want)
 		}
 	}
-	env.give(WorkersChanged{All: true})
+	env.Give(WorkersChanged{All: true})
 	if all := roster(env); len(all) != 2 || all[1].Status != MemberLeft {
 		t.Errorf("after a snapshot without it: %v", all)
 	}

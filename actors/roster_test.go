@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -20,7 +21,7 @@ type tagSink struct{ tags map[string]string }
 func (s *tagSink) SetTags(tags map[string]string) { s.tags = tags }
 func (s *tagSink) Leave()                         {}
 
-func newTestRoster(server bool) *fakeEnv {
+func newTestRoster(server bool) *actortest.Env {
 	env := newFakeEnv("m1")
 	self := Member{
 		Name:        "m1",
@@ -29,16 +30,16 @@ func newTestRoster(server bool) *fakeEnv {
 		Server:      server,
 		Tags:        map[string]string{"role": "web"},
 	}
-	env.actor = NewRoster(env, &tagSink{}, RosterBoot{Member: self})
-	env.give(Start{})
-	env.taken()
+	env.Actor = NewRoster(env, &tagSink{}, RosterBoot{Member: self})
+	env.Give(Start{})
+	env.Taken()
 	return env
 }
 
-func roster(env *fakeEnv) []Member {
-	env.taken()
-	env.give(RosterWanted{ReplyTo: "asker"})
-	return env.taken()[0].Msg.(RosterRead).Members
+func roster(env *actortest.Env) []Member {
+	env.Taken()
+	env.Give(RosterWanted{ReplyTo: "asker"})
+	return env.Taken()[0].Msg.(RosterRead).Members
 }
 
 func TestRosterStarts(t *testing.T) {
@@ -55,14 +56,14 @@ func TestRosterStarts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			env, gossip := newFakeEnv("m1"), &tagSink{}
 			self := Member{Name: "m1", Incarnation: 1, Server: test.server, Tags: map[string]string{"a": "b"}}
-			env.actor = NewRoster(env, gossip, RosterBoot{Member: self})
-			env.give(Start{})
+			env.Actor = NewRoster(env, gossip, RosterBoot{Member: self})
+			env.Give(Start{})
 			var reported []string
-			for _, s := range env.taken() {
+			for _, s := range env.Taken() {
 				reported = append(reported, s.To.Actor)
 			}
-			if !slices.Equal(reported, test.reported) || len(env.armed) != test.timers || gossip.tags["a"] != "b" {
-				t.Fatalf("sent %v, %d timers, tags %v", reported, len(env.armed), gossip.tags)
+			if !slices.Equal(reported, test.reported) || len(env.Armed) != test.timers || gossip.tags["a"] != "b" {
+				t.Fatalf("sent %v, %d timers, tags %v", reported, len(env.Armed), gossip.tags)
 			}
 		})
 	}
@@ -119,9 +120,9 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			env := newTestRoster(false)
 			for _, m := range test.news {
-				env.give(MemberChanged{m})
+				env.Give(MemberChanged{Member: m})
 			}
-			if reported := len(sentTo(env.taken(), "", GatewayName)); reported != test.reported {
+			if reported := len(actortest.SentTo(env.Taken(), "", GatewayName)); reported != test.reported {
 				t.Errorf("sent %d times, want %d", reported, test.reported)
 			}
 			got := roster(env)[1]
@@ -132,28 +133,30 @@ func TestRosterIgnoresStaleUpdates(t *testing.T) {
 	}
 	t.Run("of itself a member knows best", func(t *testing.T) {
 		env := newTestRoster(false)
-		env.give(MemberChanged{Member{Name: "m1", Incarnation: 9, Status: MemberFailed}})
+		env.Give(MemberChanged{Member: Member{Name: "m1", Incarnation: 9, Status: MemberFailed}})
 		if m := roster(env)[0]; m.Status != MemberAlive || m.Incarnation != 1 {
 			t.Fatalf("believed %+v", m)
 		}
 	})
 	t.Run("but its tags may be changed", func(t *testing.T) {
 		env := newTestRoster(true)
-		env.taken()
-		env.give(MemberChanged{
-			Member{Name: "m1", Incarnation: 1, Status: MemberFailed, Server: true, Tags: map[string]string{"role": "db"}},
+		env.Taken()
+		env.Give(MemberChanged{
+			Member: Member{
+				Name: "m1", Incarnation: 1, Status: MemberFailed, Server: true, Tags: map[string]string{"role": "db"},
+			},
 		})
-		if reported := sentTo(env.taken(), "", DispatcherName); len(reported) != 1 {
+		if reported := actortest.SentTo(env.Taken(), "", DispatcherName); len(reported) != 1 {
 			t.Errorf("the Dispatcher received %v", reported)
 		}
 		if m := roster(env)[0]; m.Status != MemberAlive || m.Tags["role"] != "db" {
 			t.Errorf("knows %+v", m)
 		}
-		env.taken()
+		env.Taken()
 		for _, tags := range []map[string]string{nil, {"role": "db"}} { // lost, then reported again
-			env.give(MemberChanged{Member{Name: "m1", Incarnation: 1, Tags: tags}})
+			env.Give(MemberChanged{Member: Member{Name: "m1", Incarnation: 1, Tags: tags}})
 		}
-		if reported := env.taken(); len(reported) != 0 {
+		if reported := env.Taken(); len(reported) != 0 {
 			t.Errorf("then it sent %v", reported)
 		}
 	})
@@ -173,10 +176,10 @@ func TestRosterForgetsTheOrderOfIncarnations(t *testing.T) {
 		}), 1, 20).Draw(t, "news")
 		env, other := newTestRoster(true), newTestRoster(false)
 		for _, m := range news {
-			env.give(MemberChanged{m})
+			env.Give(MemberChanged{Member: m})
 		}
 		for _, m := range rapid.Permutation(news).Draw(t, "other order") {
-			other.give(MemberChanged{m})
+			other.Give(MemberChanged{Member: m})
 		}
 		one, two := map[string]uint64{}, map[string]uint64{}
 		for i, m := range roster(env) {
@@ -228,11 +231,11 @@ func TestRosterKnowsTheLeader(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestRoster(true)
-			env.give(test.news...)
-			sent := env.taken()
+			env.Give(test.news...)
+			sent := env.Taken()
 			for _, actor := range []string{GatewayName, ExecutorName} {
 				var got []LeaderHeard
-				for _, m := range sentTo(sent, "", actor) {
+				for _, m := range actortest.SentTo(sent, "", actor) {
 					got = append(got, m.(LeaderHeard))
 				}
 				if !slices.Equal(got, test.want) {
@@ -246,18 +249,18 @@ func TestRosterKnowsTheLeader(t *testing.T) {
 // TestAgentsAskServersInRotation while they know no leader that is alive.
 func TestAgentsAskServersInRotation(t *testing.T) {
 	env := newTestRoster(false)
-	env.pass(askEvery)
-	if sent := env.taken(); len(sent) != 0 {
+	env.Pass(askEvery)
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("without a known server it sent: %v", sent)
 	}
 	for i := range 3 {
-		env.give(MemberChanged{Member{Name: fmt.Sprint("s", i), Incarnation: 1, Server: true}})
+		env.Give(MemberChanged{Member: Member{Name: fmt.Sprint("s", i), Incarnation: 1, Server: true}})
 	}
-	env.give(MemberChanged{Member{Name: "a1", Incarnation: 1}})
+	env.Give(MemberChanged{Member: Member{Name: "a1", Incarnation: 1}})
 	asked := func(d time.Duration) (names []string) {
-		env.taken()
-		env.pass(d)
-		for _, s := range env.taken() {
+		env.Taken()
+		env.Pass(d)
+		for _, s := range env.Taken() {
 			if ask, ok := s.Msg.(*orrerypb.AskLeader); ok && ask.GetMember() == "m1" && s.To.Actor == RosterName {
 				names = append(names, s.To.Member)
 			}
@@ -269,18 +272,18 @@ func TestAgentsAskServersInRotation(t *testing.T) {
 	if !slices.Equal(got, []string{"s0", "s1", "s2"}) {
 		t.Fatalf("asked %v", got)
 	}
-	env.give(&orrerypb.LeaderKnown{Term: 1, Leader: "s1"})
+	env.Give(&orrerypb.LeaderKnown{Term: 1, Leader: "s1"})
 	if got := asked(5 * askEvery); len(got) != 0 {
 		t.Fatalf("asked %v, and knows the leader", got)
 	}
-	env.give(MemberChanged{Member{Name: "s1", Incarnation: 1, Server: true, Status: MemberFailed}})
+	env.Give(MemberChanged{Member: Member{Name: "s1", Incarnation: 1, Server: true, Status: MemberFailed}})
 	got = asked(4 * askEvery)
 	slices.Sort(got)
 	if !slices.Equal(got, []string{"s0", "s0", "s2", "s2"}) {
 		t.Fatalf("with the leader failed it asked %v", got)
 	}
-	env.give(MemberChanged{Member{Name: "s0", Incarnation: 1, Server: true, Status: MemberFailed}})
-	env.give(MemberChanged{Member{Name: "s2", Incarnation: 1, Server: true, Status: MemberLeft}})
+	env.Give(MemberChanged{Member: Member{Name: "s0", Incarnation: 1, Server: true, Status: MemberFailed}})
+	env.Give(MemberChanged{Member: Member{Name: "s2", Incarnation: 1, Server: true, Status: MemberLeft}})
 	got = asked(2 * askEvery)
 	slices.Sort(got)
 	if !slices.Equal(got, []string{"s0", "s1"}) {
@@ -293,14 +296,14 @@ func TestNotAllAgentsAskTheSameServerFirst(t *testing.T) {
 	first := map[string]bool{}
 	for i := range 10 {
 		env := newFakeEnv(fmt.Sprint("a", i))
-		env.actor = NewRoster(env, &tagSink{}, RosterBoot{Member: Member{Name: env.self, Incarnation: 1}})
-		env.give(Start{})
+		env.Actor = NewRoster(env, &tagSink{}, RosterBoot{Member: Member{Name: env.Name, Incarnation: 1}})
+		env.Give(Start{})
 		for _, server := range []string{"s1", "s2", "s3"} {
-			env.give(MemberChanged{Member{Name: server, Incarnation: 1, Server: true}})
+			env.Give(MemberChanged{Member: Member{Name: server, Incarnation: 1, Server: true}})
 		}
-		env.taken()
-		env.pass(askEvery)
-		first[env.taken()[0].To.Member] = true
+		env.Taken()
+		env.Pass(askEvery)
+		first[env.Taken()[0].To.Member] = true
 	}
 	if len(first) != 3 {
 		t.Fatalf("ten agents asked %v first", first)
@@ -328,10 +331,10 @@ func TestOnlyTheLeaderAnswersAskLeader(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestRoster(true)
-			env.give(test.heard)
-			env.taken()
-			env.give(test.asked)
-			sent := env.taken()
+			env.Give(test.heard)
+			env.Taken()
+			env.Give(test.asked)
+			sent := env.Taken()
 			if test.want == nil && len(sent) == 0 {
 				return
 			}
@@ -345,17 +348,17 @@ func TestOnlyTheLeaderAnswersAskLeader(t *testing.T) {
 
 func TestRosterRemembersThePreviousLeader(t *testing.T) {
 	env := newFakeEnv("m1")
-	env.actor = NewRoster(env, &tagSink{}, RosterBoot{Member: Member{Name: env.self, Incarnation: 1, Server: true}})
+	env.Actor = NewRoster(env, &tagSink{}, RosterBoot{Member: Member{Name: env.Name, Incarnation: 1, Server: true}})
 	led := func() string {
-		env.taken()
-		env.give(RosterWanted{ReplyTo: DispatcherName})
-		return ofType[RosterRead](env.taken())[0].Led
+		env.Taken()
+		env.Give(RosterWanted{ReplyTo: DispatcherName})
+		return actortest.OfType[RosterRead](env.Taken())[0].Led
 	}
 	if got := led(); got != "" {
 		t.Errorf("before any leader: %q", got)
 	}
 	for _, heard := range []store.LeaderChanged{{Term: 1, Leader: "m2"}, {Term: 2}, {Term: 2, Leader: "m1"}} {
-		env.give(heard)
+		env.Give(heard)
 		if got := led(); got != "m2" {
 			t.Errorf("after %v: %q, want m2", heard, got)
 		}
@@ -364,11 +367,31 @@ func TestRosterRemembersThePreviousLeader(t *testing.T) {
 
 func TestAServerKeepsTheTagsThatGossipLoses(t *testing.T) {
 	env := newTestRoster(true)
-	env.give(MemberChanged{Member{Name: "m2", Incarnation: 1, Server: true, Tags: map[string]string{"role": "web"}}})
+	env.Give(MemberChanged{Member: Member{
+		Name: "m2", Incarnation: 1, Server: true, Tags: map[string]string{"role": "web"},
+	}})
 	for i, name := range []string{"m1", "m2"} {
-		env.give(MemberChanged{Member{Name: name, Incarnation: 1, Tags: map[string]string{"server": "true"}}})
+		env.Give(MemberChanged{Member: Member{Name: name, Incarnation: 1, Tags: map[string]string{"server": "true"}}})
 		if m := roster(env)[i]; !m.Server || m.Tags["role"] != "web" {
 			t.Errorf("%s has become %+v", name, m)
+		}
+	}
+}
+
+func TestARouteIsCheckedInBothDirections(t *testing.T) {
+	next := actortest.Message{
+		To:  Address{Member: "s2", Actor: RosterName},
+		Msg: &orrerypb.CheckRoute{Leader: "s1", Server: "s2", Worker: "w1"},
+	}
+	for _, want := range []Address{
+		{Member: "w1", Actor: RosterName}, {Member: "s2", Actor: RosterName}, {Member: "s1", Actor: DispatcherName},
+	} {
+		env := newFakeEnv(next.To.Member)
+		env.Actor = NewRoster(env, &tagSink{}, RosterBoot{Member: Member{Name: env.Name}})
+		env.Give(next.Msg)
+		next = env.Taken()[0]
+		if next.To != want {
+			t.Fatalf("%s passed it to %v, want %v", env.Name, next.To, want)
 		}
 	}
 }

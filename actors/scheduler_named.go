@@ -72,7 +72,7 @@ func (s *Scheduler) moveCommand(moves []*orrerypb.MovedDue, page *store.Walk) *o
 		move.Walked = page.Last
 		for _, job := range page.Jobs {
 			_, next := s.timeline(job.Definition, job.Head, job.State)
-			move.Jobs = append(move.Jobs, movedTo(s.catalog, job.Definition, job.Head, next, s.clock.now()))
+			move.Jobs = append(move.Jobs, movedTo(s.catalog, job.Definition, job.Head, next, s.clock.Now()))
 		}
 	}
 	move.Jobs = append(move.Jobs, moves...) // last, as the page would undo a hold

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -60,8 +61,8 @@ func (w *weekHarness) until(text string) {
 			return
 		}
 		for _, env := range w.actors {
-			for _, timer := range env.armed {
-				left = min(left, timer.at-env.boot)
+			for _, timer := range env.Armed {
+				left = min(left, timer.At-env.Uptime)
 			}
 		}
 		w.elapse(left, func() bool { return true })
@@ -90,7 +91,9 @@ func (w *weekHarness) do(requests ...*orrerypb.Request) {
 
 // stepClock steps the cluster's time.
 func (w *weekHarness) stepClock(by time.Duration) {
-	w.post(Address{"m1", ProposerName}, Propose{ReplyTo: DispatcherName, Term: w.log.term, Command: &orrerypb.Command{
+	w.post(Address{
+		Member: "m1", Actor: ProposerName,
+	}, Propose{ReplyTo: DispatcherName, Term: w.log.term, Command: &orrerypb.Command{
 		AtNs: w.now().Add(w.stepped).UnixNano(),
 		Body: &orrerypb.Command_SetClock{
 			SetClock: &orrerypb.SetClock{ByNs: int64(by), ClockSet: w.state.Meta().GetClockSet()},
@@ -530,7 +533,7 @@ func (c *serverHarness) checkCalendar(jobs []string) {
 		Body: &orrerypb.Request_ListNamed{ListNamed: &orrerypb.ListNamedRequest{Former: true}},
 	}).Named[0]
 	versions := append([]*orrerypb.NamedRecord{view.Record}, view.Former...)
-	for due := fakeEpoch.Add(4 * time.Hour); due.Before(c.now().Add(-time.Second)); due = due.Add(4 * time.Hour) {
+	for due := actortest.Epoch.Add(4 * time.Hour); due.Before(c.now().Add(-time.Second)); due = due.Add(4 * time.Hour) {
 		current := versions[slices.IndexFunc(versions, func(v *orrerypb.NamedRecord) bool {
 			return v.UpdatedNs < due.UnixNano()
 		})]

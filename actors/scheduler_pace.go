@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -52,7 +53,7 @@ func (s *Scheduler) inTurn(job *orrery.Job, d orrery.Decision) orrery.Decision {
 	if s.dues.perSecond < busyDues || len(d.Fires) < 2 || d.Fires[0].CatchUp || !d.Skipped.To.IsZero() {
 		return d
 	}
-	if store.Yields(job.Executor, job.Priority) && mayStart(job, 1) {
+	if store.Yields(job.Executor, job.Priority) && actor.MayStart(job, 1) {
 		d.Next = d.Fires[1].Due
 		d.Fires = d.Fires[:1]
 	}

@@ -19,12 +19,12 @@ func TestEntriesAreFurtherApartWhileMuchIsDue(t *testing.T) {
 		for range 2 * time.Second / step {
 			var jobs []store.DueJob
 			for uid := range load.perSecond / uint64(time.Second/step) {
-				jobs = append(jobs, dueJob(uid+1, "@every 10s", env.wall))
+				jobs = append(jobs, dueJob(uid+1, "@every 10s", env.Wall))
 			}
-			env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
-			env.give(Proposed{Ref: fires(env)[0].Ref, Fate: FateApplied})
-			waits = env.nextTimer().at - env.boot
-			env.pass(step)
+			env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
+			env.Give(Proposed{Ref: fires(env)[0].Ref, Fate: FateApplied})
+			waits = env.NextTimer().At - env.Uptime
+			env.Pass(step)
 		}
 		if waits != load.want {
 			t.Errorf("at %d a second it waits %v, want %v", load.perSecond, waits, load.want)
@@ -51,16 +51,16 @@ func TestABusySchedulerFiresLateCallsInTurn(t *testing.T) {
 		for range 20 {
 			var jobs []store.DueJob
 			for uid := range c.perSecond / 10 {
-				jobs = append(jobs, dueJob(uid+2, "@every 10s", env.wall))
+				jobs = append(jobs, dueJob(uid+2, "@every 10s", env.Wall))
 			}
-			env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
-			env.give(Proposed{Ref: fires(env)[0].Ref, Fate: FateApplied})
-			env.pass(time.Second / 10)
+			env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
+			env.Give(Proposed{Ref: fires(env)[0].Ref, Fate: FateApplied})
+			env.Pass(time.Second / 10)
 		}
-		job := dueJob(1, "@every 1s", env.wall.Add(-c.late))
+		job := dueJob(1, "@every 1s", env.Wall.Add(-c.late))
 		job.Job.Executor = orrery.ExecutorHTTP
 		c.change(&job.Job)
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{job}})
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{job}})
 		d := fires(env)[0].Items[0].Item.Decision
 		if len(d.Fires) != c.fires || d.NextNs != d.Fires[c.fires-1].DueNs+int64(time.Second) {
 			t.Errorf("%s: want %d fires, and then the next second: %v", name, c.fires, d)

@@ -8,33 +8,35 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // newTestScheduler is a Scheduler that leads in term 1 and has asked for the head.
-func newTestScheduler() *fakeEnv {
+func newTestScheduler() *actortest.Env {
 	env := newFakeEnv("m1")
-	env.actor = NewScheduler(env)
-	env.give(Start{}, gained(env, 1, time.Time{}))
+	env.Actor = NewScheduler(env)
+	env.Give(Start{}, gained(env, 1, time.Time{}))
 	return env
 }
 
-func gained(env *fakeEnv, term uint64, lastAt time.Time) LeadershipGained {
+func gained(env *actortest.Env, term uint64, lastAt time.Time) LeadershipGained {
 	return LeadershipGained{
 		Term:   term,
-		Wall:   env.wall,
-		Boot:   env.boot,
+		Wall:   env.Wall,
+		Boot:   env.Uptime,
 		LastAt: lastAt,
 		Config: orrery.ClusterConfig{}.WithDefaults(),
 	}
 }
 
 // asked is the one question that was put to the Store.
-func asked[Q any](t *testing.T, env *fakeEnv) Q {
+func asked[Q any](t *testing.T, env *actortest.Env) Q {
 	t.Helper()
-	questions := ofType[Q](env.taken())
+	questions := actortest.OfType[Q](env.Taken())
 	if len(questions) != 1 {
 		t.Fatalf("%d questions to the store, want one", len(questions))
 	}
@@ -42,9 +44,9 @@ func asked[Q any](t *testing.T, env *fakeEnv) Q {
 }
 
 // applied: a FireDue was applied, and the pause after it is over.
-func applied(env *fakeEnv, ref uint64) {
-	env.give(Proposed{Ref: ref, Fate: FateApplied})
-	env.pass(fireEvery)
+func applied(env *actortest.Env, ref uint64) {
+	env.Give(Proposed{Ref: ref, Fate: FateApplied})
+	env.Pass(fireEvery)
 }
 
 func dueJob(uid uint64, schedule string, head time.Time) store.DueJob {
@@ -55,16 +57,16 @@ func dueJob(uid uint64, schedule string, head time.Time) store.DueJob {
 }
 
 // fires are the batches that went to the Dispatcher.
-func fires(env *fakeEnv) []FireDue { return ofType[FireDue](env.taken()) }
+func fires(env *actortest.Env) []FireDue { return actortest.OfType[FireDue](env.Taken()) }
 
 func TestSchedulerReadsFiresAndReadsAgain(t *testing.T) {
 	env := newTestScheduler()
 	read := asked[ReadDue](t, env)
-	if !read.Now.Equal(env.wall) || read.Limit != maxDue {
+	if !read.Now.Equal(env.Wall) || read.Limit != maxDue {
 		t.Fatalf("asked %+v", read)
 	}
-	head := env.wall.Add(-time.Second)
-	env.give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{dueJob(3, "@every 10s", head)}})
+	head := env.Wall.Add(-time.Second)
+	env.Give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{dueJob(3, "@every 10s", head)}})
 	batch := fires(env)
 	if len(batch) != 1 || batch[0].Term != 1 || len(batch[0].Items) != 1 {
 		t.Fatalf("fired %+v", batch)
@@ -84,20 +86,20 @@ func TestSchedulerReadsFiresAndReadsAgain(t *testing.T) {
 // immediately.
 func TestDueTimesShareEntries(t *testing.T) {
 	env := newTestScheduler()
-	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{dueJob(1, "@every 10s", env.wall)}})
+	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{dueJob(1, "@every 10s", env.Wall)}})
 	ref := fires(env)[0].Ref
-	env.sleep(time.Millisecond)
-	env.give(Proposed{Ref: ref, Fate: FateApplied}, Happened{Index: 1})
-	if left := env.nextTimer().at - env.boot; len(env.taken()) != 0 || left != fireEvery-time.Millisecond {
+	env.Sleep(time.Millisecond)
+	env.Give(Proposed{Ref: ref, Fate: FateApplied}, Happened{Index: 1})
+	if left := env.NextTimer().At - env.Uptime; len(env.Taken()) != 0 || left != fireEvery-time.Millisecond {
 		t.Fatalf("it asks again after %v", left)
 	}
-	env.pass(fireEvery - time.Millisecond)
+	env.Pass(fireEvery - time.Millisecond)
 	var many []store.DueJob
 	for uid := range uint64(maxDue) {
-		many = append(many, dueJob(uid+2, "@every 10s", env.wall))
+		many = append(many, dueJob(uid+2, "@every 10s", env.Wall))
 	}
-	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: many})
-	env.give(Proposed{Ref: fires(env)[0].Ref, Fate: FateApplied})
+	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: many})
+	env.Give(Proposed{Ref: fires(env)[0].Ref, Fate: FateApplied})
 	asked[ReadDue](t, env)
 }
 
@@ -107,29 +109,33 @@ func TestSchedulerWaitsForTheHead(t *testing.T) {
 		wait time.Duration
 	}{
 		"of due times": {
-			DueRead{NextDue: fakeEpoch.Add(5 * time.Second), NextTimer: fakeEpoch.Add(9 * time.Second)},
+			DueRead{NextDue: actortest.Epoch.Add(5 * time.Second), NextTimer: actortest.Epoch.Add(9 * time.Second)},
 			5 * time.Second,
 		},
 		"of timers": {
-			DueRead{NextDue: fakeEpoch.Add(9 * time.Second), NextTimer: fakeEpoch.Add(5 * time.Second)},
+			DueRead{NextDue: actortest.Epoch.Add(9 * time.Second), NextTimer: actortest.Epoch.Add(5 * time.Second)},
 			5 * time.Second,
 		},
-		"an hour at most":            {DueRead{NextDue: fakeEpoch.Add(9000 * time.Hour)}, maxWait},
-		"an hour when there is none": {DueRead{}, maxWait},
+		"an hour at most":            {DueRead{NextDue: actortest.Epoch.Add(9000 * time.Hour)}, actor.MaxWait},
+		"an hour when there is none": {DueRead{}, actor.MaxWait},
 		"not of due times, paused": {
-			DueRead{Paused: true, NextDue: fakeEpoch.Add(time.Second), NextTimer: fakeEpoch.Add(5 * time.Second)},
+			DueRead{
+				Paused:    true,
+				NextDue:   actortest.Epoch.Add(time.Second),
+				NextTimer: actortest.Epoch.Add(5 * time.Second),
+			},
 			5 * time.Second,
 		},
-		"not at all when more came due meanwhile": {DueRead{NextDue: fakeEpoch.Add(-time.Second)}, 0},
+		"not at all when more came due meanwhile": {DueRead{NextDue: actortest.Epoch.Add(-time.Second)}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := newTestScheduler()
 			test.read.Ref = asked[ReadDue](t, env).Ref
-			env.give(test.read)
-			if timer := env.nextTimer(); len(env.armed) != 1 || timer.at-env.boot != test.wait {
-				t.Fatalf("armed %v", env.armed)
+			env.Give(test.read)
+			if timer := env.NextTimer(); len(env.Armed) != 1 || timer.At-env.Uptime != test.wait {
+				t.Fatalf("armed %v", env.Armed)
 			}
-			env.pass(test.wait)
+			env.Pass(test.wait)
 			asked[ReadDue](t, env)
 		})
 	}
@@ -140,13 +146,13 @@ func TestSchedulerWaitsForTheHead(t *testing.T) {
 func TestSchedulerIsWokenByEvents(t *testing.T) {
 	env := newTestScheduler()
 	read := asked[ReadDue](t, env)
-	env.give(Happened{Index: 1})
-	if len(env.taken()) != 0 {
+	env.Give(Happened{Index: 1})
+	if len(env.Taken()) != 0 {
 		t.Fatal("it asked again before it was answered")
 	}
-	env.give(DueRead{Ref: read.Ref}, Happened{Index: 2})
+	env.Give(DueRead{Ref: read.Ref}, Happened{Index: 2})
 	asked[ReadDue](t, env)
-	if len(env.armed) != 0 {
+	if len(env.Armed) != 0 {
 		t.Fatal("the timer of the wait is still armed")
 	}
 }
@@ -154,34 +160,34 @@ func TestSchedulerIsWokenByEvents(t *testing.T) {
 func TestSchedulerDropsStaleMessages(t *testing.T) {
 	env := newTestScheduler()
 	read := asked[ReadDue](t, env)
-	job := dueJob(1, "@every 10s", env.wall)
+	job := dueJob(1, "@every 10s", env.Wall)
 	t.Run("an answer that came twice", func(t *testing.T) {
-		env.give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{job}}, DueRead{Ref: read.Ref, Jobs: []store.DueJob{job}})
+		env.Give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{job}}, DueRead{Ref: read.Ref, Jobs: []store.DueJob{job}})
 		if batch := fires(env); len(batch) != 1 {
 			t.Fatalf("fired %v", batch)
 		}
 	})
 	t.Run("an answer of the leadership before", func(t *testing.T) {
-		env.give(LeadershipLost{Term: 1}, gained(env, 2, time.Time{}))
-		env.taken()
-		env.give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{job}})
-		if len(env.taken()) != 0 {
+		env.Give(LeadershipLost{Term: 1}, gained(env, 2, time.Time{}))
+		env.Taken()
+		env.Give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{job}})
+		if len(env.Taken()) != 0 {
 			t.Fatal("it acted")
 		}
 	})
 	t.Run("a loss of the leadership before", func(t *testing.T) {
-		env.give(LeadershipLost{Term: 1}, DueRead{Ref: env.actor.(*Scheduler).ref, Jobs: []store.DueJob{job}})
+		env.Give(LeadershipLost{Term: 1}, DueRead{Ref: env.Actor.(*Scheduler).ref, Jobs: []store.DueJob{job}})
 		if batch := fires(env); len(batch) != 1 || batch[0].Term != 2 {
 			t.Fatalf("fired %v", batch)
 		}
 	})
 	t.Run("all, without a leadership", func(t *testing.T) {
-		env.give(LeadershipLost{Term: 2})
-		for _, timer := range env.spent {
-			env.fire(timer)
+		env.Give(LeadershipLost{Term: 2})
+		for _, timer := range env.Spent {
+			env.Fire(timer)
 		}
-		env.give(Happened{}, Proposed{Ref: 4}, DueRead{Ref: read.Ref})
-		if sent := env.taken(); len(sent) != 0 {
+		env.Give(Happened{}, Proposed{Ref: 4}, DueRead{Ref: read.Ref})
+		if sent := env.Taken(); len(sent) != 0 {
 			t.Fatalf("it sent %v", sent)
 		}
 	})
@@ -191,15 +197,15 @@ func TestSchedulerDropsStaleMessages(t *testing.T) {
 func TestSchedulerMakesARefusedDecisionAgain(t *testing.T) {
 	for _, fate := range []Fate{FateRefused, FateUnknown} {
 		env := newTestScheduler()
-		job := dueJob(1, "@every 10s", env.wall)
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{job}})
-		env.give(Proposed{Ref: fires(env)[0].Ref, Fate: fate})
-		env.pass(refusedPause - 1)
-		if sent := env.taken(); len(sent) != 0 {
+		job := dueJob(1, "@every 10s", env.Wall)
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{job}})
+		env.Give(Proposed{Ref: fires(env)[0].Ref, Fate: fate})
+		env.Pass(refusedPause - 1)
+		if sent := env.Taken(); len(sent) != 0 {
 			t.Fatalf("fate %d: at once: %v", fate, sent)
 		}
-		env.pass(1)
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{job}})
+		env.Pass(1)
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{job}})
 		if batch := fires(env); len(batch) != 1 {
 			t.Fatalf("fate %d: fired %v", fate, batch)
 		}
@@ -209,26 +215,26 @@ func TestSchedulerMakesARefusedDecisionAgain(t *testing.T) {
 // Backoffs, deadlines and cancellations continue during a pause.
 func TestPauseStopsScheduledFiresOnly(t *testing.T) {
 	env := newTestScheduler()
-	env.give(DueRead{
-		Ref: asked[ReadDue](t, env).Ref, Paused: true, Jobs: []store.DueJob{dueJob(1, "@every 10s", env.wall)},
+	env.Give(DueRead{
+		Ref: asked[ReadDue](t, env).Ref, Paused: true, Jobs: []store.DueJob{dueJob(1, "@every 10s", env.Wall)},
 		Timers: []store.Timer{
 			{Kind: store.TimerBackoff, Execution: 7, Slot: 1, N: 2},
 			{Kind: store.TimerStartDeadline, Execution: 8}, {Kind: store.TimerDeadline, Execution: 9},
 		},
 	})
-	sent := env.taken()
-	if len(ofType[FireDue](sent)) != 0 {
+	sent := env.Taken()
+	if len(actortest.OfType[FireDue](sent)) != 0 {
 		t.Fatal("it fired")
 	}
-	got := ofType[BackoffElapsed](sent)
+	got := actortest.OfType[BackoffElapsed](sent)
 	if len(got) != 1 || got[0] != (BackoffElapsed{Term: 1, Execution: 7, Slot: 1, N: 2}) {
 		t.Fatalf("back-offs %v", got)
 	}
 	reasons := map[uint64]string{}
-	for _, p := range ofType[Propose](sent) {
+	for _, p := range actortest.OfType[Propose](sent) {
 		cancel := p.Command.GetCancel()
 		reasons[cancel.GetExecution()] = cancel.GetReason()
-		if p.Term != 1 || p.Command.GetAtNs() != env.wall.UnixNano() {
+		if p.Term != 1 || p.Command.GetAtNs() != env.Wall.UnixNano() {
 			t.Errorf("proposed %v", p)
 		}
 	}
@@ -243,32 +249,32 @@ func TestSchedulerRepeatsATimerThatRemains(t *testing.T) {
 	env := newTestScheduler()
 	timers := []store.Timer{{Kind: store.TimerBackoff, Execution: 7, N: 1}}
 	read := asked[ReadDue](t, env)
-	env.give(DueRead{Ref: read.Ref, Timers: timers})
-	if reported := ofType[BackoffElapsed](env.taken()); len(reported) != 1 {
+	env.Give(DueRead{Ref: read.Ref, Timers: timers})
+	if reported := actortest.OfType[BackoffElapsed](env.Taken()); len(reported) != 1 {
 		t.Fatalf("sent %v", reported)
 	}
-	env.give(Happened{})
+	env.Give(Happened{})
 	read = asked[ReadDue](t, env)
 	if read.Limit != maxDue+1 {
 		t.Errorf("asked for %d", read.Limit)
 	}
-	env.give(DueRead{Ref: read.Ref, Timers: timers})
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(DueRead{Ref: read.Ref, Timers: timers})
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("sent again: %v", sent)
 	}
-	env.pass(repeatTimerAfter)
-	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Timers: timers})
-	if reported := ofType[BackoffElapsed](env.taken()); len(reported) != 1 {
+	env.Pass(repeatTimerAfter)
+	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Timers: timers})
+	if reported := actortest.OfType[BackoffElapsed](env.Taken()); len(reported) != 1 {
 		t.Fatalf("after a while sent %v", reported)
 	}
-	env.give(gained(env, 2, time.Time{}))
-	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Timers: timers})
-	if reported := ofType[BackoffElapsed](env.taken()); len(reported) != 1 || reported[0].Term != 2 {
+	env.Give(gained(env, 2, time.Time{}))
+	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Timers: timers})
+	if reported := actortest.OfType[BackoffElapsed](env.Taken()); len(reported) != 1 || reported[0].Term != 2 {
 		t.Fatalf("a new leader sent %v", reported)
 	}
-	env.pass(repeatTimerAfter)
-	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref})
-	if env.nextTimer().at-env.boot != maxWait {
+	env.Pass(repeatTimerAfter)
+	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref})
+	if env.NextTimer().At-env.Uptime != actor.MaxWait {
 		t.Fatal("it waits for a timer that is gone")
 	}
 }
@@ -278,16 +284,16 @@ func TestSchedulerRepeatsATimerThatRemains(t *testing.T) {
 // judges by its own clock.
 func TestDurationsNotInstantsCrossAChangeOfLeader(t *testing.T) {
 	env := newFakeEnv("m1")
-	env.actor = NewScheduler(env)
-	env.give(gained(env, 1, env.wall.Add(time.Hour)))
+	env.Actor = NewScheduler(env)
+	env.Give(gained(env, 1, env.Wall.Add(time.Hour)))
 	read := asked[ReadDue](t, env)
-	want := store.LeaderTime{Now: env.wall, Term: 1, Gained: env.wall, Ahead: time.Hour}
-	if !read.Now.Equal(env.wall) || read.Timers != want {
+	want := store.LeaderTime{Now: env.Wall, Term: 1, Gained: env.Wall, Ahead: time.Hour}
+	if !read.Now.Equal(env.Wall) || read.Timers != want {
 		t.Fatalf("asked %+v", read)
 	}
 	t.Run("and one that is ahead of them does not wait longer", func(t *testing.T) {
-		env.give(gained(env, 2, env.wall.Add(-time.Hour)))
-		if read := asked[ReadDue](t, env); read.Timers.Ahead != 0 || !read.Timers.Now.Equal(env.wall) {
+		env.Give(gained(env, 2, env.Wall.Add(-time.Hour)))
+		if read := asked[ReadDue](t, env); read.Timers.Ahead != 0 || !read.Timers.Now.Equal(env.Wall) {
 			t.Fatalf("asked %+v", read)
 		}
 	})
@@ -297,9 +303,9 @@ func TestDurationsNotInstantsCrossAChangeOfLeader(t *testing.T) {
 func TestTheLeadersNowIsMonotonic(t *testing.T) {
 	env := newTestScheduler()
 	start := asked[ReadDue](t, env).Now
-	env.give(DueRead{Ref: env.actor.(*Scheduler).ref, NextDue: start.Add(time.Minute)})
-	env.wall = env.wall.Add(-24 * time.Hour)
-	env.pass(time.Minute)
+	env.Give(DueRead{Ref: env.Actor.(*Scheduler).ref, NextDue: start.Add(time.Minute)})
+	env.Wall = env.Wall.Add(-24 * time.Hour)
+	env.Pass(time.Minute)
 	if read := asked[ReadDue](t, env); !read.Now.Equal(start.Add(time.Minute)) {
 		t.Fatalf("now is %v, want a minute after %v", read.Now, start)
 	}
@@ -308,9 +314,9 @@ func TestTheLeadersNowIsMonotonic(t *testing.T) {
 // TestTheSchedulerFollowsTheClock: it looks again at what is due when the time is set.
 func TestTheSchedulerFollowsTheClock(t *testing.T) {
 	env := newTestScheduler()
-	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, NextDue: env.wall.Add(time.Hour)})
-	ahead := env.wall.Add(time.Hour)
-	env.give(ClockSet{Clock: Clock{Wall: ahead, Boot: env.boot}})
+	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, NextDue: env.Wall.Add(time.Hour)})
+	ahead := env.Wall.Add(time.Hour)
+	env.Give(ClockSet{Clock: Clock{Wall: ahead, Boot: env.Uptime}})
 	if read := asked[ReadDue](t, env); !read.Now.Equal(ahead) || !read.Timers.Now.Equal(ahead) {
 		t.Fatalf("asked %+v, want all up to %v", read, ahead)
 	}
@@ -318,7 +324,7 @@ func TestTheSchedulerFollowsTheClock(t *testing.T) {
 
 // Neither an unreadable schedule nor a decision that Apply ignores blocks other jobs.
 func TestNoJobHoldsUpTheOthers(t *testing.T) {
-	bad, good := dueJob(1, "*/5 * * * * * on Mars", fakeEpoch), dueJob(2, "@every 10s", fakeEpoch)
+	bad, good := dueJob(1, "*/5 * * * * * on Mars", actortest.Epoch), dueJob(2, "@every 10s", actortest.Epoch)
 	items := func(batch []FireDue) (uids []uint64) {
 		for _, i := range batch[0].Items {
 			uids = append(uids, i.Item.GetUid())
@@ -327,26 +333,26 @@ func TestNoJobHoldsUpTheOthers(t *testing.T) {
 	}
 	t.Run("unreadable", func(t *testing.T) {
 		env := newTestScheduler()
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{bad, good}})
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{bad, good}})
 		batch := fires(env)
 		if got := items(batch); len(got) != 1 || got[0] != 2 {
 			t.Fatalf("fired %v", got)
 		}
-		reported := env.takenEvents()
+		reported := env.TakenEvents()
 		if len(reported) != 1 || reported[0].(ScheduleUnreadable).UID != 1 {
 			t.Fatalf("reported %v", reported)
 		}
 		applied(env, batch[0].Ref)
 		read := asked[ReadDue](t, env)
-		env.give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{bad}})
-		if read.Limit != maxDue+1 || len(env.takenEvents()) != 0 ||
-			env.nextTimer().at-env.boot != unreadableFor-fireEvery {
-			t.Fatalf("asked for %d, waits %v", read.Limit, env.nextTimer().at-env.boot)
+		env.Give(DueRead{Ref: read.Ref, Jobs: []store.DueJob{bad}})
+		if read.Limit != maxDue+1 || len(env.TakenEvents()) != 0 ||
+			env.NextTimer().At-env.Uptime != unreadableFor-fireEvery {
+			t.Fatalf("asked for %d, waits %v", read.Limit, env.NextTimer().At-env.Uptime)
 		}
-		fixed := dueJob(1, "@every 10s", fakeEpoch)
+		fixed := dueJob(1, "@every 10s", actortest.Epoch)
 		fixed.Record.Version = 2
-		env.give(Happened{})
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{fixed}})
+		env.Give(Happened{})
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{fixed}})
 		if got := items(fires(env)); len(got) != 1 || got[0] != 1 {
 			t.Fatalf("after an edit fired %v", got)
 		}
@@ -355,35 +361,35 @@ func TestNoJobHoldsUpTheOthers(t *testing.T) {
 		env := newTestScheduler()
 		jobs := []store.DueJob{bad}
 		for uid := range uint64(maxDue + 1) {
-			jobs = append(jobs, dueJob(uid+2, "@every 10s", fakeEpoch))
+			jobs = append(jobs, dueJob(uid+2, "@every 10s", actortest.Epoch))
 		}
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
 		applied(env, fires(env)[0].Ref)
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{bad, jobs[maxDue+1]}})
-		if reported := env.takenEvents(); len(fires(env)) != 1 || len(reported) != 1 {
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{bad, jobs[maxDue+1]}})
+		if reported := env.TakenEvents(); len(fires(env)) != 1 || len(reported) != 1 {
 			t.Fatalf("reported %v", reported)
 		}
 	})
 	t.Run("ignored by apply", func(t *testing.T) {
 		env := newTestScheduler()
-		deaf := dueJob(1, "@every 10s", fakeEpoch)
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{deaf}})
+		deaf := dueJob(1, "@every 10s", actortest.Epoch)
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{deaf}})
 		applied(env, fires(env)[0].Ref)
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{deaf, good}})
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{deaf, good}})
 		batch := fires(env)
 		if got := items(batch); len(got) != 1 || got[0] != 2 {
 			t.Fatalf("fired %v", got)
 		}
-		if reported := env.takenEvents(); len(reported) != 1 || reported[0].(DecisionIgnored).UID != 1 {
+		if reported := env.TakenEvents(); len(reported) != 1 || reported[0].(DecisionIgnored).UID != 1 {
 			t.Fatalf("reported %v", reported)
 		}
 		applied(env, batch[0].Ref)
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{deaf}})
-		if len(env.taken()) != 0 {
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{deaf}})
+		if len(env.Taken()) != 0 {
 			t.Fatal("it was tried again at once")
 		}
-		env.pass(ignoredFor)
-		env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{deaf}})
+		env.Pass(ignoredFor)
+		env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{deaf}})
 		if len(fires(env)) != 1 {
 			t.Fatal("it was not tried again")
 		}
@@ -405,11 +411,11 @@ func TestAnEntryHoldsAtMost512Decisions(t *testing.T) {
 			env := newTestScheduler()
 			var jobs []store.DueJob
 			for uid := range test.jobs {
-				job := dueJob(uint64(uid+1), "@every 1s", env.wall.Add(-test.late))
+				job := dueJob(uint64(uid+1), "@every 1s", env.Wall.Add(-test.late))
 				job.Job.Misfire = orrery.MisfireAll
 				jobs = append(jobs, job)
 			}
-			env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
+			env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: jobs})
 			if items := fires(env)[0].Items; len(items) != test.items {
 				t.Fatalf("%d items", len(items))
 			}
@@ -433,7 +439,7 @@ func TestMayStart(t *testing.T) {
 		"allow, and no more":    {orrery.OverlapAllow, 2, 2, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := mayStart(&orrery.Job{Overlap: test.overlap, MaxParallel: test.parallel}, test.open)
+			got := actor.MayStart(&orrery.Job{Overlap: test.overlap, MaxParallel: test.parallel}, test.open)
 			if got != test.want {
 				t.Fatal(got)
 			}
@@ -443,14 +449,14 @@ func TestMayStart(t *testing.T) {
 
 // Members are chosen only for a fire that the overlap policy lets start.
 func TestMembersAreChosenOnlyForFiresThatMayStart(t *testing.T) {
-	missed := dueJob(1, "@every 1h", fakeEpoch.Add(-25*time.Hour)) // out of the window but for the latest
+	missed := dueJob(1, "@every 1h", actortest.Epoch.Add(-25*time.Hour)) // out of the window but for the latest
 	missed.Job.Misfire = orrery.MisfireSkip
-	busy := dueJob(2, "@every 10s", fakeEpoch)
+	busy := dueJob(2, "@every 10s", actortest.Epoch)
 	busy.Open = 1
 	busy.Job.Overlap = orrery.OverlapSkip
 	env := newTestScheduler()
-	env.sleep(time.Minute) // so that all that is due of the first is missed
-	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{missed, busy}})
+	env.Sleep(time.Minute) // so that all that is due of the first is missed
+	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: []store.DueJob{missed, busy}})
 	for _, item := range fires(env)[0].Items {
 		if item.Start {
 			t.Errorf("members are wanted for %v", item.Item)
@@ -459,7 +465,7 @@ func TestMembersAreChosenOnlyForFiresThatMayStart(t *testing.T) {
 }
 
 func TestDecisionRecordIsWhole(t *testing.T) {
-	at := func(s int) time.Time { return fakeEpoch.Add(time.Duration(s) * time.Second) }
+	at := func(s int) time.Time { return actortest.Epoch.Add(time.Duration(s) * time.Second) }
 	got := decisionOrNil(orrery.Decision{
 		Due: at(0), Skipped: orrery.Span{From: at(0), To: at(1), Reason: orrery.ReasonMisfire},
 		Fires: []orrery.FireTime{{Due: at(2), CatchUp: true}, {Due: at(3)}}, Next: at(4),
@@ -490,20 +496,20 @@ func TestNextDueTimesFollowTheZoneData(t *testing.T) {
 			Last:       nine.AddDate(0, 0, -1).Add(next.Sub(nine)),
 		}
 	}
-	waiting := DueRead{OtherZones: true, Jobs: []store.DueJob{dueJob(9, "@every 10s", env.wall)}}
+	waiting := DueRead{OtherZones: true, Jobs: []store.DueJob{dueJob(9, "@every 10s", env.Wall)}}
 
-	env.give(ClockSet{Clock: Clock{Wall: nine.Add(-time.Hour), Boot: env.boot}})
+	env.Give(ClockSet{Clock: Clock{Wall: nine.Add(-time.Hour), Boot: env.Uptime}})
 	waiting.Ref = asked[ReadDue](t, env).Ref
-	env.give(waiting)
+	env.Give(waiting)
 	page := asked[ReadNextDues](t, env)
-	env.give(NextDuesRead{Ref: page.Ref, Jobs: []store.NextDue{job(1, nine)}, Last: 1})
+	env.Give(NextDuesRead{Ref: page.Ref, Jobs: []store.NextDue{job(1, nine)}, Last: 1})
 	page = asked[ReadNextDues](t, env) // nothing to move on the first
 	if page.After != 1 {
 		t.Fatalf("it continues after %d", page.After)
 	}
 	last := NextDuesRead{Jobs: []store.NextDue{job(2, nine), job(3, nine.Add(time.Hour))}}
 	last.Ref = page.Ref
-	env.give(last)
+	env.Give(last)
 	move := asked[Propose](t, env)
 	moved := move.Command.GetMoveDue()
 	if len(moved.GetJobs()) != 1 || moved.GetJobs()[0].GetUid() != 3 ||
@@ -511,14 +517,14 @@ func TestNextDueTimesFollowTheZoneData(t *testing.T) {
 		t.Fatalf("it moves %v", moved)
 	}
 
-	env.give(Proposed{Ref: move.Ref, Fate: FateUnknown})
-	env.pass(refusedPause)
+	env.Give(Proposed{Ref: move.Ref, Fate: FateUnknown})
+	env.Pass(refusedPause)
 	waiting.Ref = asked[ReadDue](t, env).Ref
-	env.give(waiting)
+	env.Give(waiting)
 	last.Ref = asked[ReadNextDues](t, env).Ref
-	env.give(last)
-	env.give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: &orrerypb.Answer{}})
-	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: waiting.Jobs})
+	env.Give(last)
+	env.Give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: &orrerypb.Answer{}})
+	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Jobs: waiting.Jobs})
 	if len(fires(env)) != 1 {
 		t.Fatal("it does not fire what waited")
 	}
@@ -538,7 +544,7 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 		zone := "UTC"
 		apply := func(commands ...*orrerypb.Command) *orrerypb.Answer {
 			for _, c := range commands {
-				c.AtNs = wire.Nanos(env.wall)
+				c.AtNs = wire.Nanos(env.Wall)
 			}
 			answers, _ := state.Apply(state.Index()+1, term, &orrerypb.Entry{Term: term, Commands: commands})
 			if code := answers[0].GetCode(); code != "" {
@@ -551,7 +557,7 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			return schedule.Next(env.wall)
+			return schedule.Next(env.Wall)
 		}
 		apply(&orrerypb.Command{
 			Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
@@ -582,13 +588,13 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 						SetClusterConfig: &orrerypb.SetClusterConfig{Config: &orrerypb.ClusterConfig{Zone: zone}},
 					},
 				})
-				env.give(Happened{})
+				env.Give(Happened{})
 			case "leader":
-				env.give(LeadershipLost{Term: term})
+				env.Give(LeadershipLost{Term: term})
 				term++
-				env.give(gained(env, term, time.Time{}))
+				env.Give(gained(env, term, time.Time{}))
 			}
-			sent := env.taken()
+			sent := env.Taken()
 			quiet = len(sent) == 0 && len(happens) == 0
 			for _, s := range sent {
 				m, proposed := s.Msg.(Propose)
@@ -596,17 +602,17 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 				case s.To.Actor == DispatcherName: // the jobs are next due together
 				case !proposed:
 					_, answer := (&Store{state: state}).read(s.Msg)
-					env.give(answer)
+					env.Give(answer)
 				case m.Term != term || event == "refused":
-					env.give(Proposed{Ref: m.Ref, Fate: FateRefused})
+					env.Give(Proposed{Ref: m.Ref, Fate: FateRefused})
 				case event == "unknown":
 					apply(m.Command)
-					env.give(Proposed{Ref: m.Ref, Fate: FateUnknown})
+					env.Give(Proposed{Ref: m.Ref, Fate: FateUnknown})
 				default:
-					env.give(Proposed{Ref: m.Ref, Fate: FateApplied, Answer: apply(m.Command)})
+					env.Give(Proposed{Ref: m.Ref, Fate: FateApplied, Answer: apply(m.Command)})
 				}
 			}
-			env.pass(refusedPause)
+			env.Pass(refusedPause)
 		}
 		if !state.FollowsZones(orrery.ZoneRelease()) {
 			t.Fatal("it came to rest before all follow")
@@ -622,31 +628,32 @@ func TestDueTimesFollowWhateverHappensMeanwhile(t *testing.T) {
 
 func TestAWalkThatHitsABugDoesNotSpin(t *testing.T) {
 	env := newTestScheduler()
-	env.give(CatalogChanged{store.NewCatalog(&orrerypb.Catalog{Revision: 1})})
-	env.give(DueRead{Ref: asked[ReadDue](t, env).Ref, Walk: &store.Walk{Ref: "calendar/holidays"}})
-	env.give(Proposed{Ref: asked[Propose](t, env).Ref, Answer: &orrerypb.Answer{Code: string(orrery.Internal)}})
-	if len(env.taken()) != 0 {
+	env.Give(CatalogChanged{Catalog: store.NewCatalog(&orrerypb.Catalog{Revision: 1})})
+	env.Give(DueRead{Ref: asked[ReadDue](t, env).Ref, Walk: &store.Walk{Ref: "calendar/holidays"}})
+	env.Give(Proposed{Ref: asked[Propose](t, env).Ref, Answer: &orrerypb.Answer{Code: string(orrery.Internal)}})
+	if len(env.Taken()) != 0 {
 		t.Fatal("it reads again at once")
 	}
-	env.pass(refusedPause)
+	env.Pass(refusedPause)
 	asked[ReadDue](t, env)
 }
 
 func TestAnUnreadablePauseIsReportedOnce(t *testing.T) {
 	env := newTestScheduler()
 	for revision := range uint64(2) {
-		env.give(CatalogChanged{store.NewCatalog(&orrerypb.Catalog{Revision: revision, Records: []*orrerypb.NamedRecord{
-			{
-				Named: wire.FromPause(orrery.Pause{
-					Name:     "p",
-					Schedule: "@daily",
-					For:      time.Hour,
-					Timezone: "Mars/Olympus",
-				}),
-			},
-		}})})
+		env.Give(CatalogChanged{Catalog: store.NewCatalog(&orrerypb.Catalog{Revision: revision,
+			Records: []*orrerypb.NamedRecord{
+				{
+					Named: wire.FromPause(orrery.Pause{
+						Name:     "p",
+						Schedule: "@daily",
+						For:      time.Hour,
+						Timezone: "Mars/Olympus",
+					}),
+				},
+			}})})
 	}
-	if events := env.takenEvents(); len(events) != 1 || events[0].(PauseUnreadable).Pause != "p" {
+	if events := env.TakenEvents(); len(events) != 1 || events[0].(PauseUnreadable).Pause != "p" {
 		t.Errorf("it reported %v", events)
 	}
 }

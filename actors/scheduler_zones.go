@@ -33,7 +33,7 @@ func (s *Scheduler) readNext(after orrery.UID) {
 // is proposed, except for the last page, which records that all are updated.
 func (s *Scheduler) follow(m NextDuesRead) {
 	var moved []*orrerypb.MovedDue
-	now := s.clock.now()
+	now := s.clock.Now()
 	for _, job := range m.Jobs {
 		// Its pause may end at another time; Apply notes early runs.
 		paused, early := job.State.GetPausedBy() != "", job.Last.Sub(now) > s.maxAhead

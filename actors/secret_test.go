@@ -27,15 +27,15 @@ func TestACommandCarriesItsAuthor(t *testing.T) {
 	env, _ := newLeadingGateway()
 	run := cancelRun()
 	run.Author = ann
-	env.give(ask(1, run))
+	env.Give(ask(1, run))
 	if p := asked[Propose](t, env); !proto.Equal(p.Command.GetAuthor(), ann) {
 		t.Errorf("proposed %v", p.Command)
 	}
-	env.give(ask(2, &orrerypb.Request{
+	env.Give(ask(2, &orrerypb.Request{
 		Author: ann,
 		Body:   &orrerypb.Request_Note{Note: &orrerypb.Note{Action: store.ActionLeave}},
 	}))
-	env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
+	env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
 	p := asked[Propose](t, env)
 	if p.Command.GetNote().GetAction() != store.ActionLeave || !proto.Equal(p.Command.GetAuthor(), ann) {
 		t.Errorf("proposed %v", p.Command)
@@ -54,8 +54,8 @@ func TestAWriteNamesTheSecretsOfItsJob(t *testing.T) {
 	}
 	put := &orrerypb.Request{Body: &orrerypb.Request_PutJob{PutJob: &orrerypb.PutJobRequest{Job: wire.FromJob(job)}}}
 	env, _ := newLeadingGateway()
-	env.give(ask(1, put))
-	env.give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: store.Version})
+	env.Give(ask(1, put))
+	env.Give(JobRead{Ref: asked[ReadJob](t, env).Ref, Version: store.Version})
 	p := asked[Propose](t, env)
 	if strings.Join(p.Command.GetPutJob().GetSecrets(), " ") != strings.Join(job.SecretNames(), " ") ||
 		len(job.SecretNames()) == 0 {
@@ -67,13 +67,13 @@ func TestAWriteNamesTheSecretsOfItsJob(t *testing.T) {
 // TestSecretsWaitForEveryServerToKnowThem, as a new cluster does within a second.
 func TestSecretsWaitForEveryServerToKnowThem(t *testing.T) {
 	env, _ := newLeadingGateway()
-	env.give(ask(1, putSecret("a", "x")))
-	env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: 2})
-	if sent := env.taken(); len(sent) > 0 {
+	env.Give(ask(1, putSecret("a", "x")))
+	env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: 2})
+	if sent := env.Taken(); len(sent) > 0 {
 		t.Fatalf("it did not wait: %v", sent)
 	}
-	env.pass(retryRefusedAfter)
-	env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
+	env.Pass(retryRefusedAfter)
+	env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
 	if p := asked[Propose](t, env); p.Command.GetPutSecret().GetName() != "a" {
 		t.Errorf("proposed %v", p.Command)
 	}
@@ -86,53 +86,12 @@ func TestInvalidSecretsAreRefused(t *testing.T) {
 		"too much":                        putSecret("a", strings.Repeat("x", maxSealed+1)),
 	} {
 		env, _ := newLeadingGateway()
-		env.give(ask(1, request))
-		env.give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
+		env.Give(ask(1, request))
+		env.Give(VersionRead{Ref: asked[ReadVersion](t, env).Ref, Version: store.Version})
 		r := answered(t, env)
 		if codeOf(r) != orrery.Invalid || !strings.Contains(r.GetAnswer().GetText(), "expected") {
 			t.Errorf("%s: answered %v", name, r)
 		}
-	}
-}
-
-// An attempt gets the current values of its job's secrets, and of no others.
-func TestAnAttemptGetsCurrentSecrets(t *testing.T) {
-	k := harnessWithSessions(t, orrery.Job{}, "m1")
-	admin := &orrerypb.Author{Who: "eve", Admin: true}
-	set := func(name, sealed string, forAdmins bool) {
-		a := k.apply(&orrerypb.Command{
-			Author: admin,
-			Body: &orrerypb.Command_PutSecret{
-				PutSecret: &orrerypb.PutSecret{Name: name, Sealed: []byte(sealed), Admin: forAdmins},
-			},
-		})
-		if a.GetCode() != "" {
-			t.Fatal(a)
-		}
-	}
-	k.apply(&orrerypb.Command{
-		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
-	})
-	def, _ := k.state.InForce("job")
-	a := k.apply(&orrerypb.Command{Author: ann, Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
-		Job: def.Record.GetJob(), Base: def.Base(), Secrets: []string{"db", "later", "root"},
-	}}})
-	if a.GetCode() != "" {
-		t.Fatal(a)
-	}
-	set("db", "old", false)
-	set("other", "x", false)
-	set("root", "x", true)
-	k.trigger()
-	if got := k.theRun("m1").GetSecrets(); len(got) != 2 || string(got["db"]) != "old" || len(got["root"]) != 0 {
-		t.Errorf("it received %q", got)
-	}
-	set("db", "new", false)
-	set("later", "y", false)
-	k.forget()
-	k.passing(time.Second, "m1")
-	if got := k.theRun("m1").GetSecrets(); len(got) != 3 || string(got["db"]) != "new" || string(got["later"]) != "y" {
-		t.Errorf("on repetition it received %q", got)
 	}
 }
 
@@ -144,23 +103,23 @@ func (h *hooks) Notify(n *orrerypb.Notification) { h.sent = append(h.sent, n) }
 // Each try of a webhook gets the current values of its secrets.
 func TestAWebhookGetsCurrentSecrets(t *testing.T) {
 	env, port := newFakeEnv("m1"), &hooks{}
-	env.actor = NewNotifier(env, port)
-	env.give(Start{}, gained(env, 1, time.Time{}))
-	row := &orrerypb.Notification{Id: 1, AtNs: env.wall.UnixNano(), Admin: true, Webhook: &orrerypb.Webhook{
+	env.Actor = NewNotifier(env, port)
+	env.Give(Start{}, gained(env, 1, time.Time{}))
+	row := &orrerypb.Notification{Id: 1, AtNs: env.Wall.UnixNano(), Admin: true, Webhook: &orrerypb.Webhook{
 		Url: "http://h/hook", Headers: map[string]string{"Authorization": "secret://hook"},
 	}}
-	env.give(NotificationsRead{Ref: asked[ReadNotifications](t, env).Ref, Notifications: []*orrerypb.Notification{row}})
+	env.Give(NotificationsRead{Ref: asked[ReadNotifications](t, env).Ref, Notifications: []*orrerypb.Notification{row}})
 	for _, value := range []string{"one", "two"} {
 		read := asked[ReadSecrets](t, env)
 		if len(read.Names) != 1 || read.Names[0] != "hook" || !read.Admin {
 			t.Fatalf("asked for %v", read)
 		}
-		env.give(SecretsRead{Ref: read.Ref, Sealed: map[string][]byte{"hook": []byte(value)}})
+		env.Give(SecretsRead{Ref: read.Ref, Sealed: map[string][]byte{"hook": []byte(value)}})
 		if last := port.sent[len(port.sent)-1]; string(last.GetSecrets()["hook"]) != value {
 			t.Errorf("sent %v", last)
 		}
-		env.give(NotifyDone{ID: 1, Err: "no answer"})
-		env.pass(noticePause)
+		env.Give(NotifyDone{ID: 1, Err: "no answer"})
+		env.Pass(noticePause)
 	}
 	if row.Secrets != nil {
 		t.Error("the row has them now")

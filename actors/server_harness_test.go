@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -23,9 +24,9 @@ import (
 type serverHarness struct {
 	draw   func(n int) int // 0 to n-1
 	state  *store.State
-	actors map[Address]*fakeEnv
+	actors map[Address]*actortest.Env
 	boxes  []*mailbox
-	net    []sentMessage // between members
+	net    []actortest.Message // between members
 
 	log *harnessLog
 
@@ -59,11 +60,11 @@ func newServerHarness(draw func(int) int, knobs ...string) *serverHarness {
 	c := &serverHarness{
 		draw:    draw,
 		state:   state,
-		actors:  make(map[Address]*fakeEnv),
+		actors:  make(map[Address]*actortest.Env),
 		answers: make(map[uint64][]*orrerypb.Response),
 	}
 	c.log = &harnessLog{serverHarness: c}
-	server := func(name string, build func(Env) Actor) { c.spawn(Address{"m1", name}, build, knobs) }
+	server := func(name string, build func(Env) Actor) { c.spawn(Address{Member: "m1", Actor: name}, build, knobs) }
 	server(StoreName, func(env Env) Actor { return NewStore(env, c.log, state) })
 	server(ProposerName, func(env Env) Actor { return NewProposer(env, c.log) })
 	server(SchedulerName, func(env Env) Actor { return NewScheduler(env) })
@@ -71,8 +72,12 @@ func newServerHarness(draw func(int) int, knobs ...string) *serverHarness {
 	server(JanitorName, func(env Env) Actor { return NewJanitor(env) })
 	server(GatewayName, func(env Env) Actor { return NewGateway(env, true, c.log) })
 	server(DispatcherName, func(env Env) Actor { return passOn{env} })
-	c.spawn(Address{"m2", GatewayName}, func(env Env) Actor { return NewGateway(env, false, nil) }, knobs)
-	c.post(Address{"m2", GatewayName}, MemberChanged{Member{Name: "m1", Incarnation: 1, Server: true}})
+	c.spawn(
+		Address{Member: "m2", Actor: GatewayName}, func(env Env) Actor { return NewGateway(env, false, nil) }, knobs,
+	)
+	c.post(Address{
+		Member: "m2", Actor: GatewayName,
+	}, MemberChanged{Member: Member{Name: "m1", Incarnation: 1, Server: true}})
 	return c
 }
 
@@ -81,7 +86,9 @@ type passOn struct{ env Env }
 
 func (p passOn) Receive(msg any) {
 	if m, ok := msg.(LeadershipGained); ok && m.Wall.IsZero() {
-		p.env.Send(Address{Actor: StoreName}, SetClock{m.Term, Clock{Wall: p.env.Now(), Boot: p.env.Boot()}})
+		p.env.Send(
+			Address{Actor: StoreName}, SetClock{Term: m.Term, Clock: Clock{Wall: p.env.Now(), Boot: p.env.Boot()}},
+		)
 	}
 	m, ok := msg.(FireDue)
 	if !ok {
@@ -104,16 +111,16 @@ func (p passOn) Receive(msg any) {
 func (c *serverHarness) spawn(at Address, build func(Env) Actor, knobs []string) {
 	env := newFakeEnv(at.Member)
 	for _, k := range knobs {
-		env.knobs[k] = true
+		env.Knobs[k] = true
 	}
-	env.onSend = func(s sentMessage) { c.send(at.Member, s) }
-	env.actor = build(env)
+	env.OnSend = func(s actortest.Message) { c.send(at.Member, s) }
+	env.Actor = build(env)
 	c.actors[at] = env
 	c.boxes = append(c.boxes, &mailbox{to: at})
 	c.post(at, Start{})
 }
 
-func (c *serverHarness) send(from string, s sentMessage) {
+func (c *serverHarness) send(from string, s actortest.Message) {
 	if s.To.Member == "" {
 		s.To.Member = from
 	}
@@ -152,8 +159,8 @@ func (c *serverHarness) step() bool {
 	msg := b.msgs[0]
 	b.msgs = b.msgs[1:]
 	env := c.actors[b.to]
-	env.give(msg)
-	c.checkEvents(env.takenEvents())
+	env.Give(msg)
+	c.checkEvents(env.TakenEvents())
 	return true
 }
 
@@ -191,7 +198,9 @@ func (c *serverHarness) note(d decided) {
 	c.decisions = append(c.decisions, d)
 }
 
-func (c *serverHarness) now() time.Time { return c.actors[Address{"m1", StoreName}].wall }
+func (c *serverHarness) now() time.Time {
+	return c.actors[Address{Member: "m1", Actor: StoreName}].Wall
+}
 
 // pass moves all clocks on. Timers that come due are delivered; some are late, to be found
 // by a later call.
@@ -200,11 +209,11 @@ func (c *serverHarness) pass(d time.Duration) { c.elapse(d, func() bool { return
 func (c *serverHarness) elapse(d time.Duration, punctual func() bool) {
 	for _, b := range c.boxes {
 		env := c.actors[b.to]
-		env.sleep(d)
-		for _, t := range slices.Clone(env.armed) {
-			if t.at <= env.boot && punctual() {
-				env.spend(t)
-				c.post(b.to, t.msg)
+		env.Sleep(d)
+		for _, t := range slices.Clone(env.Armed) {
+			if t.At <= env.Uptime && punctual() {
+				env.Spend(t)
+				c.post(b.to, t.Msg)
 			}
 		}
 	}
@@ -213,8 +222,8 @@ func (c *serverHarness) elapse(d time.Duration, punctual func() bool) {
 // again delivers a timer that was fired or stopped already.
 func (c *serverHarness) again() {
 	b := c.boxes[c.draw(len(c.boxes))]
-	if env := c.actors[b.to]; len(env.spent) > 0 {
-		c.post(b.to, env.spent[c.draw(len(env.spent))].msg)
+	if env := c.actors[b.to]; len(env.Spent) > 0 {
+		c.post(b.to, env.Spent[c.draw(len(env.Spent))].Msg)
 	}
 }
 
@@ -240,7 +249,7 @@ func (c *serverHarness) deliver() {
 // in answers.
 func (c *serverHarness) ask(member string, request *orrerypb.Request) uint64 {
 	c.asked++
-	c.post(Address{member, GatewayName}, Ask{ReplyTo: "client", Ref: c.asked, Request: request})
+	c.post(Address{Member: member, Actor: GatewayName}, Ask{ReplyTo: "client", Ref: c.asked, Request: request})
 	return c.asked
 }
 
@@ -303,7 +312,9 @@ type harnessProposal struct {
 	entry     []byte
 }
 
-func (l *harnessLog) to(actor string, msg any) { l.serverHarness.post(Address{"m1", actor}, msg) }
+func (l *harnessLog) to(actor string, msg any) {
+	l.serverHarness.post(Address{Member: "m1", Actor: actor}, msg)
+}
 
 func (l *harnessLog) Propose(seq, term uint64, entry []byte) {
 	if term != l.term {
@@ -402,7 +413,7 @@ func (l *harnessLog) hear(term uint64) {
 		heard = LeaderHeard{Term: l.last}
 	}
 	for _, member := range []string{"m1", "m2"} {
-		l.serverHarness.post(Address{member, GatewayName}, heard)
+		l.serverHarness.post(Address{Member: member, Actor: GatewayName}, heard)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -157,7 +158,7 @@ func (s *Store) apply(m store.Committed) {
 		}
 		switch e.GetKind() {
 		case store.EventClockSet:
-			s.clock = s.clock.stepped(time.Duration(e.GetForNs()))
+			s.clock = actor.StepClock(s.clock, time.Duration(e.GetForNs()))
 			s.publishClock()
 		case store.EventWorkerAdmitted, placement.EventWorkerChanged:
 			s.publishWorkers(e.GetMember())
@@ -186,7 +187,7 @@ func (s *Store) checkStamp(former int64) {
 	latest, skew := s.state.Meta().GetLastAtNs(), s.state.Config().MaxClockSkew
 	if time.Duration(latest-former) > skew && s.clock.Known() &&
 		wire.Time(latest).Sub(s.clock.At(s.env.Boot())) > skew {
-		s.env.Send(Address{Actor: DispatcherName}, StampedAhead{wire.Time(latest)})
+		s.env.Send(Address{Actor: DispatcherName}, StampedAhead{At: wire.Time(latest)})
 	}
 }
 
@@ -247,7 +248,7 @@ func (s *Store) publish(index uint64, events []*orrerypb.Event) {
 	for _, name := range s.active {
 		var concerned []*orrerypb.Event
 		for _, e := range events {
-			if slices.Contains(interested(e), name) {
+			if slices.Contains(actor.Interested(e), name) {
 				concerned = append(concerned, e)
 			}
 		}
@@ -335,7 +336,7 @@ func (s *Store) publishArchiveWork() {
 func (s *Store) publishCatalog(known *store.Catalog, names []string) {
 	for _, name := range names {
 		if catalog := s.state.Catalog(); catalog != known && (name == SchedulerName || name == DispatcherName) {
-			s.env.Send(Address{Actor: name}, CatalogChanged{catalog})
+			s.env.Send(Address{Actor: name}, CatalogChanged{Catalog: catalog})
 		}
 	}
 }
@@ -355,7 +356,7 @@ func (s *Store) publishWorkers(name string) {
 func (s *Store) publishClock() {
 	for _, name := range s.active {
 		if name != ProposerName {
-			s.env.Send(Address{Actor: name}, ClockSet{s.clock, s.state.Meta().GetClockSet()})
+			s.env.Send(Address{Actor: name}, ClockSet{Clock: s.clock, Index: s.state.Meta().GetClockSet()})
 		}
 	}
 	if len(s.active) == numUntimed && s.clock.Known() {
@@ -374,7 +375,7 @@ func (s *Store) clockReset() {
 
 func (s *Store) stepDown() {
 	for _, name := range s.active {
-		s.env.Send(Address{Actor: name}, LeadershipLost{s.term})
+		s.env.Send(Address{Actor: name}, LeadershipLost{Term: s.term})
 	}
 	s.term = 0
 	s.active = nil
@@ -489,7 +490,7 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 	case ReadVersion:
 		return m.ReplyTo, VersionRead{Ref: m.Ref, Version: s.state.Meta().GetVersion()}
 	default:
-		unexpected(StoreName, msg)
+		actor.Unexpected(StoreName, msg)
 		return
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -21,7 +23,7 @@ import (
 type storeWorld struct {
 	store.Log // nil: the Store neither proposes nor verifies
 
-	env     *fakeEnv
+	env     *actortest.Env
 	state   *store.State
 	ahead   *store.State // of the other server
 	moments []moment     // of the other server, after each entry
@@ -74,8 +76,8 @@ func newStoreWorld() *storeWorld {
 		term:  1,
 		leads: make(map[string]uint64),
 	}
-	w.env.actor = NewStore(w.env, w, w.state)
-	w.env.give(Start{}, timeHeard(w.env))
+	w.env.Actor = NewStore(w.env, w, w.state)
+	w.env.Give(Start{}, timeHeard(w.env))
 	w.commit(w.term, nil, bulkyJobs(10))
 	w.deliver()
 	return w
@@ -120,16 +122,16 @@ func (w *storeWorld) deliver() {
 	}
 	m := w.moments[w.at]
 	w.giving = m.entry.Index
-	w.env.give(m.entry)
+	w.env.Give(m.entry)
 	w.at = m.entry.Index
 	if w.giving != 0 {
 		w.breach("Applied was not called for entry %d", w.at)
 	}
-	emitted := w.env.takenEvents()
+	emitted := w.env.TakenEvents()
 	if n := len(emitted); n != len(m.events)+1 || emitted[n-1] != (StateHash{Index: w.at, Hash: m.hash}) {
 		w.breach("entry %d emitted %v, want %d events and the hash %x", w.at, emitted, len(m.events), m.hash)
 	}
-	sent := w.env.taken()
+	sent := w.env.Taken()
 	reported := w.checkApplied(m, sent) + w.checkHappened(m, sent)
 	if reported != len(sent) {
 		w.breach("entry %d was followed by %v", w.at, sent)
@@ -137,11 +139,11 @@ func (w *storeWorld) deliver() {
 }
 
 // checkApplied: the local Proposer receives each of its entries once, and no others.
-func (w *storeWorld) checkApplied(m moment, sent []sentMessage) int {
-	applied := ofType[Applied](sent)
-	own := m.ticket.GetMember() == w.env.self && m.ticket.GetIncarnation() == w.env.incarnation
+func (w *storeWorld) checkApplied(m moment, sent []actortest.Message) int {
+	applied := actortest.OfType[Applied](sent)
+	own := m.ticket.GetMember() == w.env.Name && m.ticket.GetIncarnation() == w.env.Starts
 	switch {
-	case len(applied) != len(sentTo(sent, "", ProposerName)):
+	case len(applied) != len(actortest.SentTo(sent, "", ProposerName)):
 		w.breach("entry %d: an actor other than the proposer received %v", w.at, applied)
 	case !own && len(applied) > 0:
 		w.breach("the proposer received entry %d, of ticket %v", w.at, m.ticket)
@@ -155,15 +157,15 @@ func (w *storeWorld) checkApplied(m moment, sent []sentMessage) int {
 
 // checkHappened: while this server leads, each leader's actor hears once of the events
 // that concern it, in order; otherwise nobody hears anything.
-func (w *storeWorld) checkHappened(m moment, sent []sentMessage) (reported int) {
+func (w *storeWorld) checkHappened(m moment, sent []actortest.Message) (reported int) {
 	for _, name := range leaderActors {
 		var want, got []*orrerypb.Event
 		for _, e := range m.events {
-			if w.leading != 0 && slices.Contains(interested(e), name) {
+			if w.leading != 0 && slices.Contains(actor.Interested(e), name) {
 				want = append(want, e)
 			}
 		}
-		for _, msg := range sentTo(sent, "", name) {
+		for _, msg := range actortest.SentTo(sent, "", name) {
 			if h, ok := msg.(Happened); ok {
 				reported++
 				got = append(got, h.Events...)
@@ -194,13 +196,13 @@ func (w *storeWorld) Applied(index uint64) {
 
 func (w *storeWorld) lead() {
 	w.term++
-	w.env.give(store.LeadershipGained{Term: w.term})
+	w.env.Give(store.LeadershipGained{Term: w.term})
 	w.leading = w.term
 	w.hear()
 }
 
 func (w *storeWorld) lose(term uint64) {
-	w.env.give(store.LeadershipLost{Term: term})
+	w.env.Give(store.LeadershipLost{Term: term})
 	if term == w.leading {
 		w.leading = 0
 	}
@@ -209,7 +211,7 @@ func (w *storeWorld) lose(term uint64) {
 
 // hear records the leader actors' messages: for each one, gained and lost must alternate.
 func (w *storeWorld) hear() {
-	for _, s := range w.env.taken() {
+	for _, s := range w.env.Taken() {
 		name := s.To.Actor
 		switch m := s.Msg.(type) {
 		case LeadershipGained:
@@ -242,9 +244,9 @@ func (w *storeWorld) next(id uint64) {
 		want = 1
 	}
 	if id == w.wanted.id && w.wanted.whole == nil {
-		w.env.give(store.SnapshotWanted{ID: id})
+		w.env.Give(store.SnapshotWanted{ID: id})
 	} else {
-		w.env.give(store.NextChunk{ID: id})
+		w.env.Give(store.NextChunk{ID: id})
 	}
 	if got := w.pieces - pieces; got != want {
 		w.breach("snapshot %d gave %d pieces at once, want %d", id, got, want)
@@ -287,9 +289,9 @@ func (w *storeWorld) offer() {
 // way in any case.
 func (w *storeWorld) restore(from io.Reader, good bool) {
 	w.restored = nil
-	w.env.give(store.Restore{ID: w.offered.index, Index: w.offered.index, Term: w.offered.term, From: from})
+	w.env.Give(store.Restore{ID: w.offered.index, Index: w.offered.index, Term: w.offered.term, From: from})
 	w.wanted = wantedSnapshot{}
-	emitted := w.env.takenEvents()
+	emitted := w.env.TakenEvents()
 	if len(w.restored) != 1 || (w.restored[0] == nil) != good || len(emitted) != 1 {
 		w.breach("a snapshot (good: %v) was answered %v, with %v", good, w.restored, emitted)
 		return
@@ -316,9 +318,9 @@ func (w *storeWorld) Restored(id uint64, err error) {
 
 // ask reads two things of the state as it is now.
 func (w *storeWorld) ask() {
-	w.env.give(ReadJob{ReplyTo: "asker", Ref: 3, Name: "job0"}, ReadReady{ReplyTo: "asker", Ref: 4, Limit: 100})
+	w.env.Give(ReadJob{ReplyTo: "asker", Ref: 3, Name: "job0"}, ReadReady{ReplyTo: "asker", Ref: 4, Limit: 100})
 	m := w.moments[w.at-1]
-	answers := sentTo(w.env.taken(), "", "asker")
+	answers := actortest.SentTo(w.env.Taken(), "", "asker")
 	if len(answers) != 2 {
 		w.breach("two questions were answered %v", answers)
 		return
@@ -345,7 +347,7 @@ func (w *storeWorld) check(t *rapid.T) {
 			w.breach("%s believes in term %d, held is %d", name, w.leads[name], w.leading)
 		}
 	}
-	if sent, emitted := w.env.taken(), w.env.takenEvents(); len(sent)+len(emitted) > 0 {
+	if sent, emitted := w.env.Taken(), w.env.TakenEvents(); len(sent)+len(emitted) > 0 {
 		w.breach("unexpected %v and %v", sent, emitted)
 	}
 	if w.broken != nil {
@@ -356,7 +358,7 @@ func (w *storeWorld) check(t *rapid.T) {
 // someCommands change records that a snapshot may not have come by yet.
 func someCommands(t *rapid.T) (commands []*orrerypb.Command) {
 	job := fmt.Sprint("job", rapid.IntRange(0, 9).Draw(t, "job"))
-	at := fakeEpoch.UnixNano()
+	at := actortest.Epoch.UnixNano()
 	for range rapid.IntRange(1, 3).Draw(t, "commands") {
 		switch rapid.IntRange(0, 4).Draw(t, "command") {
 		case 0:
@@ -479,8 +481,9 @@ func TestStoreShowsWhatTheLogCommitted(t *testing.T) {
 // anotherLeader changes the leader, which only the Roster must learn.
 func (w *storeWorld) anotherLeader(t *rapid.T) {
 	update := store.LeaderChanged{Term: w.term, Leader: rapid.SampledFrom([]string{"", "m1", "m2"}).Draw(t, "leader")}
-	w.env.give(update)
-	if sent := w.env.taken(); len(sent) != 1 || sent[0] != (sentMessage{Address{Actor: RosterName}, update}) {
+	w.env.Give(update)
+	if sent := w.env.Taken(); len(sent) != 1 ||
+		sent[0] != (actortest.Message{To: Address{Actor: RosterName}, Msg: update}) {
 		w.breach("for %v it sent %v", update, sent)
 	}
 }

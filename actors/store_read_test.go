@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -15,22 +16,24 @@ func listAllJobs() *orrerypb.Request {
 }
 
 // storeOfJobs is a Store whose jobs take many steps to list.
-func storeOfJobs(t *testing.T, jobs int) (*fakeEnv, *store.State) {
+func storeOfJobs(t *testing.T, jobs int) (*actortest.Env, *store.State) {
 	env, _, state := newTestStore(t)
 	var puts []*orrerypb.Command
 	for i := range jobs {
 		put := &orrerypb.PutJob{Job: &orrerypb.Job{Name: fmt.Sprint("job-", i)}}
-		puts = append(puts, &orrerypb.Command{AtNs: fakeEpoch.UnixNano(), Body: &orrerypb.Command_PutJob{PutJob: put}})
+		puts = append(
+			puts, &orrerypb.Command{AtNs: actortest.Epoch.UnixNano(), Body: &orrerypb.Command_PutJob{PutJob: put}},
+		)
 	}
-	env.give(committed(1, 1, nil, puts...))
-	env.taken()
+	env.Give(committed(1, 1, nil, puts...))
+	env.Taken()
 	return env, state
 }
 
 // readsDone lets the Store take all its steps, and returns the refs of its answers in order.
-func readsDone(env *fakeEnv) (refs []uint64) {
-	env.pass(0)
-	for _, done := range ofType[ReadDone](env.taken()) {
+func readsDone(env *actortest.Env) (refs []uint64) {
+	env.Pass(0)
+	for _, done := range actortest.OfType[ReadDone](env.Taken()) {
 		refs = append(refs, done.Ref)
 	}
 	return refs
@@ -38,12 +41,12 @@ func readsDone(env *fakeEnv) (refs []uint64) {
 
 func TestALongReadDelaysNothing(t *testing.T) {
 	env, state := storeOfJobs(t, 2000)
-	env.give(Read{ReplyTo: GatewayName, Ref: 1, Request: listAllJobs()})
-	env.give(committed(2, 1, nil, pauseCommand(true)), ReadDue{ReplyTo: SchedulerName})
-	if sent := env.taken(); state.Index() != 2 || len(sent) != 1 || len(ofType[DueRead](sent)) != 1 {
+	env.Give(Read{ReplyTo: GatewayName, Ref: 1, Request: listAllJobs()})
+	env.Give(committed(2, 1, nil, pauseCommand(true)), ReadDue{ReplyTo: SchedulerName})
+	if sent := env.Taken(); state.Index() != 2 || len(sent) != 1 || len(actortest.OfType[DueRead](sent)) != 1 {
 		t.Fatalf("at index %d, the Store has sent %d messages, want only the due jobs", state.Index(), len(sent))
 	}
-	env.pass(0)
+	env.Pass(0)
 	if r := asked[ReadDone](t, env).Response; len(r.Jobs) != 2000 || r.Index != 1 {
 		t.Errorf("%d jobs as of index %d", len(r.Jobs), r.Index)
 	}
@@ -54,7 +57,7 @@ func TestShortReadsPassLongOnes(t *testing.T) {
 	short := listAllJobs()
 	short.GetListJobs().Limit = 300
 	for ref, request := range []*orrerypb.Request{listAllJobs(), listAllJobs(), listAllJobs(), short} {
-		env.give(Read{ReplyTo: GatewayName, Ref: uint64(ref), Request: request})
+		env.Give(Read{ReplyTo: GatewayName, Ref: uint64(ref), Request: request})
 	}
 	if order := fmt.Sprint(readsDone(env)); order != "[3 0 1 2]" {
 		t.Errorf("they end in the order %s", order)
@@ -63,46 +66,46 @@ func TestShortReadsPassLongOnes(t *testing.T) {
 
 func TestAnAbandonedReadEnds(t *testing.T) {
 	env, _ := storeOfJobs(t, 2000)
-	env.give(
+	env.Give(
 		Read{ReplyTo: GatewayName, Ref: 1, Request: listAllJobs()},
 		Read{ReplyTo: GatewayName, Ref: 2, Request: listAllJobs()},
 	)
-	env.give(AbandonRead{ReplyTo: GatewayName, Ref: 1}, AbandonRead{ReplyTo: GatewayName, Ref: 7})
-	if done := fmt.Sprint(readsDone(env)); done != "[2]" || len(env.armed) > 0 {
-		t.Errorf("%s are answered, and %d timers are left", done, len(env.armed))
+	env.Give(AbandonRead{ReplyTo: GatewayName, Ref: 1}, AbandonRead{ReplyTo: GatewayName, Ref: 7})
+	if done := fmt.Sprint(readsDone(env)); done != "[2]" || len(env.Armed) > 0 {
+		t.Errorf("%s are answered, and %d timers are left", done, len(env.Armed))
 	}
 }
 
 func TestLongReadsAreBounded(t *testing.T) {
 	env, _ := storeOfJobs(t, 2000)
 	for ref := range uint64(maxReadings + 1) {
-		env.give(Read{ReplyTo: GatewayName, Ref: ref, Request: listAllJobs()})
+		env.Give(Read{ReplyTo: GatewayName, Ref: ref, Request: listAllJobs()})
 	}
 	refused := asked[ReadDone](t, env)
 	if refused.Ref != maxReadings || codeOf(refused.Response) != orrery.Unavailable {
 		t.Errorf("answered %v", refused)
 	}
-	env.give(Read{ReplyTo: GatewayName, Request: getJob("job-1", false)})
+	env.Give(Read{ReplyTo: GatewayName, Request: getJob("job-1", false)})
 	if r := asked[ReadDone](t, env).Response; len(r.Jobs) != 1 {
 		t.Errorf("a short read is answered %v", r)
 	}
 }
 
 func TestAReadEndsWhenItsCallerHasGone(t *testing.T) {
-	for name, leave := range map[string]func(*fakeEnv){
-		"withdrawn": func(env *fakeEnv) { env.give(Withdraw{ReplyTo: "client", Ref: 1}) },
-		"overdue":   func(env *fakeEnv) { env.pass(requestDeadline) },
+	for name, leave := range map[string]func(*actortest.Env){
+		"withdrawn": func(env *actortest.Env) { env.Give(Withdraw{ReplyTo: "client", Ref: 1}) },
+		"overdue":   func(env *actortest.Env) { env.Pass(requestDeadline) },
 	} {
 		env, _ := newTestGateway()
-		env.give(ask(1, listAllJobs()))
+		env.Give(ask(1, listAllJobs()))
 		read := asked[Read](t, env)
 		leave(env)
-		sent := env.taken()
-		got := ofType[AbandonRead](sent)
-		if len(got) != 1 || got[0] != (AbandonRead{read.ReplyTo, read.Ref}) || len(env.armed) > 0 {
-			t.Errorf("%s: sent %v; %d timers are left", name, sent, len(env.armed))
+		sent := env.Taken()
+		got := actortest.OfType[AbandonRead](sent)
+		if len(got) != 1 || got[0] != (AbandonRead{read.ReplyTo, read.Ref}) || len(env.Armed) > 0 {
+			t.Errorf("%s: sent %v; %d timers are left", name, sent, len(env.Armed))
 		}
-		for _, a := range ofType[Answered](sent) {
+		for _, a := range actortest.OfType[Answered](sent) {
 			if !strings.Contains(a.Response.GetAnswer().GetText(), "could not finish the read") {
 				t.Errorf("%s: answered %v", name, a.Response)
 			}
@@ -113,18 +116,18 @@ func TestAReadEndsWhenItsCallerHasGone(t *testing.T) {
 func TestAForwardedReadEndsWhenItsCallerHasGone(t *testing.T) {
 	worker := newTestAgentGateway()
 	server, _ := newTestGateway()
-	worker.give(LeaderHeard{Term: 1, Leader: "m1"}, ask(1, listAllJobs()))
-	server.give(asked[*orrerypb.ClientRequest](t, worker))
+	worker.Give(LeaderHeard{Term: 1, Leader: "m1"}, ask(1, listAllJobs()))
+	server.Give(asked[*orrerypb.ClientRequest](t, worker))
 	read := asked[Read](t, server)
-	worker.give(Withdraw{ReplyTo: "client", Ref: 1})
-	server.give(asked[*orrerypb.ClientRequest](t, worker))
-	if got := asked[AbandonRead](t, server); got.Ref != read.Ref || len(worker.armed)+len(server.armed) > 0 {
-		t.Errorf("%v ends %v; %d timers are left", got, read, len(worker.armed)+len(server.armed))
+	worker.Give(Withdraw{ReplyTo: "client", Ref: 1})
+	server.Give(asked[*orrerypb.ClientRequest](t, worker))
+	if got := asked[AbandonRead](t, server); got.Ref != read.Ref || len(worker.Armed)+len(server.Armed) > 0 {
+		t.Errorf("%v ends %v; %d timers are left", got, read, len(worker.Armed)+len(server.Armed))
 	}
 }
 
 func TestAWriteGoesOnWhenItsCallerHasGone(t *testing.T) {
 	env, _ := newTestGateway()
-	env.give(ask(1, runJob("a")), Withdraw{ReplyTo: "client", Ref: 1}, LeaderHeard{Term: 1, Leader: "m2"})
+	env.Give(ask(1, runJob("a")), Withdraw{ReplyTo: "client", Ref: 1}, LeaderHeard{Term: 1, Leader: "m2"})
 	asked[*orrerypb.ClientRequest](t, env)
 }

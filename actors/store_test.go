@@ -9,13 +9,15 @@ import (
 	"testing"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // newTestStore is a Store around an empty state.
-func newTestStore(t *testing.T) (*fakeEnv, *sinkLog, *store.State) {
+func newTestStore(t *testing.T) (*actortest.Env, *sinkLog, *store.State) {
 	t.Helper()
 	state, err := store.Open()
 	if err != nil {
@@ -23,20 +25,20 @@ func newTestStore(t *testing.T) (*fakeEnv, *sinkLog, *store.State) {
 	}
 	t.Cleanup(func() { state.Close() })
 	env, log := newFakeEnv("m1"), &sinkLog{}
-	env.actor = NewStore(env, log, state)
-	env.give(Start{}, timeHeard(env))
+	env.Actor = NewStore(env, log, state)
+	env.Give(Start{}, timeHeard(env))
 	return env, log, state
 }
 
 // timeHeard gives a Store the time, as from an earlier leader.
-func timeHeard(env *fakeEnv) ClockHeard {
-	return ClockHeard{Clock: Clock{Wall: env.wall, Boot: env.boot}}
+func timeHeard(env *actortest.Env) ClockHeard {
+	return ClockHeard{Clock: Clock{Wall: env.Wall, Boot: env.Uptime}}
 }
 
 // committed is an entry with commands, of a ticket.
 func committed(index, term uint64, ticket *orrerypb.Ticket, commands ...*orrerypb.Command) store.Committed {
 	entry, err := wire.EncodeEntry(&orrerypb.Entry{
-		NeedsVersion: firstVersion,
+		NeedsVersion: actor.FirstVersion,
 		Term:         term,
 		Ticket:       ticket,
 		Commands:     commands,
@@ -49,7 +51,7 @@ func committed(index, term uint64, ticket *orrerypb.Ticket, commands ...*orreryp
 
 func pauseCommand(paused bool) *orrerypb.Command {
 	return &orrerypb.Command{
-		AtNs: fakeEpoch.UnixNano(),
+		AtNs: actortest.Epoch.UnixNano(),
 		Body: &orrerypb.Command_SetPaused{SetPaused: &orrerypb.SetPaused{Paused: paused}},
 	}
 }
@@ -80,9 +82,9 @@ func TestStoreAppliesInTheOrderOfTheLog(t *testing.T) {
 			env, _, _ := newTestStore(t)
 			last := len(test.indexes) - 1
 			for _, index := range test.indexes[:last] {
-				env.give(store.Committed{Index: index, Term: 1})
+				env.Give(store.Committed{Index: index, Term: 1})
 			}
-			reason := panics(func() { env.give(store.Committed{Index: test.indexes[last], Term: 1}) })
+			reason := panics(func() { env.Give(store.Committed{Index: test.indexes[last], Term: 1}) })
 			if !strings.HasPrefix(reason, "actors: ") {
 				t.Fatalf("panicked with %q", reason)
 			}
@@ -90,7 +92,7 @@ func TestStoreAppliesInTheOrderOfTheLog(t *testing.T) {
 	}
 	t.Run("an entry that cannot be read stops the server", func(t *testing.T) {
 		env, _, _ := newTestStore(t)
-		reason := panics(func() { env.give(store.Committed{Index: 1, Term: 1, Entry: []byte{0xff}}) })
+		reason := panics(func() { env.Give(store.Committed{Index: 1, Term: 1, Entry: []byte{0xff}}) })
 		if !strings.HasPrefix(reason, "actors: ") {
 			t.Fatalf("panicked with %q", reason)
 		}
@@ -98,15 +100,15 @@ func TestStoreAppliesInTheOrderOfTheLog(t *testing.T) {
 	t.Run("an entry that needs a later version stops the server", func(t *testing.T) {
 		env, _, _ := newTestStore(t)
 		entry, _ := wire.EncodeEntry(&orrerypb.Entry{NeedsVersion: store.Version + 1, Term: 1})
-		if panics(func() { env.give(store.Committed{Index: 1, Term: 1, Entry: entry}) }) == "" {
+		if panics(func() { env.Give(store.Committed{Index: 1, Term: 1, Entry: entry}) }) == "" {
 			t.Fatal("it was ignored")
 		}
 	})
 	t.Run("each entry is acknowledged to the log and hashed", func(t *testing.T) {
 		env, log, state := newTestStore(t)
-		env.give(store.Committed{Index: 1, Term: 1}, committed(2, 1, ownTicket(1), pauseCommand(true)))
+		env.Give(store.Committed{Index: 1, Term: 1}, committed(2, 1, ownTicket(1), pauseCommand(true)))
 		hashes := []StateHash{}
-		for _, e := range env.takenEvents() {
+		for _, e := range env.TakenEvents() {
 			if h, ok := e.(StateHash); ok {
 				hashes = append(hashes, h)
 			}
@@ -130,8 +132,8 @@ func TestStoreAnswersItsOwnProposerOnly(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			env, _, _ := newTestStore(t)
-			env.give(committed(1, 1, test.ticket, pauseCommand(true)))
-			reported := ofType[Applied](env.taken())
+			env.Give(committed(1, 1, test.ticket, pauseCommand(true)))
+			reported := actortest.OfType[Applied](env.Taken())
 			if len(reported) != test.reported {
 				t.Fatalf("sent %v", reported)
 			}
@@ -145,22 +147,22 @@ func TestStoreAnswersItsOwnProposerOnly(t *testing.T) {
 // Events are sent only while leading, and only to the actors that need them.
 func TestStorePublishesEventsOnlyWhileLeading(t *testing.T) {
 	env, _, _ := newTestStore(t)
-	env.give(committed(1, 1, nil, pauseCommand(true)), store.LeadershipGained{Term: 1})
-	env.taken()
-	env.give(committed(2, 1, nil, pauseCommand(false)))
-	sent := env.taken()
-	if got := sentTo(sent, "", SchedulerName); len(got) != 1 || got[0].(Happened).Index != 2 {
+	env.Give(committed(1, 1, nil, pauseCommand(true)), store.LeadershipGained{Term: 1})
+	env.Taken()
+	env.Give(committed(2, 1, nil, pauseCommand(false)))
+	sent := env.Taken()
+	if got := actortest.SentTo(sent, "", SchedulerName); len(got) != 1 || got[0].(Happened).Index != 2 {
 		t.Fatalf("the scheduler received %v", got)
 	}
 	for _, name := range []string{ChainName, NotifierName, DispatcherName, JanitorName, ProposerName, GatewayName} {
-		if got := sentTo(sent, "", name); len(got) != 0 {
+		if got := actortest.SentTo(sent, "", name); len(got) != 0 {
 			t.Errorf("%s received %v", name, got)
 		}
 	}
-	env.give(store.LeadershipLost{Term: 1})
-	env.taken()
-	env.give(committed(3, 1, nil, pauseCommand(true)), committed(4, 1, nil, pauseCommand(false)))
-	if sent := env.taken(); len(sent) != 0 {
+	env.Give(store.LeadershipLost{Term: 1})
+	env.Taken()
+	env.Give(committed(3, 1, nil, pauseCommand(true)), committed(4, 1, nil, pauseCommand(false)))
+	if sent := env.Taken(); len(sent) != 0 {
 		t.Fatalf("after the leadership was lost: %v", sent)
 	}
 }
@@ -171,16 +173,16 @@ func TestTheNotifierGetsItsEvents(t *testing.T) {
 	index := uint64(0)
 	commit := func(commands ...*orrerypb.Command) (kinds []string) {
 		index++
-		env.give(committed(index, 1, nil, commands...))
-		for _, m := range sentTo(env.taken(), "", NotifierName) {
+		env.Give(committed(index, 1, nil, commands...))
+		for _, m := range actortest.SentTo(env.Taken(), "", NotifierName) {
 			for _, e := range m.(Happened).Events {
 				kinds = append(kinds, e.GetKind())
 			}
 		}
 		return kinds
 	}
-	env.give(store.LeadershipGained{Term: 1})
-	env.taken()
+	env.Give(store.LeadershipGained{Term: 1})
+	env.Taken()
 	run := &orrerypb.Command{Body: runCommand("a", 0)}
 	commit(&orrerypb.Command{Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: &orrerypb.Job{Name: "a", Executor: "shell", History: 1}, Base: &orrerypb.JobBase{},
@@ -210,7 +212,7 @@ func TestTheNotifierGetsItsEvents(t *testing.T) {
 }
 
 func TestEveryInterestIsOfALeaderActor(t *testing.T) {
-	for kind, names := range interests {
+	for kind, names := range actor.Interests {
 		for _, name := range names {
 			if !slices.Contains(leaderActors, name) {
 				t.Errorf("%s concerns %s, which is not a leader actor", kind, name)
@@ -221,12 +223,12 @@ func TestEveryInterestIsOfALeaderActor(t *testing.T) {
 
 func TestStoreAnnouncesLeadership(t *testing.T) {
 	env, _, _ := newTestStore(t)
-	env.give(committed(1, 1, nil, pauseCommand(true)), store.LeadershipGained{Term: 4})
+	env.Give(committed(1, 1, nil, pauseCommand(true)), store.LeadershipGained{Term: 4})
 	var names []string
-	for _, s := range env.taken() {
+	for _, s := range env.Taken() {
 		gained := s.Msg.(LeadershipGained)
-		if gained.Term != 4 || !gained.Wall.Equal(env.wall) || gained.Boot != env.boot ||
-			!gained.LastAt.Equal(fakeEpoch) || gained.Config.LostAfter == 0 {
+		if gained.Term != 4 || !gained.Wall.Equal(env.Wall) || gained.Boot != env.Uptime ||
+			!gained.LastAt.Equal(actortest.Epoch) || gained.Config.LostAfter == 0 {
 			t.Errorf("%s received %+v", s.To.Actor, gained)
 		}
 		names = append(names, s.To.Actor)
@@ -235,24 +237,24 @@ func TestStoreAnnouncesLeadership(t *testing.T) {
 		t.Fatalf("sent %v", names)
 	}
 	t.Run("a loss of an earlier term is ignored", func(t *testing.T) {
-		env.give(store.LeadershipLost{Term: 3})
-		if len(env.taken()) != 0 {
+		env.Give(store.LeadershipLost{Term: 3})
+		if len(env.Taken()) != 0 {
 			t.Fatal("a message was sent")
 		}
 	})
 	t.Run("a leadership that follows another ends it", func(t *testing.T) {
-		env.give(store.LeadershipGained{Term: 6})
-		sent := env.taken()
-		if lost := ofType[LeadershipLost](sent); len(lost) != len(leaderActors) || lost[0].Term != 4 {
+		env.Give(store.LeadershipGained{Term: 6})
+		sent := env.Taken()
+		if lost := actortest.OfType[LeadershipLost](sent); len(lost) != len(leaderActors) || lost[0].Term != 4 {
 			t.Fatalf("lost %v", lost)
 		}
-		if gained := ofType[LeadershipGained](sent); len(gained) != len(leaderActors) || gained[0].Term != 6 {
+		if gained := actortest.OfType[LeadershipGained](sent); len(gained) != len(leaderActors) || gained[0].Term != 6 {
 			t.Fatalf("gained %v", gained)
 		}
 	})
 	t.Run("a change of leader goes to the roster", func(t *testing.T) {
-		env.give(store.LeaderChanged{Term: 6, Leader: "m1"})
-		got := sentTo(env.taken(), "", RosterName)
+		env.Give(store.LeaderChanged{Term: 6, Leader: "m1"})
+		got := actortest.SentTo(env.Taken(), "", RosterName)
 		if len(got) != 1 || got[0] != (store.LeaderChanged{Term: 6, Leader: "m1"}) {
 			t.Fatalf("sent %v", got)
 		}
@@ -263,11 +265,11 @@ func TestStoreAnnouncesLeadership(t *testing.T) {
 // applied.
 func TestStoreReadsASmallStateAsALargeOne(t *testing.T) {
 	env, log, state := newTestStore(t)
-	env.chance = func(what string) bool { return what == "store-small-chunks" }
-	env.give(committed(1, 1, nil, bulkyJobs(4)...))
-	env.give(store.SnapshotWanted{ID: 5})
+	env.OnChance = func(what string) bool { return what == "store-small-chunks" }
+	env.Give(committed(1, 1, nil, bulkyJobs(4)...))
+	env.Give(store.SnapshotWanted{ID: 5})
 	for i := uint64(2); !log.chunks[len(log.chunks)-1].last; i++ {
-		env.give(committed(i, 1, nil, pauseCommand(i%2 == 0)), store.NextChunk{ID: 5})
+		env.Give(committed(i, 1, nil, pauseCommand(i%2 == 0)), store.NextChunk{ID: 5})
 	}
 	if len(log.chunks) < 4 || state.Index() < 4 {
 		t.Fatalf("%d pieces, %d entries meanwhile", len(log.chunks), state.Index())
@@ -278,11 +280,11 @@ func TestStoreReadsASmallStateAsALargeOne(t *testing.T) {
 // it was when the snapshot was wanted, whatever is applied meanwhile.
 func TestStoreSnapshotIsAPointInTime(t *testing.T) {
 	env, log, state := newTestStore(t)
-	env.give(committed(1, 1, nil, bulkyJobs(20)...))
+	env.Give(committed(1, 1, nil, bulkyJobs(20)...))
 	hash := state.Hash()
-	env.give(store.SnapshotWanted{ID: 5})
+	env.Give(store.SnapshotWanted{ID: 5})
 	for i := uint64(2); !log.chunks[len(log.chunks)-1].last; i++ {
-		env.give(committed(i, 1, nil, pauseCommand(true)), store.NextChunk{ID: 5})
+		env.Give(committed(i, 1, nil, pauseCommand(true)), store.NextChunk{ID: 5})
 	}
 	var whole []byte
 	for _, c := range log.chunks {
@@ -295,18 +297,18 @@ func TestStoreSnapshotIsAPointInTime(t *testing.T) {
 		t.Fatalf("%d pieces", len(log.chunks))
 	}
 	other, restoredTo, restored := newTestStore(t)
-	other.give(store.Restore{ID: 8, Index: 1, Term: 1, From: bytes.NewReader(whole)})
+	other.Give(store.Restore{ID: 8, Index: 1, Term: 1, From: bytes.NewReader(whole)})
 	if restored.Hash() != hash || restored.Index() != 1 ||
 		len(restoredTo.restored) != 1 || restoredTo.restored[0] != nil {
 		t.Fatalf("restored to %d with hash %x, want 1 with %x", restored.Index(), restored.Hash(), hash)
 	}
-	reported := other.takenEvents()
+	reported := other.TakenEvents()
 	if len(reported) != 1 || reported[0] != (StateHash{Index: 1, Hash: hash, Restored: true}) {
 		t.Fatalf("sent %v", reported)
 	}
-	other.give(committed(2, 1, nil, pauseCommand(false)))
-	other.give(store.Restore{ID: 9, Index: 5, Term: 1, From: bytes.NewReader(whole)}) // the log knows where it stands
-	other.give(committed(6, 1, nil, pauseCommand(false)))
+	other.Give(committed(2, 1, nil, pauseCommand(false)))
+	other.Give(store.Restore{ID: 9, Index: 5, Term: 1, From: bytes.NewReader(whole)}) // the log knows where it stands
+	other.Give(committed(6, 1, nil, pauseCommand(false)))
 }
 
 // bulkyJobs make a state of several snapshot pieces.
@@ -315,7 +317,7 @@ func bulkyJobs(n int) (commands []*orrerypb.Command) {
 		job := shell(fmt.Sprint("job", i), "@manually")
 		job.Description = strings.Repeat("x", 60<<10)
 		commands = append(commands, &orrerypb.Command{
-			AtNs: fakeEpoch.UnixNano(),
+			AtNs: actortest.Epoch.UnixNano(),
 			Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: job, Base: &orrerypb.JobBase{}}},
 		})
 	}
@@ -334,10 +336,10 @@ func TestStoreIgnoresStaleSnapshots(t *testing.T) {
 	} {
 		t.Run("no piece is given of one "+name, func(t *testing.T) {
 			env, log, _ := newTestStore(t)
-			env.give(committed(1, 1, nil, bulkyJobs(20)...), store.SnapshotWanted{ID: 1})
-			env.give(test.then...)
+			env.Give(committed(1, 1, nil, bulkyJobs(20)...), store.SnapshotWanted{ID: 1})
+			env.Give(test.then...)
 			n := len(log.chunks)
-			env.give(store.NextChunk{ID: test.next})
+			env.Give(store.NextChunk{ID: test.next})
 			if len(log.chunks) != n {
 				t.Fatal("it was given")
 			}
@@ -345,19 +347,19 @@ func TestStoreIgnoresStaleSnapshots(t *testing.T) {
 	}
 	t.Run("a bad snapshot is refused, and the state is as before", func(t *testing.T) {
 		env, log, state := newTestStore(t)
-		env.give(committed(1, 1, nil, pauseCommand(true)))
-		env.takenEvents()
-		env.give(store.Restore{ID: 1, Index: 7, From: strings.NewReader("nonsense")})
+		env.Give(committed(1, 1, nil, pauseCommand(true)))
+		env.TakenEvents()
+		env.Give(store.Restore{ID: 1, Index: 7, From: strings.NewReader("nonsense")})
 		if len(log.restored) != 1 || log.restored[0] == nil || state.Index() != 1 {
 			t.Fatalf("restored %v, at %d", log.restored, state.Index())
 		}
-		if _, ok := env.takenEvents()[0].(SnapshotRefused); !ok {
+		if _, ok := env.TakenEvents()[0].(SnapshotRefused); !ok {
 			t.Fatal("nothing was reported")
 		}
 	})
 	t.Run("a source that fails is refused", func(t *testing.T) {
 		env, log, _ := newTestStore(t)
-		env.give(store.Restore{ID: 1, Index: 7, From: failingReader{}})
+		env.Give(store.Restore{ID: 1, Index: 7, From: failingReader{}})
 		if len(log.restored) != 1 || log.restored[0] == nil {
 			t.Fatalf("restored %v", log.restored)
 		}
@@ -385,14 +387,14 @@ func TestStoreAnswersQueries(t *testing.T) {
 			Request: &orrerypb.Request{Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{}}},
 		},
 	} {
-		env.give(question)
-		got := env.taken()
+		env.Give(question)
+		got := env.Taken()
 		if len(got) != 1 || got[0].To != (Address{Actor: "asker"}) ||
 			!strings.Contains(fmt.Sprintf("%+v", got[0].Msg), "Ref:1") {
 			t.Errorf("%T was answered %+v", question, got)
 		}
 	}
-	if reason := panics(func() { env.give(42) }); reason != "actors: store was sent int" {
+	if reason := panics(func() { env.Give(42) }); reason != "actors: store was sent int" {
 		t.Errorf("a message from nowhere: %q", reason)
 	}
 }

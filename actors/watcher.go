@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -202,7 +203,7 @@ func (a *Watcher) Receive(msg any) {
 	case Answered:
 		a.with(m.Ref, func(w *watch) { a.answered(w, m.Response.GetAnswer()) })
 	default:
-		unexpected(WatcherName, msg)
+		actor.Unexpected(WatcherName, msg)
 	}
 }
 

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // watcherWorld is a Watcher with a port that notes its calls.
 type watcherWorld struct {
-	*fakeEnv
+	*actortest.Env
 	t        *testing.T
 	calls    []string
 	ref      uint64 // of the last Scan or Listen
@@ -36,7 +37,7 @@ func watchedTrigger(kind string, options map[string]string) *orrerypb.WatchedTri
 		Job:     "load",
 		Uid:     7,
 		Trigger: &orrerypb.JobTrigger{Kind: kind, Options: options},
-		SinceNs: wire.Nanos(fakeEpoch.Add(-30 * 24 * time.Hour)),
+		SinceNs: wire.Nanos(actortest.Epoch.Add(-30 * 24 * time.Hour)),
 		Params:  wire.FromParams(orrery.Params{"name": {From: "path"}}),
 	}
 }
@@ -50,9 +51,9 @@ func topicTrigger() *orrerypb.WatchedTrigger {
 }
 
 func newWatcherWorld(t *testing.T, member string, triggers ...*orrerypb.WatchedTrigger) *watcherWorld {
-	w := &watcherWorld{fakeEnv: newFakeEnv(member), t: t}
-	w.actor = NewWatcher(w.fakeEnv, w)
-	w.give(Start{}, WatchesHeard{Watches: triggers})
+	w := &watcherWorld{Env: newFakeEnv(member), t: t}
+	w.Actor = NewWatcher(w.Env, w)
+	w.Give(Start{}, WatchesHeard{Watches: triggers})
 	return w
 }
 
@@ -66,11 +67,11 @@ func (w *watcherWorld) wantCalls(want ...string) {
 
 // asks returns the requests since the last call, and notes the problems that were reported.
 func (w *watcherWorld) asks() []Ask {
-	sent := w.taken()
-	for _, p := range ofType[WatchProblems](sent) {
+	sent := w.Taken()
+	for _, p := range actortest.OfType[WatchProblems](sent) {
 		w.problems = p.ByJob
 	}
-	return ofType[Ask](sent)
+	return actortest.OfType[Ask](sent)
 }
 
 // answer answers all requests with a code, and those that follow from that. It returns them.
@@ -78,7 +79,7 @@ func (w *watcherWorld) answer(code orrery.Code) (all []*orrerypb.BookRequest) {
 	for asks := w.asks(); len(asks) > 0; asks = w.asks() {
 		for _, ask := range asks {
 			all = append(all, ask.Request.GetBook())
-			w.give(Answered{
+			w.Give(Answered{
 				Ref: ask.Ref,
 				Response: &orrerypb.Response{
 					Answer: &orrerypb.Answer{Code: string(code), Text: "it is " + string(code)},
@@ -95,18 +96,18 @@ func (w *watcherWorld) scans(n int, code orrery.Code, files ...File) (all []*orr
 	for i := range n {
 		w.wantCalls("scan")
 		if i == 0 {
-			w.give(Scanned{Ref: w.ref, Files: files})
+			w.Give(Scanned{Ref: w.ref, Files: files})
 		} else {
-			w.give(Scanned{Ref: w.ref, Unchanged: true})
+			w.Give(Scanned{Ref: w.ref, Unchanged: true})
 		}
 		all = append(all, w.answer(code)...)
-		w.pass(scanEvery)
+		w.Pass(scanEvery)
 	}
 	return all
 }
 
 func csvFile(name string, size int64, age time.Duration) File {
-	return File{Path: "/in/" + name + ".csv", Size: size, Modified: fakeEpoch.Add(-age), Changed: fakeEpoch.Add(-age)}
+	return File{Path: "/in/" + name + ".csv", Size: size, Modified: actortest.Epoch.Add(-age), Changed: actortest.Epoch.Add(-age)}
 }
 
 func TestAFileIsBookedOnceWhenItIsComplete(t *testing.T) {
@@ -132,8 +133,8 @@ func TestFailedScansForgetNoFile(t *testing.T) {
 	for range 10 {
 		booked = append(booked, w.scans(1, "", csvFile("a", 1, 0))...)
 		w.wantCalls("scan")
-		w.give(Scanned{Ref: w.ref, Err: "stale file handle"})
-		w.pass(scanEvery)
+		w.Give(Scanned{Ref: w.ref, Err: "stale file handle"})
+		w.Pass(scanEvery)
 	}
 	if len(booked) != 1 {
 		t.Errorf("with every second scan failing, got %d bookings, want 1", len(booked))
@@ -143,7 +144,7 @@ func TestFailedScansForgetNoFile(t *testing.T) {
 func TestASlowScanSettlesNothing(t *testing.T) {
 	w := newWatcherWorld(t, "m1", csvTrigger())
 	w.scans(1, "", csvFile("a", 1, 0))
-	w.pass(2 * scanOverdue) // it may have seen the file at its very beginning
+	w.Pass(2 * scanOverdue) // it may have seen the file at its very beginning
 	w.asks()
 	if !strings.Contains(w.problems["load"], "file /in/*.csv: the folder has not answered") {
 		t.Errorf("problems: %v", w.problems)
@@ -158,7 +159,7 @@ func TestTheKeyOfAFileSurvivesRestartsAndRemounts(t *testing.T) {
 		trigger, file := csvTrigger(), csvFile("a", 1, time.Hour)
 		trigger.EachMember, file.Changed = each, file.Changed.Add(changed)
 		w := newWatcherWorld(t, member, trigger)
-		w.incarnation += uint64(changed)
+		w.Starts += uint64(changed)
 		return w.scans(3, "", file)[0].Key
 	}
 	if key("m1", false, 0) != key("m2", false, time.Minute) ||
@@ -174,7 +175,7 @@ func TestTheKeyOfAFileSurvivesRestartsAndRemounts(t *testing.T) {
 func TestOldFilesStartNothing(t *testing.T) {
 	trigger := csvTrigger()
 	moved := csvFile("moved", 1, 400*24*time.Hour)
-	moved.Changed = fakeEpoch
+	moved.Changed = actortest.Epoch
 	w := newWatcherWorld(t, "m1", trigger)
 	booked := w.scans(
 		3,
@@ -205,7 +206,7 @@ func TestAFileIsBookedAgainUntilItIsAnswered(t *testing.T) {
 func TestAMessageIsAcknowledgedOnlyWhenItIsBooked(t *testing.T) {
 	w := newWatcherWorld(t, "m1", topicTrigger())
 	w.wantCalls("listen")
-	w.give(Listening{w.ref}, MessageArrived{Ref: w.ref, Key: "k1"})
+	w.Give(Listening{w.ref}, MessageArrived{Ref: w.ref, Key: "k1"})
 	for _, code := range []orrery.Code{orrery.Unavailable, orrery.Unknown, orrery.Conflict, ""} {
 		w.wantCalls()
 		booked := w.answer(code)
@@ -213,7 +214,7 @@ func TestAMessageIsAcknowledgedOnlyWhenItIsBooked(t *testing.T) {
 			!booked[0].Unchecked || (len(w.problems) > 0) != (code == orrery.Conflict) {
 			t.Fatalf("%s: booked %v; problems: %v", code, booked, w.problems)
 		}
-		w.pass(time.Minute)
+		w.Pass(time.Minute)
 	}
 	w.wantCalls("ack")
 }
@@ -221,23 +222,23 @@ func TestAMessageIsAcknowledgedOnlyWhenItIsBooked(t *testing.T) {
 func TestALateAnswerAcknowledgesNoOtherMessage(t *testing.T) {
 	w := newWatcherWorld(t, "m1", topicTrigger())
 	first := w.ref
-	w.give(MessageArrived{Ref: first, Key: "k1"})
+	w.Give(MessageArrived{Ref: first, Key: "k1"})
 	late := w.asks()[0]
-	w.give(ListenEnded{Ref: first, Err: "connection refused"})
+	w.Give(ListenEnded{Ref: first, Err: "connection refused"})
 	w.asks()
 	if w.problems["load"] != "kafka orders: connection refused" {
 		t.Errorf("problems: %v", w.problems)
 	}
-	w.pass(time.Minute)
-	w.give(
+	w.Pass(time.Minute)
+	w.Give(
 		Listening{w.ref},
 		MessageArrived{Ref: w.ref, Key: "k2"},
 		MessageArrived{Ref: first, Key: "k3"},
 		ListenEnded{Ref: first},
 	)
-	w.give(Answered{Ref: late.Ref, Response: &orrerypb.Response{}})
-	for _, timer := range slices.Clone(w.spent) {
-		w.fire(timer)
+	w.Give(Answered{Ref: late.Ref, Response: &orrerypb.Response{}})
+	for _, timer := range slices.Clone(w.Spent) {
+		w.Fire(timer)
 	}
 	w.wantCalls("listen", "close", "listen")
 	if booked := w.answer(""); len(booked) != 1 || booked[0].Key != "k2" || len(w.problems) > 0 {
@@ -251,21 +252,21 @@ func TestOnlyChangedWatchesStartOver(t *testing.T) {
 	w.wantCalls("scan", "listen")
 	edited := topicTrigger()
 	edited.Secrets = map[string][]byte{"password": {1}}
-	w.give(WatchesHeard{Watches: []*orrerypb.WatchedTrigger{edited, csvTrigger()}})
+	w.Give(WatchesHeard{Watches: []*orrerypb.WatchedTrigger{edited, csvTrigger()}})
 	w.wantCalls("close", "listen")
-	w.give(ListenEnded{Ref: w.ref, Err: "refused"}, WatchesHeard{})
+	w.Give(ListenEnded{Ref: w.ref, Err: "refused"}, WatchesHeard{})
 	w.wantCalls("close", "close")
 	w.asks()
-	if len(w.armed)+len(w.problems)+len(w.actor.(*Watcher).byRef) > 0 {
-		t.Error("left over: ", w.armed, w.problems, w.actor.(*Watcher).byRef)
+	if len(w.Armed)+len(w.problems)+len(w.Actor.(*Watcher).byRef) > 0 {
+		t.Error("left over: ", w.Armed, w.problems, w.Actor.(*Watcher).byRef)
 	}
 }
 
 func TestAWiderPatternTakesOverWhatWasNotBooked(t *testing.T) {
 	trigger := watchedTrigger(orrery.TriggerFile, map[string]string{"file": "/in/*"})
-	trigger.SinceNs = wire.Nanos(fakeEpoch.Add(-time.Minute))
+	trigger.SinceNs = wire.Nanos(actortest.Epoch.Add(-time.Minute))
 	trigger.Former = []*orrerypb.FormerTrigger{
-		{Trigger: csvTrigger().Trigger, SinceNs: wire.Nanos(fakeEpoch.Add(-2 * time.Hour))},
+		{Trigger: csvTrigger().Trigger, SinceNs: wire.Nanos(actortest.Epoch.Add(-2 * time.Hour))},
 	}
 	other := csvFile("a", 1, time.Hour)
 	other.Path = "/in/a.txt"
@@ -285,15 +286,15 @@ func TestAListenerThatGetsNothingIsAProblem(t *testing.T) {
 			t.Errorf("got %v, want %q", w.problems, problem)
 		}
 	}
-	w.pass(listenOverdue)
+	w.Pass(listenOverdue)
 	want("the broker has not answered for a minute")
-	w.give(
+	w.Give(
 		ListenStalled{Ref: w.ref, Err: "partition 1 has no leader"},
 		MessageArrived{Ref: w.ref, Key: "of partition 0"},
 	)
 	want("partition 1 has no leader")
-	w.give(Listening{w.ref})
-	w.pass(2 * listenOverdue)
+	w.Give(Listening{w.ref})
+	w.Pass(2 * listenOverdue)
 	want("")
 	w.wantCalls("listen", "ack")
 }
@@ -309,8 +310,8 @@ func TestAMessageThatCannotStartGoesBackOnce(t *testing.T) {
 		if len(asks) != 1 {
 			t.Fatalf("got %v, want one request", asks)
 		}
-		w.give(Answered{Ref: asks[0].Ref, Response: &orrerypb.Response{Answer: answer}})
-		w.pass(2 * holdAtMost)
+		w.Give(Answered{Ref: asks[0].Ref, Response: &orrerypb.Response{Answer: answer}})
+		w.Pass(2 * holdAtMost)
 		return asks[0].Request.GetBook()
 	}
 	full := &orrerypb.Answer{Code: string(orrery.Unavailable), NoRoom: true}
@@ -320,7 +321,7 @@ func TestAMessageThatCannotStartGoesBackOnce(t *testing.T) {
 	}
 	w.wantCalls()
 	reply(nil)
-	w.give(MessageArrived{Ref: w.ref, Key: "k"})
+	w.Give(MessageArrived{Ref: w.ref, Key: "k"})
 	reply(full)
 	reply(unknown)
 	w.wantCalls("listen")
@@ -328,7 +329,7 @@ func TestAMessageThatCannotStartGoesBackOnce(t *testing.T) {
 	reply(full)
 	w.wantCalls("close")
 	reply(nil)
-	w.give(MessageArrived{Ref: w.ref, Key: "k", Counted: true})
+	w.Give(MessageArrived{Ref: w.ref, Key: "k", Counted: true})
 	first := reply(full)
 	second := reply(full)
 	last := reply(nil)
@@ -343,10 +344,10 @@ func TestAFileCountsFromItsArrival(t *testing.T) {
 	w := newWatcherWorld(t, "m1", csvTrigger())
 	chowned := csvFile("chowned", 1, 0)
 	movedIn := csvFile("moved", 1, year)
-	chowned.Arrived = fakeEpoch.Add(-year)
-	movedIn.Arrived = fakeEpoch
+	chowned.Arrived = actortest.Epoch.Add(-year)
+	movedIn.Arrived = actortest.Epoch
 	booked := w.scans(3, "", chowned, movedIn)
-	movedIn.Returned = fakeEpoch
+	movedIn.Returned = actortest.Epoch
 	booked = append(booked, w.scans(3, "", chowned, movedIn)...)
 	if len(booked) != 2 || booked[0].Source != movedIn.Path ||
 		booked[1].Source != movedIn.Path || booked[0].Key == booked[1].Key {

@@ -30,7 +30,7 @@ func decisionsCommand() *cobra.Command {
 			"names begin with it.",
 		Example: "  sim random --guided --decisions out/decisions.json\n" +
 			"  sim decisions out/decisions.json\n" +
-			"  sim decisions out/decisions.json actors/dispatcher --at-most 3",
+			"  sim decisions out/decisions.json actors/internal/dispatch --at-most 3",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return errors.New("name a file that sim random --decisions FILE has written")

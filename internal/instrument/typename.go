@@ -25,14 +25,48 @@ var renamed = map[string]string{
 	"pause.Window":    "PauseWindow",
 }
 
+// actorType matches a type of a package below actors/internal that declares messages.
+var actorType = regexp.MustCompile(`\b(?:actor|dispatch|attempts|placing|duties|sessions)\.\w+`)
+
+// inActors lists the types below actors/internal that are written as types of package actors, with their names there.
+// The types of package actor are listed only if their name differs.
+var inActors = map[string]string{
+	"actor.LeaderClock":       "leaderClock",
+	"actor.Presence":          "presence",
+	"actor.Resends":           "resends",
+	"actor.WorkerLife":        "workerLife",
+	"attempts.finishTurn":     "finishTurn",
+	"attempts.offerTimer":     "offerTimer",
+	"dispatch.Dispatcher":     "Dispatcher",
+	"dispatch.collected":      "collected",
+	"dispatch.dispatcherTick": "dispatcherTick",
+	"duties.burstNear":        "burstNear",
+	"placing.fireOverdue":     "fireOverdue",
+	"placing.pausesTurn":      "pausesTurn",
+	"sessions.renewalTurn":    "renewalTurn",
+}
+
+// nameInActors returns the name under which a match of actorType is written.
+func nameInActors(name string) string {
+	if listed, ok := inActors[name]; ok {
+		return "actors." + listed
+	}
+	if own, ok := strings.CutPrefix(name, "actor."); ok {
+		return "actors." + own
+	}
+	return name
+}
+
 // TypeName returns the name of a type as traces and recordings write it. It is the name that Go prints, except
-// that the types of the domain are those of package orrery: []orrery.ExecutionID, not []execution.ID. Recordings
+// that the types of the domain are those of package orrery: []orrery.ExecutionID, not []execution.ID. In the same
+// way, messages that are declared below actors/internal are those of package actors. Recordings
 // of other releases find their types by this name.
 func TypeName(t reflect.Type) string { return PublicName(t.String()) }
 
 // PublicName is [TypeName] for a type that is already printed.
 func PublicName(printed string) string {
 	printed = storePackage.ReplaceAllString(printed, "store.")
+	printed = actorType.ReplaceAllStringFunc(printed, nameInActors)
 	return domainType.ReplaceAllStringFunc(printed, func(name string) string {
 		if own, ok := strings.CutPrefix(name, "restore."); ok { // they need the wire format, which orrery does not import
 			return "store.Restore" + own

@@ -83,7 +83,24 @@ var mayImport = map[string][]string{
 	"store/internal/secrets":  append(forSubject("teams", "access"), "internal/receiver"),
 	"store/logtest":           {".", "proto", "proto/orrerypb", "store"},
 	"store/storetest":         {".", "proto", "proto/orrerypb", "store"},
+	"actors/internal/actor": {
+		".", "internal/attention", "internal/gate", "internal/job", "internal/placement",
+		"proto", "proto/orrerypb", "store",
+	},
+	"actors/internal/actortest":           {".", "proto", "proto/orrerypb", "actors/internal/actor"},
+	"actors/internal/dispatch/leader":     forDispatch(),
+	"actors/internal/dispatch/members":    forDispatch("leader"),
+	"actors/internal/dispatch/clocks":     forDispatch("leader", "members"),
+	"actors/internal/dispatch/succession": forDispatch("leader", "members"),
+	"actors/internal/dispatch/attempts":   append(forDispatch("leader", "members", "clocks"), "internal/codec"),
+	"actors/internal/dispatch/placing":    forDispatch("leader", "members", "clocks", "attempts"),
+	"actors/internal/dispatch/duties":     forDispatch("leader", "members", "clocks", "attempts"),
+	"actors/internal/dispatch/sessions":   forDispatch("leader", "members", "clocks", "attempts", "duties"),
+	"actors/internal/dispatch": append(
+		forDispatch("leader", "members", "clocks", "succession", "attempts", "placing", "duties", "sessions"),
+		"internal/message"),
 	"actors": {
+		"actors/internal/actor", "actors/internal/dispatch",
 		"internal/codec", "internal/execution", "internal/gate",
 		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
 		"internal/queue", "internal/schedule", "proto", "proto/orrerypb", "store",
@@ -172,6 +189,18 @@ func forSubject(more ...string) []string {
 	}
 	for _, name := range append(more, "kv", "peek", "records", "apply") {
 		all = append(all, "store/internal/"+name)
+	}
+	return all
+}
+
+// forDispatch returns what every part of the Dispatcher may import, together with the named parts.
+func forDispatch(parts ...string) []string {
+	all := []string{
+		".", "internal/feature", "internal/job", "internal/placement", "internal/queue",
+		"proto", "proto/orrerypb", "store", "actors/internal/actor",
+	}
+	for _, name := range parts {
+		all = append(all, "actors/internal/dispatch/"+name)
 	}
 	return all
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/instrument"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -248,12 +249,15 @@ func (f filler) fill(v reflect.Value) {
 func TestAllMessagesAreKnown(t *testing.T) {
 	known := map[string]bool{}
 	for _, kind := range kinds().types {
-		known[kind.String()] = true
+		known[instrument.TypeName(kind)] = true
 	}
 	files, err := filepath.Glob("../../../actors/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
+	const dispatch = "../../../actors/internal/dispatch/"
+	files = append(files, dispatch+"dispatcher.go", dispatch+"from_store.go")
+	aliases := aliasesIn(t, "../../../actors/internal/actor/*.go", dispatch+"*/*.go")
 	handled := 0
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") || strings.HasSuffix(file, "props.go") {
@@ -265,8 +269,12 @@ func TestAllMessagesAreKnown(t *testing.T) {
 		}
 		ast.Inspect(parsed, func(n ast.Node) bool {
 			f, ok := n.(*ast.FuncDecl)
-			if !ok || f.Name.Name != "Receive" {
+			if !ok {
 				return true
+			}
+			routesProposals := parsed.Name.Name == "dispatch" && f.Name.Name == "proposed"
+			if f.Name.Name != "Receive" && !routesProposals {
+				return false
 			}
 			ast.Inspect(f, func(n ast.Node) bool {
 				c, ok := n.(*ast.CaseClause)
@@ -274,11 +282,14 @@ func TestAllMessagesAreKnown(t *testing.T) {
 					return true
 				}
 				for _, expr := range c.List {
-					name := typeIn("actors", expr)
+					name := typeIn(parsed.Name.Name, expr)
+					if target, isAlias := aliases[name]; isAlias {
+						name = target
+					}
 					handled++
-					if !known[name] {
-						t.Errorf("%s is handled in %s.Receive and is not in actors.Kinds",
-							name, f.Recv.List[0].Names[0])
+					if !known[instrument.PublicName(name)] {
+						t.Errorf("%s is handled in %s.%s and is not in actors.Kinds",
+							name, f.Recv.List[0].Names[0], f.Name)
 					}
 				}
 				return true
@@ -289,6 +300,29 @@ func TestAllMessagesAreKnown(t *testing.T) {
 	if handled < 50 {
 		t.Errorf("only %d messages are handled: this sees nothing", handled)
 	}
+}
+
+// aliasesIn returns the type that each alias in some files stands for. Both are written as Go prints types.
+func aliasesIn(t *testing.T, patterns ...string) map[string]string {
+	aliases := map[string]string{}
+	for _, pattern := range patterns {
+		files, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, file := range files {
+			parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for n := range ast.Preorder(parsed) {
+				if spec, ok := n.(*ast.TypeSpec); ok && spec.Assign.IsValid() {
+					aliases[typeIn(parsed.Name.Name, spec.Name)] = typeIn(parsed.Name.Name, spec.Type)
+				}
+			}
+		}
+	}
+	return aliases
 }
 
 // typeIn returns the type, as Go prints it, that an expression in a package refers to.

@@ -33,7 +33,10 @@ func (d Decision) ID() string { return fmt.Sprintf("%s:%d", d.File, d.Line) }
 
 // findDecisions returns the decisions of the counted packages, by file and line.
 func findDecisions(module fs.FS) (all []Decision, err error) {
-	for _, pattern := range []string{"actors/*.go", "store/*.go", "store/internal/*/*.go"} {
+	for _, pattern := range []string{
+		"actors/*.go", "actors/internal/actor/*.go", "actors/internal/dispatch/*.go", "actors/internal/dispatch/*/*.go",
+		"store/*.go", "store/internal/*/*.go",
+	} {
 		files, err := fs.Glob(module, pattern)
 		if err != nil {
 			return nil, err

@@ -30,7 +30,7 @@ const (
 	program = "./cmd/internal/lab/reach/counter"
 
 	// counted has the program too, because only a main package with counters writes any.
-	counted = "./actors,./store,./store/internal/...," + program
+	counted = "./actors,./actors/internal/actor,./actors/internal/dispatch/...,./store,./store/internal/...," + program
 )
 
 // Counter runs scenarios on the model, and counts their decisions. It is safe for concurrent use.

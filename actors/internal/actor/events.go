@@ -1,0 +1,33 @@
+package actor
+
+import "github.com/orrery-scheduler/orrery"
+
+// SessionOpened is emitted by the leader when it gives a member a new session.
+type SessionOpened struct {
+	Member               string
+	Incarnation, Session uint64
+}
+
+// SessionClosed is emitted by the leader when it ends a session, usually because the member was silent for lost_after.
+type SessionClosed struct {
+	Member               string
+	Incarnation, Session uint64
+}
+
+// HandingOver is emitted when the leader gives up the leadership because another server would probably do better.
+type HandingOver struct{ Why string }
+
+// MemberReported is emitted by the leader when a member's heartbeats report other resources, users, features or
+// problems than before. The maps must not be modified.
+type MemberReported struct {
+	Member        string
+	Resources     map[string]int64
+	WatchProblems map[string]string // why the member cannot watch a trigger, by the name of the job
+	RunAs         string
+	NoParams      bool            // the member's release cannot run jobs with parameters
+	Missing       orrery.Features // the features that the member's release lacks
+}
+
+// Unwatched is emitted by the leader when it distributes the triggers on files and brokers among the members. It names
+// the jobs whose triggers no member can watch.
+type Unwatched struct{ Jobs []string }

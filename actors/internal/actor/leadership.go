@@ -1,0 +1,76 @@
+package actor
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// FirstVersion is the version of Apply that an empty state has.
+const FirstVersion = 1
+
+// Start is the first message to every actor of a member. The host sends it once.
+type Start struct{}
+
+// LeadershipGained activates the actors of a leader. The Store sends it after it has applied all entries of earlier
+// terms, and once the cluster's time is known. Only the Proposer and the Dispatcher get it while the time is still
+// unknown, because the Dispatcher must then find the time.
+type LeadershipGained struct {
+	Term     uint64
+	Wall     time.Time     // the cluster's time; zero if it is unknown
+	Boot     time.Duration // the boot-time clock at the moment of Wall
+	LastAt   time.Time     // the latest stamp that earlier leaders have put on a command
+	ClockSet uint64        // see ClockSet.Index
+	Config   orrery.ClusterConfig
+	Version  uint32 // current version of Apply
+
+	// Silence is how long after the start of this leadership the lease of a silent member has certainly run out. That
+	// is lost_after, or an earlier and larger value of that setting under which a lease may have been granted.
+	Silence time.Duration
+
+	// Lined says that executions wait for resources, and Watches that jobs have triggers on files or brokers. See
+	// [store.State.Pending].
+	Lined, Watches bool
+	Holds          bool // see [store.State.HasHolds]
+	Archives       bool // the cluster has an archive
+
+	// Tests lists the resources that test runs hold, and has no other field set. It is nil if they hold none.
+	Tests *orrerypb.StateMeta
+
+	// Report has the [store.State.DroppedWrites] for the command that raises the version, or is nil if there are none.
+	// It is a pointer because a slice would keep programs from comparing two messages with ==.
+	Report *orrerypb.RaiseVersion
+}
+
+// LeadershipLost makes the actors of a leader discard everything they know. From the Store.
+type LeadershipLost struct{ Term uint64 }
+
+// SetClock asks the Store to give a clock to all actors of the leader. From the Dispatcher.
+type SetClock struct {
+	Term  uint64
+	Clock Clock
+}
+
+// StampedAhead tells the Dispatcher that the state's latest stamp, At, lies in the future. The Dispatcher corrects the
+// stamp by proposing to step the time by zero.
+type StampedAhead struct{ At time.Time }
+
+// ClockSet gives the cluster's time to an actor of the leader. From the Store.
+type ClockSet struct {
+	Clock Clock
+	Index uint64 // the log index of the last entry that stepped the time; 0 if no entry did
+}
+
+// Happened carries the events of one applied entry from the Store to the leader's actors on the same server.
+type Happened struct {
+	Index  uint64
+	Events []*orrerypb.Event
+
+	Archives bool // the cluster has an archive after the entry
+}
+
+// CatalogChanged gives the calendars and pauses to the leader's Scheduler and Dispatcher. The Store sends it after
+// LeadershipGained, unless the catalog was always empty, and after each change, ahead of the events of that change.
+type CatalogChanged struct{ Catalog *store.Catalog }

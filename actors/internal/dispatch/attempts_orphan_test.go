@@ -1,0 +1,147 @@
+package dispatch_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// runningOnM1 returns a harness whose only member runs an attempt.
+func runningOnM1(
+	t *testing.T, version uint32, job orrery.Job,
+) (*harness, orrery.ExecutionID, *orrerypb.RunAttempt) {
+	k := current(t, version, job, "m1")
+	id := k.trigger()
+	k.answering(100*time.Millisecond, "m1")
+	run := k.theRun("m1")
+	k.starts("m1", run)
+	return k, id, run
+}
+
+// comesAs starts the next agent of m1, on the machine with a lineage.
+func (k *harness) comesAs(lineage []uint64, held ...*orrerypb.HeldAttempt) {
+	k.forget()
+	k.roster[0].Incarnation = lineage[len(lineage)-1]
+	k.lineage["m1"] = lineage
+	k.Give(actors.MemberChanged{Member: k.roster[0]})
+	k.open("m1", held...)
+}
+
+func (k *harness) disowns(run *orrerypb.RunAttempt, incarnation uint64) {
+	k.Give(&orrerypb.AttemptRefused{
+		Term:        k.term,
+		Attempt:     run.GetAttempt(),
+		Member:      "m1",
+		Incarnation: incarnation,
+		Reason:      string(orrery.ReasonRestarted),
+	})
+	k.settle()
+}
+
+func (k *harness) cancels(id orrery.ExecutionID, reason orrery.Reason) {
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_Cancel{Cancel: &orrerypb.Cancel{Execution: uint64(id), Reason: string(reason)}},
+	})
+	k.settle()
+}
+
+func TestARebootEndsAttemptsAtOnce(t *testing.T) {
+	k, id, run := runningOnM1(t, store.Version, orrery.Job{OnLost: orrery.OnLostWait})
+	k.comesAs([]uint64{1, 2})
+	k.disowns(run, 2)
+	k.wantLost(id, orrery.ReasonRestarted)
+}
+
+func TestAnOrphanIsLostWhenItsLeaseHasRunOut(t *testing.T) {
+	k, id, run := runningOnM1(t, store.Version, orrery.Job{})
+	k.passing(10 * time.Second)
+	k.disowns(run, 2) // before its first heartbeat
+	k.comesAs([]uint64{2})
+	k.disowns(run, 2)
+	k.passing(9*time.Second, "m1")
+	k.comesAs([]uint64{2, 3}) // its own restarts prolong nothing
+	k.passing(10*time.Second, "m1")
+	k.wantLost(id, "")
+	if !store.IsOrphaned(k.execution(id).GetSlots()[0]) {
+		t.Error("the state does not know the orphan")
+	}
+	k.passing(2*time.Second, "m1")
+	k.wantLost(id, orrery.ReasonSilent)
+}
+
+func TestAnOrphanThatWaitsNeedsAPerson(t *testing.T) {
+	for _, version := range []uint32{6, store.Version} {
+		k, id, run := runningOnM1(t, version, orrery.Job{OnLost: orrery.OnLostWait})
+		k.comesAs([]uint64{2})
+		k.passing(time.Minute, "m1")
+		k.depose()
+		k.open("m1")
+		k.passing(time.Minute, "m1")
+		grants := heardBy[*orrerypb.HeartbeatGranted](k, "m1")
+		if grants[len(grants)-1].GetFenceFloor() <= run.GetAttempt().GetFence() {
+			t.Error("the new machine must remember every fence while the orphan is open")
+		}
+		k.roster[0].Status = actors.MemberLeft
+		k.Give(actors.MemberChanged{Member: k.roster[0]})
+		k.passing(time.Minute)
+		k.wantLost(id, "")
+		k.cancels(id, orrery.ReasonUser)
+		if x := k.execution(id); orrery.Outcome(x.GetOutcome()) != orrery.OutcomeCancelled {
+			t.Errorf("version %d: after the cancel it is %v", version, x)
+		}
+	}
+}
+
+func TestAnOrphanUsesNoSlotAndCanBeFound(t *testing.T) {
+	k, id, run := runningOnM1(t, store.Version, orrery.Job{OnLost: orrery.OnLostWait})
+	k.comesAs([]uint64{2})
+	k.trigger()
+	k.trigger()
+	k.answering(100*time.Millisecond, "m1")
+	if len(k.runs("m1")) != 2 {
+		t.Fatalf("the new machine has two slots, and was sent %v", k.runs("m1"))
+	}
+	k.comesAs([]uint64{1, 3}, &orrerypb.HeldAttempt{Attempt: run.GetAttempt()})
+	if store.IsOrphaned(k.execution(id).GetSlots()[0]) {
+		t.Error("it is still an orphan, although its machine is back")
+	}
+	k.finishes("m1", run, orrery.Result{Succeeded: true})
+	k.wantSlot(id, 0, orrery.StateClosed, 1, "m1")
+}
+
+// deletes tells the leader that a person has deleted m1, which is silent.
+func (k *harness) deletes() {
+	k.Give(actors.MemberChanged{Member: actors.Member{Name: "m1", Status: actors.MemberLeft}})
+	k.passing(40 * time.Second)
+}
+
+func TestAPersonRetriesWhatWaitedForADeletedMember(t *testing.T) {
+	job := orrery.Job{OnLost: orrery.OnLostWait, Retry: orrery.Retry{Max: 1}}
+	k, id, _ := runningOnM1(t, store.Version, job)
+	k.deletes()
+	if got := orrery.Outcome(k.execution(id).GetOutcome()); got != orrery.OutcomeLost {
+		t.Errorf("the outcome is %q, want lost", got)
+	}
+
+	k, id, _ = runningOnM1(t, 8, job) // such a state would retry it
+	k.deletes()
+	k.wantLost(id, "")
+}
+
+func TestOnlyTheCurrentRulesKillForALimit(t *testing.T) {
+	for _, job := range []orrery.Job{
+		{MaxParallel: 5}, {Each: orrery.Each{Shards: 3}, Parallel: orrery.Parallel{N: 1}},
+	} {
+		for version, want := range map[uint32]bool{7: false, 8: true} {
+			if _, _, run := runningOnM1(t, version, job); run.GetRestartable() != want {
+				t.Errorf(
+					"max_parallel %d, stored at version %d: ends with the lease: %t", job.MaxParallel, version, !want,
+				)
+			}
+		}
+	}
+}

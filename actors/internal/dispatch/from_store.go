@@ -1,0 +1,178 @@
+package dispatch
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/duties"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/placing"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// This file routes what the Dispatcher learns about the replicated state: events, the answers to queries that concern
+// several parts, and the outcomes of proposals.
+
+// happened routes the events of one applied entry. The Store sends only the kinds that [actor.Interests] lists for the
+// Dispatcher.
+func (d *Dispatcher) happened(m actor.Happened) {
+	d.lead.Archives = m.Archives
+	for _, e := range m.Events {
+		execution := orrery.ExecutionID(e.GetExecution())
+		switch e.GetKind() {
+		case store.EventExecutionCreated:
+			d.placing.Tracker.Created(execution)
+		case store.EventExecutionReady:
+			d.placing.Tracker.Ready(e)
+		case store.EventFileSeen:
+			d.placing.Tracker.FileSeen(e)
+		case store.EventCancelling:
+			d.placing.Slots.Reread(execution)
+			d.attempts.Orders.Cancel(e)
+		case store.EventExecutionClosed, store.EventSkipped, store.EventLeftLine, store.EventHeld, store.EventWaiting:
+			d.placing.Tracker.Remove(execution)
+
+		case store.EventSlotDue:
+			d.placing.Slots.AddDue(execution, int(e.GetAttempt().GetSlot()))
+		case store.EventSlotsHeld, store.EventSlotsStopped:
+			d.placing.Slots.Reread(execution)
+
+		case store.EventAttemptAssigned:
+			d.attemptAssigned(e)
+		case store.EventAttemptResumed:
+			a := d.attempts.Mirror.Resumed(e)
+			d.placing.Slots.Reread(a.ID().Execution) // the slots that the loss has made due must leave the queue
+		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
+			a := d.attempts.Mirror.Ended(e)
+			d.placing.Tracker.AttemptEnded(a, e)
+
+		case placement.EventTestHolds:
+			d.placing.Resources.PutTestHold(e.GetTestHold())
+		case placement.EventTestReleased:
+			d.placing.Resources.RemoveTestHold(e.GetTestHold())
+		case store.EventWatchesChanged:
+			d.watches.Invalidate()
+		case store.EventJobPut:
+			d.attempts.Edits.JobEdited(e.GetJob(), orrery.UID(e.GetUid()))
+		case store.EventConfigSet:
+			d.attempts.Edits.ReadConfig()
+		case store.EventVersionRaised:
+			d.lead.Version = uint32(e.GetVersion())
+		}
+	}
+}
+
+// attemptAssigned passes a piece of work from placing to attempts.
+func (d *Dispatcher) attemptAssigned(e *orrerypb.Event) {
+	if e.GetIncarnation() == 0 {
+		return // the attempt runs outside the cluster, and only reports by pings
+	}
+	a := d.attempts.Mirror.Assigned(e)
+	d.placing.Tracker.AttemptAssigned(a, e)
+	d.attempts.Offers.Await(a) // last, because the Tracker has told the attempt whether it belongs to a fan-out
+}
+
+// clockSet adopts the cluster's time, after it was found, slewed or stepped.
+func (d *Dispatcher) clockSet(m actor.ClockSet) {
+	by, stepped := d.clocks.Set(m)
+	if stepped {
+		d.placing.Tracker.TimeStepped(by)
+	}
+	d.placing.Holds.Invalidate()
+	d.advanceTakeover()
+}
+
+// catalogChanged adopts new pauses, scopes and resources, any of which may let waiting work start.
+func (d *Dispatcher) catalogChanged(catalog *store.Catalog) {
+	d.lead.Catalog = catalog
+	d.members.NoteFreedCapacity()
+	d.placing.Holds.Invalidate()
+}
+
+// executionsRead shows each requested execution to the parts. An execution that no longer exists is shown as zero.
+func (d *Dispatcher) executionsRead(found []store.JobExecution) {
+	byID := make(map[orrery.ExecutionID]store.JobExecution, len(found))
+	for _, je := range found {
+		byID[orrery.ExecutionID(je.Execution.GetId())] = je
+	}
+	for _, id := range d.reads.Answered() {
+		je := byID[id]
+		d.placing.Tracker.ExecutionRead(id, je)
+		if je.Execution != nil {
+			d.attempts.Mirror.ExecutionRead(je)
+		}
+		// Strays come last, so that a resumed attempt counts with its job before its member is unblocked.
+		for _, stray := range d.attempts.Strays.TakeWaiting(id) {
+			unblocked := d.attempts.Strays.Resolve(stray, je)
+			if unblocked {
+				d.advanceTakeover()
+			}
+		}
+	}
+}
+
+// readyRead routes a page of the executions that wait for members to the piece that has requested it.
+func (d *Dispatcher) readyRead(m actor.ReadyRead) {
+	if d.placing.Unplaced.Awaits(m.Ref) {
+		d.placing.Unplaced.InheritedRead(m.Executions)
+		return
+	}
+	d.placing.Rounds.ServePage(m.Executions)
+
+	// While the backlog is blocked, flush keeps results back so that they can share an entry with this page's
+	// assignments.
+	switch {
+	case !d.placing.Backlog.IsBlocked():
+	case d.placing.Assigns.HasQueued():
+		d.attempts.Results.Propose(attempts.WithNext)
+	default:
+		d.attempts.Results.Propose(attempts.AtOnce)
+	}
+}
+
+// proposed routes the outcome of a command to the part that has proposed it.
+func (d *Dispatcher) proposed(outcome actor.Proposed) {
+	switch p := d.lead.TakeProposal(outcome.Ref).(type) {
+	case clocks.StepProposal:
+		d.clocks.Proposed()
+	case attempts.FinishProposal:
+		d.finishProposed(p, outcome)
+	case attempts.LostProposal:
+		d.attempts.Losses.Proposed(p, outcome)
+	case attempts.MarkProposal:
+		d.attempts.Orders.MarkProposed(p, outcome)
+	case attempts.ResumeProposal:
+		d.attempts.Strays.Proposed(p, outcome)
+	case placing.FireProposal:
+		d.placing.Fires.Proposed(p, outcome)
+	case placing.AssignProposal:
+		d.placing.Tracker.AssignProposed(p, outcome)
+	case placing.HoldsProposal:
+		d.placing.Holds.Proposed(p, outcome)
+	case placing.ExpiryProposal:
+	case duties.BootProposal:
+		d.boots.Proposed(p, outcome)
+	case duties.PresenceProposal:
+		d.presence.Proposed(p, outcome)
+	case duties.RaiseProposal:
+		applied := d.version.Proposed(outcome)
+		if applied {
+			d.advanceTakeover()
+		}
+	default:
+		actor.Unexpected(actor.DispatcherName, p)
+	}
+}
+
+// finishProposed acknowledges the results that a Finish command has put into the state.
+func (d *Dispatcher) finishProposed(p attempts.FinishProposal, outcome actor.Proposed) {
+	for _, result := range d.attempts.Results.Proposed(p, outcome) {
+		unblocked := d.attempts.Strays.ResultApplied(result)
+		if unblocked {
+			d.advanceTakeover()
+		}
+		d.attempts.Results.Acknowledge(result)
+	}
+}

@@ -1,0 +1,87 @@
+package members
+
+import (
+	"maps"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/queue"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Report is what a member's latest heartbeat says about the member.
+type Report struct {
+	Server       bool
+	ApplyVersion uint32 // the newest version of Apply that a server supports
+	BootID       string // changes each time the member's machine boots; "" if the member reports none
+	Lags         bool   // the member finds itself overloaded
+
+	Capacity   int  // the total cost of the attempts that the member can run at once; 0 means no limit
+	DenseCalls bool // calls cost less on this member; see [actor.ChargedCost]
+
+	Missing       orrery.Features // the features that the member's release lacks
+	PreparesCalls bool            // the member's release understands ExpectCalls
+
+	executors []string
+	runAs     string
+	resources map[string]int64
+	problems  map[string]string // why the member cannot watch a trigger, by the name of the job
+}
+
+// TakeReport copies a heartbeat into m.Report. It emits [actor.MemberReported] if that event's content has changed.
+// problems replaces the heartbeat's problems with triggers, since a remote worker is not believed about all of them.
+func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string]string) {
+	r := &m.Report
+	r.Capacity = int(h.GetSlots()) * queue.SlotCost
+	r.executors = h.GetExecutors()
+	r.DenseCalls = h.GetDenseCalls()
+	r.PreparesCalls = h.GetPreparesCalls()
+	r.Lags = h.GetLags()
+	r.Server = h.GetServer()
+	r.ApplyVersion = h.GetApplyVersion()
+	r.BootID = h.GetBoot()
+
+	missing := placement.Missing(wire.OfferedFeatures(h))
+	if r.Missing == missing && maps.Equal(r.resources, h.GetResources()) &&
+		maps.Equal(r.problems, problems) && r.runAs == h.GetRunAs() {
+		return
+	}
+	r.resources = h.GetResources()
+	r.problems = problems
+	r.runAs = h.GetRunAs()
+	r.Missing = missing
+	t.lead.Env.Emit(actor.MemberReported{
+		Member:        m.Name,
+		Resources:     r.resources,
+		WatchProblems: r.problems,
+		RunAs:         r.runAs,
+		NoParams:      missing&placement.Params != 0,
+		Missing:       missing,
+	})
+}
+
+// withdrawReport emits an empty [actor.MemberReported], so that the member's last report is not shown for the next
+// machine that takes its name.
+func (t *Table) withdrawReport(m *Member) {
+	r := &m.Report
+	if len(r.resources) == 0 && len(r.problems) == 0 && r.runAs == "" && r.Missing == 0 {
+		return
+	}
+	r.resources = nil
+	r.problems = nil
+	r.runAs = ""
+	r.Missing = 0
+	t.lead.Env.Emit(actor.MemberReported{Member: m.Name})
+}
+
+// GrantAge returns how old the member's latest grant was when the member sent a heartbeat. The age counts from the
+// earlier heartbeat that the grant answered. It is 0 if the heartbeat names no grant, as with older releases.
+func GrantAge(h *orrerypb.Heartbeat) time.Duration {
+	if h.GetGrantedNs() == 0 {
+		return 0
+	}
+	return time.Duration(h.GetSentNs() - h.GetGrantedNs())
+}

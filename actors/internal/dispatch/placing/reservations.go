@@ -1,0 +1,158 @@
+package placing
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// minDoubt is how long after its stamp a command with an unknown outcome is still expected to be applied. It is many
+// times what a commit takes.
+const minDoubt = 100 * time.Millisecond
+
+// Reservations claims capacity on a member from the moment the member is chosen until the assignment is committed, so
+// that no capacity is given out twice. From then on, the attempt itself counts toward the member's load.
+type Reservations struct {
+	lead    *leader.State
+	members *members.Table
+	offers  *attempts.Offers
+
+	inDoubt map[doubtKey][]reservation // the reservations of commands whose outcome is unknown
+
+	// awaited says that a slot has passed up a slow member, in the hope that a better member is only full of
+	// reservations. The next release of a reservation then begins a round.
+	awaited bool
+}
+
+// reservation is the capacity that a pending command claims on a member for one attempt.
+type reservation struct {
+	place *orrerypb.Place
+	cost  int
+}
+
+// doubtKey identifies a Fire command, or one item of an Assign command, in terms that the event of an assignment also
+// has. The stamp alone is not enough, because several commands may share a stamp.
+type doubtKey struct {
+	stamp     int64
+	execution orrery.ExecutionID // 0 for a Fire, whose executions have no ids yet
+	slot      int                // the item's first slot
+}
+
+// choose selects the members for a placement among some of a round's candidates, and reserves capacity on them. It
+// returns nil if the placement cannot be satisfied. key spreads the choices of different runs.
+func (r *Reservations) choose(in *round, p orrery.Placement, among []orrery.Candidate, key uint64) []reservation {
+	if r.lead.Env.Knob(actor.KnobIgnoreTags) {
+		p.Tags = nil
+	}
+	if r.lead.Env.Knob(actor.KnobIgnoreScope) {
+		p.Confinement = nil
+	}
+	return r.reserve(in.Candidates, p.Choose(among, key), jobs.CostOf(p.Executor, p.Needs&placement.Pods != 0))
+}
+
+// reserve claims capacity for one attempt on each named member, and has an offer sent to each. It also adds the cost to
+// candidates, so that the rest of the round sees it.
+func (r *Reservations) reserve(candidates []orrery.Candidate, names []string, cost int) []reservation {
+	var reserved []reservation
+	for _, name := range names {
+		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == name })
+		m := r.members.Find(name)
+		charged := m.Charge(cost)
+		candidates[i].Running += charged
+		m.Reserved += charged
+		r.offers.Queue(m)
+		place := m.Place()
+		if r.lead.Env.Knob(actor.KnobAssignWithoutSession) {
+			place.Incarnation = m.Roster.Incarnation
+		}
+		reserved = append(reserved, reservation{place, charged})
+	}
+	return reserved
+}
+
+// proposed releases the reservations of a command that was applied or refused. If the command may still be applied, its
+// reservations stay until an event shows that it was, or until ExpireDoubts gives up.
+func (r *Reservations) proposed(fate actor.Fate, key doubtKey, reserved []reservation) {
+	if fate == actor.FateRefused {
+		r.awaited = false // a round now would propose the same again, in a tight loop; the next tick begins a round
+	}
+	if fate != actor.FateUnknown {
+		r.release(reserved)
+		return
+	}
+	if r.inDoubt == nil {
+		r.inDoubt = map[doubtKey][]reservation{}
+	}
+	r.inDoubt[key] = append(r.inDoubt[key], reserved...)
+}
+
+// ExpireDoubts releases the reservations of commands with an unknown outcome that are no longer expected to be applied.
+func (r *Reservations) ExpireDoubts() {
+	for key := range r.inDoubt {
+		if !r.mayStillApply(key.stamp) {
+			r.endDoubt(key)
+		}
+	}
+}
+
+// mayStillApply reports whether a command with an unknown outcome and the given stamp is too recent to be given up.
+func (r *Reservations) mayStillApply(stamp int64) bool {
+	return time.Duration(r.lead.Now().UnixNano()-stamp).Abs() < minDoubt
+}
+
+// endDoubt releases the reservations that are kept under a key, if there are any.
+func (r *Reservations) endDoubt(key doubtKey) {
+	r.release(r.inDoubt[key])
+	delete(r.inDoubt, key)
+}
+
+// awaitRelease has a round begun when the next reservation is released.
+func (r *Reservations) awaitRelease() { r.awaited = true }
+
+// release gives reserved capacity back to the members.
+func (r *Reservations) release(reserved []reservation) {
+	if r.awaited && len(reserved) > 0 {
+		r.awaited = false
+		r.members.NoteFreedCapacity()
+	}
+	for _, one := range reserved {
+		if m := r.members.Find(one.place.GetMember()); m != nil {
+			m.Reserved = max(0, m.Reserved-one.cost)
+		}
+	}
+}
+
+// releaseFor releases the one reservation that was made for an attempt, if reserved has it. reserved is for consecutive
+// slots of the attempt's execution, beginning at firstSlot.
+func (r *Reservations) releaseFor(a *attempts.Attempt, firstSlot int, reserved []reservation) {
+	i := a.ID().Slot - firstSlot
+	if i >= 0 && i < len(reserved) && reserved[i].place.GetMember() == a.MemberName() {
+		r.release(reserved[i : i+1])
+		reserved[i].cost = 0 // the whole list is released later, which must not free this capacity again
+	}
+}
+
+// ignoredIn returns a copy of the candidates whose load does not include reservations.
+func (r *Reservations) ignoredIn(candidates []orrery.Candidate) []orrery.Candidate {
+	all := slices.Clone(candidates)
+	for i := range all {
+		all[i].Running = r.members.Find(all[i].Member).Load
+	}
+	return all
+}
+
+func placesOf(reserved []reservation) []*orrerypb.Place {
+	places := make([]*orrerypb.Place, len(reserved))
+	for i, one := range reserved {
+		places[i] = one.place
+	}
+	return places
+}

@@ -1,0 +1,180 @@
+package placing
+
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/queue"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// Tracker keeps the waiting work in step with the state. It handles the events, reads and outcomes that concern several
+// pieces of this package, and it puts the runs that use resources into their lines.
+type Tracker struct {
+	lead         *leader.State
+	reads        *leader.Reads
+	members      *members.Table
+	queue        *waitQueue
+	reservations *Reservations
+	resources    *Resources
+	assigns      *Assigns
+	backlog      *Backlog
+	slots        *Slots
+	unplaced     *Unplaced
+}
+
+// Created handles the event that an execution was created. The queue needs the newest id to know where its back is.
+func (t *Tracker) Created(id orrery.ExecutionID) { t.queue.Arrived(id) }
+
+// Ready handles the event that an execution may start, and waits only for members and resources.
+func (t *Tracker) Ready(e *orrerypb.Event) {
+	id := orrery.ExecutionID(e.GetExecution())
+	t.unplaced.startTimeout(id)
+	t.slots.removeAll(id) // an execution whose attempts were all withdrawn is placed anew, as a whole
+	if e.GetLined() {
+		t.reads.Want(id) // the execution's line depends on its job, which the event does not contain
+		return
+	}
+	if e.GetCall() {
+		t.unplaced.noteCall(id)
+	}
+	t.backlog.sweepFrom(queue.Turn{Rank: e.GetRank(), Execution: id})
+}
+
+// Remove forgets an execution that no longer waits for members: it has ended, or must wait for something else first.
+func (t *Tracker) Remove(id orrery.ExecutionID) {
+	t.unplaced.remove(id)
+	t.slots.removeAll(id)
+	t.leaveLine(id)
+	t.resources.endRoll(id)
+}
+
+// FileSeen handles the event that one more member has seen the file that has triggered an execution. If the execution
+// waits, it is tried again, because it may now run on that member.
+func (t *Tracker) FileSeen(e *orrerypb.Event) {
+	id := orrery.ExecutionID(e.GetExecution())
+	if t.queue.Run(id) != nil || t.queue.Slots(id) != nil {
+		t.leaveLine(id) // the read puts the run into the line for its new set of members
+		t.reads.Want(id)
+		t.slots.Reread(id)
+	} else if t.unplaced.has(id) {
+		t.backlog.sweepFrom(queue.Turn{Rank: e.GetRank(), Execution: id})
+	}
+}
+
+// AttemptAssigned ends the wait of the work for which the event e has assigned the attempt a.
+func (t *Tracker) AttemptAssigned(a *attempts.Attempt, e *orrerypb.Event) {
+	t.slots.attemptAssigned(a)
+
+	// The attempt now counts as load, so its reservation is released ahead of the command's outcome. If both counted,
+	// the member might seem full, and a round would stop setting a resource aside for a run that also needs room there.
+	// While nothing waits in memory, nothing is set aside, and a burst is spared the search.
+	t.resources.attemptAssigned(a)
+	if t.queue.Lines() > 0 {
+		t.assigns.releaseEarly(a)
+	}
+
+	// The event may come from a Fire or an Assign whose outcome was reported as unknown.
+	t.reservations.endDoubt(doubtKey{stamp: e.GetAtNs()})
+	t.reservations.endDoubt(doubtKey{e.GetAtNs(), a.ID().Execution, a.ID().Slot})
+	t.unplaced.remove(orrery.ExecutionID(e.GetExecution()))
+}
+
+// AttemptEnded handles the event that an attempt has finished, was lost or was withdrawn. a is nil if the leader did
+// not know the attempt.
+func (t *Tracker) AttemptEnded(a *attempts.Attempt, e *orrerypb.Event) {
+	if a != nil {
+		t.resources.leakIfFailed(a, e)
+		t.queue.Ended(a.ID().Execution, a.List(), t.lead.Now())
+	}
+	id, _ := wire.ToAttempt(e.GetAttempt())
+	execution := orrery.ExecutionID(e.GetExecution())
+	switch withdrawn := e.GetKind() == store.EventAttemptWithdrawn; {
+	case withdrawn && id.N > 1:
+		// The back-off of this retry has already elapsed, and the Scheduler would take a while to say so again.
+		t.slots.BackoffElapsed(actor.BackoffElapsed{Execution: execution, Slot: id.Slot, N: id.N - 1})
+	case !withdrawn && t.queue.Slots(execution) != nil:
+		t.reads.Want(execution) // if only slots for absent members are left, the execution is stranded now
+	}
+}
+
+// TimeStepped moves the times of the waiters by a step of the cluster's time, as the state has done for the executions.
+func (t *Tracker) TimeStepped(by time.Duration) { t.queue.Step(by) }
+
+// Inherit adds the waiting work of an execution that was read during the takeover.
+func (t *Tracker) Inherit(je store.JobExecution) {
+	t.slots.addInherited(je)
+	t.updateLine(orrery.ExecutionID(je.Execution.GetId()), je)
+}
+
+// ExecutionRead updates the waiting work of an execution from its current record. je is zero if the execution no longer
+// exists.
+func (t *Tracker) ExecutionRead(id orrery.ExecutionID, je store.JobExecution) {
+	t.slots.executionRead(id, je)
+	t.updateLine(id, je)
+	t.unplaced.executionRead(id, je)
+}
+
+// updateLine updates the resources that an execution holds, and whether it stands in a line for resources.
+func (t *Tracker) updateLine(id orrery.ExecutionID, je store.JobExecution) {
+	t.resources.executionRead(id, je)
+	if t.resources.hasGrants(id) {
+		return // the record may predate a pending assignment, and must not put the run into a line again
+	}
+	if !je.Execution.GetReady() || !store.UsesResources(je.Execution, je.Definition) {
+		t.leaveLine(id)
+		return
+	}
+	if t.queue.Run(id) != nil {
+		return
+	}
+	w := &waiter{Kind: queue.Run, Attempt: 1}
+	describeWaiter(w, &je)
+	t.queue.AddRun(w, w.Work.shape(t.lead.Config))
+	t.members.NoteFreedCapacity()
+	if !t.unplaced.has(id) {
+		t.unplaced.startTimeout(id)
+	}
+}
+
+// leaveLine removes an execution from its line, if it is in one.
+func (t *Tracker) leaveLine(id orrery.ExecutionID) {
+	if t.queue.RemoveRun(id) {
+		t.members.NoteFreedCapacity() // rounds may have set capacity or resources aside for the run
+	}
+}
+
+// AssignProposed handles the outcome of an Assign command. A command that has failed begins no round, which avoids a
+// tight loop while the log refuses proposals. The next tick places its work again.
+func (t *Tracker) AssignProposed(p AssignProposal, outcome actor.Proposed) {
+	failed := !actor.TookEffect(outcome) || !outcome.Answer.GetChanged()
+	if failed {
+		t.lead.Env.Emit(actor.ProbeAssignAgain)
+	} else {
+		t.members.NoteFreedCapacity() // the command may have reserved members whose attempts have ended since
+	}
+	for _, a := range p.batch {
+		id := orrery.ExecutionID(a.item.GetExecution())
+		if a.reserved != nil {
+			t.reservations.proposed(outcome.Fate, doubtKey{p.stamp, id, int(a.item.Slots[0].Slot)}, a.reserved)
+		}
+		for _, slot := range a.item.GetSlots() {
+			t.slots.proposed(id, slot, failed)
+		}
+		if a.grant != nil {
+			a.grant.proposed(outcome.Fate, p.stamp)
+			if !failed || outcome.Answer.GetStale() {
+				t.reads.WantSlot(id, a.grant.slot) // the read releases the grant
+			}
+		}
+		if a.swept {
+			t.backlog.proposed(id, outcome.Answer.GetStale(), failed)
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package dispatch_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/message"
+)
+
+func TestARunOnAllMembersNamesThoseThatItLeavesOut(t *testing.T) {
+	job := orrery.Job{Targets: orrery.TargetsAll, Tags: inBerlin}
+	for name, start := range map[string]func(*harness){
+		"by hand": func(k *harness) { k.trigger() },
+		"when due": func(k *harness) {
+			at := k.Wall.Add(time.Second).Truncate(time.Second)
+			k.putDue(1, "due", job, at)
+			k.passing(time.Second, "m1", "present")
+			k.Give(k.dueAt(at))
+			k.settle()
+		},
+	} {
+		k := remoteHarness(t, job, "present", "away", "removed", "foreign")
+		k.listed("removed").Status = actors.MemberLeft
+		k.listed("foreign").Remote.Scope = "shop"
+		k.Give(actors.MemberChanged{Member: *k.listed("removed")})
+		k.Give(actors.MemberChanged{Member: *k.listed("foreign")})
+		for _, member := range []string{"failed", "deleted"} {
+			k.Give(actors.MemberChanged{Member: actors.Member{
+				Name: member, Incarnation: 1, Status: actors.MemberFailed, Tags: inBerlin,
+			}})
+		}
+		k.Give(message.MemberForgotten{Name: "deleted"})
+		k.passing(10*time.Second, "m1", "present")
+		start(k)
+		x := k.execution(orrery.ExecutionID(k.state.Meta().GetLastExecution()))
+		if len(x.GetSlots()) != 1 || !slices.Equal(x.Absent, []string{"away", "failed"}) || x.AbsentCount != 2 {
+			t.Errorf("%s: the execution is %v", name, x)
+		}
+	}
+}

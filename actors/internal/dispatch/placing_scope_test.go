@@ -1,0 +1,80 @@
+package dispatch_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+var inShop = map[string]string{orrery.ScopeKey: "shop"}
+
+// defineShop defines the scope shop, whose jobs run as a user.
+func (k *harness) defineShop(user string) {
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
+	write := &orrerypb.WriteNamed{Named: wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{user}})}
+	if a := k.apply(&orrerypb.Command{Body: &orrerypb.Command_WriteNamed{WriteNamed: write}}); a.GetCode() != "" {
+		k.t.Fatal(a)
+	}
+	k.Give(actors.CatalogChanged{Catalog: k.state.Catalog()})
+}
+
+func TestOnlyMembersWithTheScopesUserGetItsJobs(t *testing.T) {
+	k := harnessWithSessions(
+		t, orrery.Job{Metadata: inShop, Retry: orrery.Retry{Max: 1, Node: orrery.RetryDifferent}}, "m1", "m2",
+	)
+	k.runAs = map[string]string{"m1": "web", "m2": "web,shop"}
+	k.passing(time.Second, "m1", "m2")
+	k.defineShop("shop")
+	id := k.trigger()
+	run := k.theRun("m2")
+	if run.GetConfinement().GetUser() != "shop" {
+		t.Errorf("it is confined to %v", run.GetConfinement())
+	}
+	k.finishes("m2", run, orrery.Result{Reason: orrery.ReasonExit})
+	k.Give(actors.BackoffElapsed{Term: k.term, Execution: id, N: 1})
+	k.passing(time.Second, "m1", "m2")
+	k.wantSlot(id, 0, orrery.StateRunning, 2, "m2")
+}
+
+// It would ignore the confinement, so an attempt that waits there for a slot is taken back.
+func TestAnOlderMemberIsNotSentAnAttemptOfANewScope(t *testing.T) {
+	k := harnessWithSessions(t, orrery.Job{Metadata: inShop, Targets: orrery.TargetsAll}, "m1")
+	k.trigger()
+	first := k.theRun("m1")
+	k.trigger()
+	k.trigger() // beyond its two slots
+	older := k.heartbeat("m1")
+	older.KnowsParams = false
+	older.Features = 0
+	k.Give(older)
+	k.defineShop(orrery.AnyUser)
+	k.forget()
+	k.finishes("m1", first, orrery.Result{Succeeded: true})
+	if len(k.runs("m1")) > 0 || len(heardBy[*orrerypb.CancelAttempt](k, "m1")) == 0 {
+		t.Errorf("it was sent %v", k.runs("m1"))
+	}
+}
+
+func TestWatchesFollowTheUserOfTheirScope(t *testing.T) {
+	k := resourceHarness(t, nil, "m1", "m2")
+	k.runAs = map[string]string{"m1": "shop,admin"}
+	k.put(orrery.Job{Metadata: inShop, Triggers: []orrery.Trigger{{Kind: orrery.TriggerFile}}})
+	var former uint64
+	for _, user := range []string{"shop", "admin"} {
+		k.defineShop(user)
+		k.passing(2*time.Second, "m1", "m2")
+		list := k.watches("m1")
+		if list.Watches[0].GetConfinement().GetUser() != user ||
+			list.Hash == former || len(k.watches("m2").Watches) > 0 {
+			t.Errorf("%s: m1 watches %v, m2 %v", user, list, k.watches("m2"))
+		}
+		former = list.Hash
+	}
+}

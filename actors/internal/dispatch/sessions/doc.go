@@ -1,0 +1,14 @@
+// Package sessions handles the members' heartbeats. A session is a member's registration with one leader. A lease is
+// the period in which the member may start attempts and keep exclusive attempts running.
+//
+//	no session ──heartbeat with inventory──▶ open ──heartbeat that names the session──▶ confirmed
+//	    ▲                                      │                                            │
+//	    └────────silent for lost_after─────────┴────────────────────────────────────────────┘
+//
+// The leader answers each heartbeat with a grant, which renews the lease. The member counts its lease from when it sent
+// the heartbeat, and the leader counts lost_after from when the heartbeat arrived. So the lease has run out by the time
+// the leader declares the member's attempts lost.
+//
+// The package writes [members.Member.Session], and passes the content of heartbeats to the parts below it. It proposes
+// no command. Begin with [Registry.Heartbeat], and then read leases.go.
+package sessions
