@@ -127,12 +127,12 @@ type Comparer struct {
 	log     store.Log
 	replica Replica
 
-	diverged  uint64        // the index at which the state was found to have diverged; 0: it has not
-	verdict   Verdict       // the latest one that was not unknown
-	doubted   bool          // it has diverged or is part of a split, and has neither agreed nor been rebuilt since
-	choosing  bool          // ChooseState arrived; the next round sets chosen
-	chosen    uint64        // the index at which this state was chosen; 0: it is not
-	rebuildAt time.Duration // by Boot: the earliest time for the next rebuild
+	diverged  uint64       // the index at which the state was found to have diverged; 0: it has not
+	verdict   Verdict      // the latest one that was not unknown
+	doubted   bool         // it has diverged or is part of a split, and has neither agreed nor been rebuilt since
+	choosing  bool         // ChooseState arrived; the next round sets chosen
+	chosen    uint64       // the index at which this state was chosen; 0: it is not
+	rebuildAt actor.Uptime // the earliest time for the next rebuild
 
 	ref   uint64      // grows with each step; other answers and timers are stale
 	stop  func()      // the timer
@@ -175,7 +175,7 @@ func (c *Comparer) Receive(msg any) {
 	case Rebuilt:
 		c.env.Emit(m)
 		c.doubted = c.doubted && m.Err != ""
-		c.rebuildAt = c.env.Boot() + rebuildEvery
+		c.rebuildAt = actor.UptimeOf(c.env).Add(rebuildEvery)
 		c.wait(compareSoon)
 	default:
 		actor.Unexpected(ComparerName, msg)
@@ -293,7 +293,7 @@ func (c *Comparer) conclude() {
 		Groups: r.groups(), Silent: r.silent(), Copies: r.copies(),
 	})
 	switch {
-	case source != "" && r.own.Leader != c.env.Self() && c.env.Boot() >= c.rebuildAt:
+	case source != "" && r.own.Leader != c.env.Self() && actor.UptimeOf(c.env) >= c.rebuildAt:
 		c.nextStep()
 		c.replica.Rebuild(source)
 	case verdict == VerdictAgrees && c.chosen == 0 && !r.own.Idle:

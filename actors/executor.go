@@ -196,7 +196,7 @@ func (x *Executor) Receive(msg any) {
 		x.recover()
 		x.beat()
 	case beat:
-		x.lag.fired(x.env.Boot())
+		x.lag.fired(actor.UptimeOf(x.env))
 		x.beat()
 	case actor.Resend:
 		x.resendResult(m)
@@ -344,7 +344,7 @@ func (x *Executor) beat() {
 func (x *Executor) beatIn(d time.Duration) {
 	x.stopBeat()
 	x.beats++
-	x.lag.due = x.env.Boot() + d
+	x.lag.due = actor.UptimeOf(x.env).Add(d)
 	x.stopBeat = x.env.After(d, beat{x.beats})
 }
 

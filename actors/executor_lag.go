@@ -1,6 +1,10 @@
 package actors
 
-import "time"
+import (
+	"time"
+
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+)
 
 // An overloaded machine still sends its heartbeats, so nothing declares it dead, but all its work is late. Each member
 // measures how late its heartbeat timer fires, which needs no work to be due and no other member's clock, and
@@ -19,14 +23,14 @@ const (
 
 // lagMeter decides whether this member lags.
 type lagMeter struct {
-	due   time.Duration // by Boot; of the heartbeat timer
+	due   actor.Uptime // when the heartbeat timer should fire
 	score int
 	lags  bool
 }
 
 // fired records that the heartbeat timer has fired.
-func (l *lagMeter) fired(now time.Duration) {
-	if now-l.due >= lateBeat {
+func (l *lagMeter) fired(now actor.Uptime) {
+	if now.Sub(l.due) >= lateBeat {
 		l.score = min(l.score+lateWeight, maxLagScore)
 	} else {
 		l.score = max(l.score-1, 0)

@@ -188,7 +188,7 @@ func (g *Gateway) arrived(m *orrerypb.ClientRequest) {
 
 // admit accepts a request, or refuses it immediately.
 func (g *Gateway) admit(from origin, body *orrerypb.Request, age time.Duration) {
-	r := &clientRequest{origin: from, body: body, kind: kindOf(body), since: g.env.Boot() - age}
+	r := &clientRequest{origin: from, body: body, kind: kindOf(body), since: actor.UptimeOf(g.env).Add(-age)}
 	if refused := g.check(r); refused != nil {
 		g.answer(r, &orrerypb.Response{Answer: refused})
 		return
@@ -278,7 +278,7 @@ func (g *Gateway) forward(r *clientRequest, member string) {
 func (g *Gateway) sendRequest(r *clientRequest, member string, ref uint64) {
 	g.env.Send(Address{Member: member, Actor: GatewayName}, &orrerypb.ClientRequest{
 		Id: ref, Member: g.env.Self(), Incarnation: g.env.Incarnation(), Request: r.body,
-		AgeNs: int64(g.env.Boot() - r.since),
+		AgeNs: int64(actor.UptimeOf(g.env).Sub(r.since)),
 	})
 }
 
@@ -433,7 +433,7 @@ type clientRequest struct {
 	origin origin
 	body   *orrerypb.Request
 	kind   requestKind
-	since  time.Duration // by Boot, when it reached its first gateway
+	since  actor.Uptime // when the request reached its first gateway
 
 	refs         []uint64         // its pending queries
 	reading      uint64           // the latest of them that was a Read

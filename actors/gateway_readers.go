@@ -3,9 +3,9 @@ package actors
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -21,8 +21,8 @@ const testReaderEvery = requestDeadline
 // readServer is a server that gossip considers alive.
 type readServer struct {
 	name    string
-	awaited uint64        // the ref of the read that it must answer; 0: it is in rotation
-	since   time.Duration // by Boot; when awaited was set
+	awaited uint64       // the ref of the read that it must answer; 0: it is in rotation
+	since   actor.Uptime // when awaited was set
 }
 
 // setReader adds a server to the rotation, or removes a member from it.
@@ -41,9 +41,9 @@ func (g *Gateway) forwardRead(r *clientRequest) {
 	}
 	g.forward(r, g.nextReader())
 	for i := range g.readers {
-		if s := &g.readers[i]; s.awaited != 0 && g.env.Boot()-s.since >= testReaderEvery {
+		if s := &g.readers[i]; s.awaited != 0 && actor.UptimeOf(g.env).Sub(s.since) >= testReaderEvery {
 			s.awaited = g.nextID()
-			s.since = g.env.Boot()
+			s.since = actor.UptimeOf(g.env)
 			g.sendRequest(r, s.name, s.awaited)
 		}
 	}
@@ -54,7 +54,7 @@ func (g *Gateway) passOver(sent origin) {
 	for i := range g.readers {
 		if s := &g.readers[i]; s.name == sent.to.Member && s.awaited == 0 {
 			s.awaited = sent.id
-			s.since = g.env.Boot()
+			s.since = actor.UptimeOf(g.env)
 		}
 	}
 }

@@ -245,7 +245,7 @@ func (g *Gateway) issued(r *clientRequest, at time.Time) int64 {
 	if r.body.GetIssuedNs() != 0 {
 		return r.body.GetIssuedNs()
 	}
-	return wire.Nanos(at.Add(r.since - g.env.Boot()))
+	return wire.Nanos(at.Add(r.since.Sub(actor.UptimeOf(g.env))))
 }
 
 func (g *Gateway) proposed(m Proposed) {

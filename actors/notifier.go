@@ -122,10 +122,13 @@ type notice struct {
 	lanes [2]string // of its receiver: the host, and the address
 	step  noticeStep
 	tries int
-	from  time.Duration // by Boot; when waiting: earliest time to send; when sent: timeout; when held: since
-	until time.Duration // by Boot, which no step of the time moves: when it is given up
-	gone  bool          // the state has dropped it
-	next  *notice       // the next one about the execution, held until this one is done
+
+	// from depends on the step. It is the earliest time to send a waiting notice, the timeout of a sent notice, and the
+	// time since which a held notice has been held.
+	from  actor.Uptime
+	until actor.Uptime // when the notice is given up; a step of the cluster's time does not move this
+	gone  bool         // the state has dropped it
+	next  *notice      // the next one about the execution, held until this one is done
 }
 
 type noticeStep uint8
@@ -293,9 +296,9 @@ func (n *Notifier) rowsRead(rows []*orrerypb.Notification) {
 	}
 	n.fresh = false
 	for _, row := range rows {
-		fresh := &notice{row: row, lanes: lanesOf(row), from: n.env.Boot()}
+		fresh := &notice{row: row, lanes: lanesOf(row), from: actor.UptimeOf(n.env)}
 		age := max(0, n.clock.Now().Sub(wire.Time(row.GetAtNs())))
-		fresh.until = fresh.from + noticeKept - age
+		fresh.until = fresh.from.Add(noticeKept - age)
 		n.notices[row.GetId()] = fresh
 		n.last = row.GetId()
 		held := n.hold(fresh)
@@ -327,7 +330,7 @@ func (n *Notifier) hold(next *notice) bool {
 	}
 	previous.next = next
 	next.step = noticeHeld
-	if last := next.from + supersededKept; previous.step == noticeWaiting && previous.from > last {
+	if last := next.from.Add(supersededKept); previous.step == noticeWaiting && previous.from > last {
 		previous.from = last
 		heap.Init(&n.waiting)
 	}
@@ -340,13 +343,13 @@ func (n *Notifier) releaseNext(previous *notice) {
 		delete(n.previous, about)
 	}
 	if next := previous.next; next != nil && !next.gone {
-		n.wait(next, n.env.Boot())
+		n.wait(next, actor.UptimeOf(n.env))
 	}
 	previous.next = nil
 }
 
 // wait schedules a notice for sending.
-func (n *Notifier) wait(notice *notice, from time.Duration) {
+func (n *Notifier) wait(notice *notice, from actor.Uptime) {
 	notice.step = noticeWaiting
 	notice.from = from
 	heap.Push(&n.waiting, notice)
@@ -354,7 +357,7 @@ func (n *Notifier) wait(notice *notice, from time.Duration) {
 
 // work sends what is ready, drains what is done, and sets the timer for the rest.
 func (n *Notifier) work() {
-	now := n.env.Boot()
+	now := actor.UptimeOf(n.env)
 	for _, notice := range slices.Clone(n.sent) {
 		if notice.from <= now {
 			n.env.Emit(ProbeNoticeSilent)
@@ -375,12 +378,12 @@ func (n *Notifier) work() {
 	n.startDrain()
 	n.stopTimer()
 	if next := n.next(); next != 0 {
-		n.stop = n.env.After(next-now, notifierWake{})
+		n.stop = n.env.After(next.Sub(now), notifierWake{})
 	}
 }
 
 // sendOrPark sends a notice, unless its host or address already has its share of what is sent.
-func (n *Notifier) sendOrPark(notice *notice, now time.Duration) {
+func (n *Notifier) sendOrPark(notice *notice, now actor.Uptime) {
 	free := maxNotices - len(n.sent)
 	for _, name := range notice.lanes {
 		lane := n.lanes[name]
@@ -400,9 +403,9 @@ func (n *Notifier) sendOrPark(notice *notice, now time.Duration) {
 	n.send(notice, now)
 }
 
-func (n *Notifier) send(notice *notice, now time.Duration) {
+func (n *Notifier) send(notice *notice, now actor.Uptime) {
 	notice.step = noticeSent
-	notice.from = now + noticeTimeout
+	notice.from = now.Add(noticeTimeout)
 	notice.tries++
 	n.sent = append(n.sent, notice)
 	if n.env.Knob(KnobDrainBeforeEffect) {
@@ -430,7 +433,7 @@ func (n *Notifier) secretsRead(m SecretsRead) {
 }
 
 // next returns when there is something to do again, or 0.
-func (n *Notifier) next() (next time.Duration) {
+func (n *Notifier) next() (next actor.Uptime) {
 	for _, notice := range n.sent {
 		next = soonest(next, notice.from)
 	}
@@ -453,9 +456,9 @@ func (n *Notifier) answered(m NotifyDone) {
 
 // failed schedules a retry, or gives up.
 func (n *Notifier) failed(notice *notice, m NotifyDone) {
-	left := notice.until - n.env.Boot()
+	left := notice.until.Sub(actor.UptimeOf(n.env))
 	if next := notice.next; next != nil {
-		left = min(left, next.from+supersededKept-n.env.Boot())
+		left = min(left, next.from.Add(supersededKept).Sub(actor.UptimeOf(n.env)))
 	}
 	if m.Final || notice.gone || left <= 0 {
 		n.env.Emit(NotificationDropped{Notification: notice.row, Err: m.Err})
@@ -469,7 +472,7 @@ func (n *Notifier) failed(notice *notice, m NotifyDone) {
 		notice.tries--
 		pause = min(m.Wait, noticePauseMax)
 	}
-	n.wait(notice, n.env.Boot()+min(pause, left))
+	n.wait(notice, actor.UptimeOf(n.env).Add(min(pause, left)))
 }
 
 // end schedules a row for deletion, after it was delivered or given up.
@@ -512,7 +515,7 @@ func (n *Notifier) unpark(gone *notice, count int) {
 }
 
 // soonest returns the earlier of two times; the first may be unset.
-func soonest(a, b time.Duration) time.Duration {
+func soonest(a, b actor.Uptime) actor.Uptime {
 	if a == 0 {
 		return b
 	}

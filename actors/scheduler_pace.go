@@ -26,24 +26,24 @@ const (
 
 // dueRate measures how many items the FireDues have, in periods of at least a second.
 type dueRate struct {
-	since     time.Duration // by Boot; the start of this period
-	items     int           // in this period
-	perSecond int           // in the one before
+	since     actor.Uptime // the start of this period
+	items     int          // in this period
+	perSecond int          // in the one before
 }
 
 // countFireDue records that a FireDue with some items is sent now.
 func (s *Scheduler) countFireDue(items int) {
-	s.firedAt = s.env.Boot()
-	if period := s.firedAt - s.dues.since; period >= time.Second {
+	s.firedAt = actor.UptimeOf(s.env)
+	if period := s.firedAt.Sub(s.dues.since); period >= time.Second {
 		s.dues = dueRate{since: s.firedAt, perSecond: int(time.Duration(s.dues.items) * time.Second / period)}
 	}
 	s.dues.items += items
 }
 
-// nextFireAt returns until when due times are collected for the next FireDue, by Boot.
-func (s *Scheduler) nextFireAt() time.Duration {
+// nextFireAt returns until when due times are collected for the next FireDue.
+func (s *Scheduler) nextFireAt() actor.Uptime {
 	every := fireEvery * time.Duration(s.dues.perSecond) / busyDues
-	return s.firedAt + min(max(every, fireEvery), maxFireEvery)
+	return s.firedAt.Add(min(max(every, fireEvery), maxFireEvery))
 }
 
 // inTurn cuts a decision after its first due time if the Scheduler is busy, and a call is late by several. A Fire has

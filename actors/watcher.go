@@ -169,7 +169,7 @@ type watch struct {
 	listenProblem string // why its subscription gets no messages, or not all
 
 	message *orrerypb.BookRequest // not yet acknowledged
-	arrived time.Duration         // the message, by Boot
+	arrived actor.Uptime          // when the message arrived
 	counted bool                  // see MessageArrived
 	unsure  bool                  // the message may be booked
 	folder  *folder               // nil: it is a broker's
@@ -234,7 +234,7 @@ func (a *Watcher) follow(triggers []*orrerypb.WatchedTrigger) {
 			a.watches = append(a.watches, former[i])
 			former = slices.Delete(former, i, i+1)
 		} else {
-			w := &watch{spec: t, folder: newFolder(t.GetTrigger(), a.env.Boot())}
+			w := &watch{spec: t, folder: newFolder(t.GetTrigger(), actor.UptimeOf(a.env))}
 			a.watches = append(a.watches, w)
 			added = append(added, w)
 		}
@@ -352,7 +352,7 @@ func (a *Watcher) arrived(w *watch, m MessageArrived) {
 	w.message.Body = m.Body
 	w.message.ArrivedNs = wire.Nanos(m.Stored)
 	w.message.IsNew = m.IsNew
-	w.arrived = a.env.Boot()
+	w.arrived = actor.UptimeOf(a.env)
 	w.counted = m.Counted
 	w.unsure = false
 	w.message.NeedsRoom = true // the broker is the better queue
@@ -416,7 +416,7 @@ func (a *Watcher) refused(w *watch, answer *orrerypb.Answer) {
 	switch {
 	case w.message == nil && answer.GetNoRoom():
 		w.listenProblem = "" // it will not try the broker for a while
-	case w.message == nil || !w.spec.GetGivesBack() || w.unsure || a.env.Boot()-w.arrived < holdAtMost:
+	case w.message == nil || !w.spec.GetGivesBack() || w.unsure || actor.UptimeOf(a.env).Sub(w.arrived) < holdAtMost:
 	case w.counted && answer.GetNoRoom():
 		w.message = proto.CloneOf(w.message)
 		w.message.NeedsRoom = false

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -56,13 +57,13 @@ type folder struct {
 	pattern string
 	settle  time.Duration
 	minSize int64
-	opened  time.Duration // by Boot
+	opened  actor.Uptime // when the watch began
 
 	scanning bool
-	began    time.Duration // the last scan, by Boot
-	files    []seenFile    // the oldest first
-	next     int           // the file that is being booked
-	problem  string        // of the last scan
+	began    actor.Uptime // when the last scan began
+	files    []seenFile   // the oldest first
+	next     int          // the file that is being booked
+	problem  string       // of the last scan
 
 	// By path: the files seen since the last complete scan; nil: the last scan was complete.
 	remembered map[string]seenFile
@@ -70,13 +71,13 @@ type folder struct {
 
 type seenFile struct {
 	File
-	since  time.Duration // by Boot: it has had this size and time at least since then
-	fresh  bool          // by this machine's clock, it has arrived since the watch began
+	since  actor.Uptime // the file has had this size and time at least since then
+	fresh  bool         // by this machine's clock, it has arrived since the watch began
 	booked bool
 }
 
 // newFolder returns nil unless the trigger is one of files.
-func newFolder(t *orrerypb.JobTrigger, boot time.Duration) *folder {
+func newFolder(t *orrerypb.JobTrigger, boot actor.Uptime) *folder {
 	if t.GetKind() != orrery.TriggerFile {
 		return nil
 	}
@@ -101,7 +102,7 @@ func (a *Watcher) scan(w *watch) {
 		w.ref = a.newRef(w)
 	}
 	f.scanning = true
-	f.began = a.env.Boot()
+	f.began = actor.UptimeOf(a.env)
 	a.sources.Scan(w.ref, f.pattern, w.spec.GetConfinement())
 	a.wait(w, scanOverdue)
 }
@@ -109,7 +110,7 @@ func (a *Watcher) scan(w *watch) {
 func (a *Watcher) scanned(w *watch, m Scanned) {
 	f := w.folder
 	if !m.Unchanged {
-		f.update(m.Files, m.Err == "", a.env.Boot(), a.env.Now())
+		f.update(m.Files, m.Err == "", actor.UptimeOf(a.env), a.env.Now())
 	}
 	f.scanning = false
 	f.next = 0
@@ -119,7 +120,7 @@ func (a *Watcher) scanned(w *watch, m Scanned) {
 
 // update replaces the list of files. Files with the same size and time keep their state, also across an incomplete
 // scan. Otherwise no file would ever settle on a drive that fails often.
-func (f *folder) update(files []File, whole bool, boot time.Duration, now time.Time) {
+func (f *folder) update(files []File, whole bool, boot actor.Uptime, now time.Time) {
 	known := f.remembered
 	if known == nil {
 		known = make(map[string]seenFile, len(f.files))
@@ -139,7 +140,7 @@ func (f *folder) update(files []File, whole bool, boot time.Duration, now time.T
 		}
 		if !found || s.Size != file.Size || !s.Modified.Equal(file.Modified) || !s.Returned.Equal(file.Returned) {
 			age := now.Sub(file.Arrived)
-			s = seenFile{since: boot, fresh: -scanOverdue < age && age < boot-f.opened}
+			s = seenFile{since: boot, fresh: -scanOverdue < age && age < boot.Sub(f.opened)}
 		}
 		s.File = file
 		f.files[i] = s
@@ -162,7 +163,7 @@ func (a *Watcher) bookNextFile(w *watch) {
 				f.problem = "files over a week old, such as " + s.Path +
 					", start no run; remove them, or touch those that have not run"
 			}
-		case max(f.began-s.since, 0) >= f.settle || a.env.Knob(KnobBookUnsettledFile):
+		case max(f.began.Sub(s.since), 0) >= f.settle || a.env.Knob(KnobBookUnsettledFile):
 			a.book(w, a.fileRequest(w, s.File))
 			return
 		}
