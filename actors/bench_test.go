@@ -15,7 +15,7 @@ import (
 // fleet is the number of jobs for which the goals are stated.
 const fleet = 100_000
 
-// filledState holds jobs that are due within an hour from fakeEpoch on, evenly.
+// filledState holds jobs that are due within an hour from actortest.Epoch on, evenly.
 func filledState(b *testing.B) *store.State {
 	state, err := store.Open()
 	if err != nil {

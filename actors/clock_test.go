@@ -77,7 +77,7 @@ func TestAGrantCarriesTheTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		took time.Duration
 		set  uint64
-		want time.Duration // after fakeEpoch
+		want time.Duration // after actortest.Epoch
 	}{
 		"a fast one":                   {10 * time.Millisecond, 0, time.Minute},
 		"a slow one":                   {time.Second, 0, 0},

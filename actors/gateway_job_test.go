@@ -12,7 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// editOf is an edit, at fakeEpoch, of a job that was created an hour before.
+// editOf is an edit, at actortest.Epoch, of a job that was created an hour before.
 func editOf(job *orrerypb.Job, state *orrerypb.JobState) jobEdit {
 	created := actortest.Epoch.Add(-time.Hour).UnixNano()
 	return jobEdit{at: actortest.Epoch, JobRead: JobRead{
@@ -23,7 +23,7 @@ func editOf(job *orrerypb.Job, state *orrerypb.JobState) jobEdit {
 	}}
 }
 
-// after is an instant as the wire has it, some time after fakeEpoch.
+// after is an instant as the wire has it, some time after actortest.Epoch.
 func after(d time.Duration) int64 { return actortest.Epoch.Add(d).UnixNano() }
 
 func every(text string) *orrerypb.Job { return shell("a", "@every "+text) }

@@ -5,7 +5,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/duties"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/placing"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/sessions"
@@ -18,8 +18,8 @@ import (
 // Dispatcher is the actor that package actors exports and documents. Its exported methods are therefore public.
 type Dispatcher struct {
 	// The parts. reset replaces them all when a leadership begins or ends.
-	lead       *leader.State
-	reads      *leader.Reads
+	lead       *leadership.State
+	reads      *leadership.Reads
 	members    *members.Table
 	clocks     *clocks.Keeper
 	succession *succession.Monitor
@@ -44,14 +44,14 @@ type Dispatcher struct {
 // New returns the Dispatcher of a server that does not lead yet.
 func New(env actor.Env, log store.Log) *Dispatcher {
 	d := &Dispatcher{handoverHistory: new(succession.History), sessionHistory: new(sessions.History)}
-	d.assemble(leader.New(env, log))
+	d.assemble(leadership.New(env, log))
 	return d
 }
 
 // assemble creates empty parts around lead.
-func (d *Dispatcher) assemble(lead *leader.State) {
+func (d *Dispatcher) assemble(lead *leadership.State) {
 	d.lead = lead
-	d.reads = leader.NewReads(lead)
+	d.reads = leadership.NewReads(lead)
 	d.members = members.NewTable(lead)
 	d.clocks = clocks.NewKeeper(lead, d.members)
 	d.succession = succession.NewMonitor(lead, d.members, d.handoverHistory)
@@ -254,7 +254,7 @@ func (d *Dispatcher) stale(msg any) bool {
 type termTimer interface{ Term() uint64 }
 
 // Kinds returns a value of each type that only the Dispatcher uses and that recordings must know: its timers, and the
-// types of [leader.Proposal].
+// types of [leadership.Proposal].
 func Kinds() []any {
 	return []any{
 		dispatcherTick{},

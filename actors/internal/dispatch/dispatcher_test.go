@@ -7,7 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -45,8 +45,8 @@ func TestADeposedDispatcherForgetsEverything(t *testing.T) {
 func TestADispatcherTakesOverPagesOfAttempts(t *testing.T) {
 	k := harnessWithSessions(t, orrery.Job{Retry: orrery.Retry{Max: 1}}, "m1")
 	var held []*orrerypb.HeldAttempt
-	for range leader.PageSize + 10 {
-		k.Give(k.heartbeatWithSlots("m1", 2*leader.PageSize))
+	for range leadership.PageSize + 10 {
+		k.Give(k.heartbeatWithSlots("m1", 2*leadership.PageSize))
 		k.settle()
 		k.trigger()
 	}
@@ -55,7 +55,7 @@ func TestADispatcherTakesOverPagesOfAttempts(t *testing.T) {
 	}
 	k.depose()
 	k.open("m1", held...)
-	if count(k.d.Attempts().Table.All()) != leader.PageSize+10 || len(k.runs("m1")) != 0 {
+	if count(k.d.Attempts().Table.All()) != leadership.PageSize+10 || len(k.runs("m1")) != 0 {
 		t.Errorf("it knows %d attempts and sent %d", count(k.d.Attempts().Table.All()), len(k.runs("m1")))
 	}
 	if reported := heardBy[*orrerypb.CancelAttempt](k, "m1"); len(reported) != 0 {

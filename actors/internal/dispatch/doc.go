@@ -2,7 +2,7 @@
 // attempts through. It is one actor, made of parts. Each part is a package that imports only parts above it in this
 // list:
 //
-//	leader      the term, the settings and the time; proposals and queries
+//	leadership  the term, the settings and the time; proposals and queries
 //	members     the table of members, and the quality of the links to them
 //	clocks      finds and corrects the cluster's time
 //	succession  hands over if another server would lead better

@@ -2,7 +2,7 @@ package dispatch
 
 import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/placing"
 )
@@ -10,7 +10,7 @@ import (
 // The tests are in package dispatch_test, because they use the real Store of package actors. These methods give them
 // the parts.
 
-func (d *Dispatcher) Lead() *leader.State      { return d.lead }
+func (d *Dispatcher) Lead() *leadership.State  { return d.lead }
 func (d *Dispatcher) Members() *members.Table  { return d.members }
 func (d *Dispatcher) Attempts() attempts.Parts { return d.attempts }
 func (d *Dispatcher) Placing() placing.Parts   { return d.placing }

@@ -367,8 +367,9 @@ func BenchmarkBesideALongLine(b *testing.B) {
 		b.Run(fmt.Sprint(waiting), func(b *testing.B) {
 			k := resourceHarness(b, amounts{"db": 1}, "m1", "m2")
 			k.use(amounts{"db": 1})
+			k.put(orrery.Job{Name: "waiter", Uses: amounts{"db": 1}})
 			for range waiting {
-				k.trigger()
+				k.triggerJob("waiter")
 			}
 			k.put(orrery.Job{})
 			for b.Loop() {

@@ -3,7 +3,7 @@ package dispatch
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -56,7 +56,7 @@ func (d *Dispatcher) readOpen(after orrery.ExecutionID) {
 	lined := d.takeover.readingLined
 	d.takeover.ref = d.lead.Query(func(ref uint64) any {
 		return actor.ReadOpen{
-			ReplyTo: actor.DispatcherName, Ref: ref, After: after, Limit: leader.PageSize, Lined: lined,
+			ReplyTo: actor.DispatcherName, Ref: ref, After: after, Limit: leadership.PageSize, Lined: lined,
 		}
 	})
 }
@@ -69,7 +69,7 @@ func (d *Dispatcher) openRead(page []store.JobExecution) {
 		d.placing.Tracker.Inherit(je)
 	}
 	switch {
-	case len(page) == leader.PageSize:
+	case len(page) == leadership.PageSize:
 		d.readOpen(orrery.ExecutionID(page[len(page)-1].Execution.GetId()))
 	case d.takeover.hasLined && !d.takeover.readingLined:
 		d.takeover.readingLined = true

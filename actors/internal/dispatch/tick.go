@@ -3,7 +3,7 @@ package dispatch
 import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 )
 
 // dispatcherTick is the timer that fires once per heartbeat interval. n tells the current tick from stale ones.
@@ -16,7 +16,7 @@ type ticker struct {
 	stopTimer func() // nil while this server does not lead
 }
 
-func (t *ticker) arm(lead *leader.State) {
+func (t *ticker) arm(lead *leadership.State) {
 	t.n++
 	t.dueAt = lead.Uptime().Add(lead.Beats(1))
 	t.stopTimer = lead.Env.After(lead.Beats(1), dispatcherTick{t.n})

@@ -6,7 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -15,7 +15,7 @@ import (
 // example, the loss of a running attempt now lets a waiting execution start. The attempt has become restartable, and
 // its member must be told.
 type Edits struct {
-	lead   *leader.State
+	lead   *leadership.State
 	table  *Table
 	orders *Orders
 

@@ -5,13 +5,13 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 )
 
 // Eligibility decides which members may be given new attempts, whatever the job.
 type Eligibility struct {
-	lead    *leader.State
+	lead    *leadership.State
 	members *members.Table
 	strays  *Strays
 
@@ -19,7 +19,7 @@ type Eligibility struct {
 	refusedAt map[*members.Member]actor.Uptime // when a member last refused an attempt without a known reason
 }
 
-func newEligibility(lead *leader.State, all *members.Table, strays *Strays) *Eligibility {
+func newEligibility(lead *leadership.State, all *members.Table, strays *Strays) *Eligibility {
 	return &Eligibility{
 		lead: lead, members: all, strays: strays,
 		absent:    make(map[*members.Member]bool),

@@ -5,7 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -14,7 +14,7 @@ import (
 // Losses collects the attempts that are declared lost while one message is handled, and proposes them together. If an
 // attempt has certainly not started, the command says so, and the state withdraws the attempt instead of counting it.
 type Losses struct {
-	lead  *leader.State
+	lead  *leadership.State
 	table *Table
 
 	queued []loss

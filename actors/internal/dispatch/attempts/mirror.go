@@ -3,7 +3,7 @@ package attempts
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
@@ -15,8 +15,8 @@ import (
 // Mirror keeps the [Table] in step with its two sources. The state says which attempts are open, by its events and in
 // the executions that are read. Each member says which attempts it holds, in the inventory that opens its session.
 type Mirror struct {
-	lead    *leader.State
-	reads   *leader.Reads
+	lead    *leadership.State
+	reads   *leadership.Reads
 	members *members.Table
 	table   *Table
 	strays  *Strays

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -48,7 +48,7 @@ func (t offerTimer) Term() uint64 { return t.term }
 // withdrawn, and the execution is placed on the members that are there. Siblings do not wait for a member behind a poor
 // link.
 type Offers struct {
-	lead        *leader.State
+	lead        *leadership.State
 	members     *members.Table
 	table       *Table
 	eligibility *Eligibility

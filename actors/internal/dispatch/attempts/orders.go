@@ -4,7 +4,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -12,7 +12,7 @@ import (
 // Orders tells members to run, cancel or update their attempts, and handles their answers. Any order may be lost, so
 // each tick derives the necessary order from the attempt's fields again, and members ignore repetitions.
 type Orders struct {
-	lead        *leader.State
+	lead        *leadership.State
 	members     *members.Table
 	clocks      *clocks.Keeper
 	table       *Table

@@ -11,7 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -23,7 +23,7 @@ import (
 func leaderWithMember() (*actortest.Env, Parts, *members.Member) {
 	env := actortest.NewEnv("s1", orrery.Knobs{{Name: actor.KnobLostAtOnce}, {Name: actor.KnobAckBeforeCommit}})
 	gained := actor.LeadershipGained{Term: 1, Wall: env.Wall, Boot: env.Uptime, Version: store.Version, Archives: true}
-	lead := leader.New(env, nil)
+	lead := leadership.New(env, nil)
 	lead.Begin(gained)
 	shop := wire.FromScope(orrery.Scope{Name: "shop", RunAs: []string{"shop"}})
 	lead.Catalog = store.NewCatalog(&orrerypb.Catalog{Records: []*orrerypb.NamedRecord{{Named: shop}}})
@@ -34,7 +34,7 @@ func leaderWithMember() (*actortest.Env, Parts, *members.Member) {
 	keeper := clocks.NewKeeper(lead, all)
 	keeper.Begin(gained)
 	keeper.Observe(m, &orrerypb.Heartbeat{})
-	return env, New(lead, leader.NewReads(lead), all, keeper), m
+	return env, New(lead, leadership.NewReads(lead), all, keeper), m
 }
 
 // RunAttempt carries everything that an attempt needs, including its parents' output. A new field

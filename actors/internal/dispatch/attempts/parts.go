@@ -3,7 +3,7 @@ package attempts
 import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 )
 
@@ -21,7 +21,7 @@ type Parts struct {
 }
 
 // New returns the pieces for a leadership that knows no attempts yet.
-func New(lead *leader.State, reads *leader.Reads, all *members.Table, keeper *clocks.Keeper) Parts {
+func New(lead *leadership.State, reads *leadership.Reads, all *members.Table, keeper *clocks.Keeper) Parts {
 	table := newTable(lead, all)
 	losses := &Losses{lead: lead, table: table}
 	strays := newStrays(lead, reads, all, table)

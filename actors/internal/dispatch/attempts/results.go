@@ -5,7 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -18,7 +18,7 @@ const (
 
 	// maxResults bounds the results that wait for the log to what fits into a few entries. Further results are dropped,
 	// and their members repeat them.
-	maxResults = 16 * leader.MaxItems
+	maxResults = 16 * leadership.MaxItems
 )
 
 // FinishTimer says that finishEvery has passed, so the next Finish command may be proposed.
@@ -33,7 +33,7 @@ func (t finishTurn) Term() uint64 { return t.term }
 // Results carries the results of attempts into the log, in one Finish command at a time. A member keeps and repeats a
 // result until the leader acknowledges it, and the leader does so only once the result is in the state.
 type Results struct {
-	lead    *leader.State
+	lead    *leadership.State
 	members *members.Table
 	table   *Table
 	strays  *Strays
@@ -111,7 +111,7 @@ func (r *Results) admitClaim(worker string) bool {
 		return false
 	}
 	allowed := r.strays.countClaim(sender)
-	return allowed && len(r.known) < leader.MaxItems
+	return allowed && len(r.known) < leadership.MaxItems
 }
 
 // Haste says whether the next Finish command waits for finishEvery to pass.

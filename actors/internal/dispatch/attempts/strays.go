@@ -3,7 +3,7 @@ package attempts
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -37,8 +37,8 @@ const (
 // Several methods return unblocked, which says that a stray was dealt with and none blocks its member now. A new leader
 // may have waited for that to complete its takeover.
 type Strays struct {
-	lead    *leader.State
-	reads   *leader.Reads
+	lead    *leadership.State
+	reads   *leadership.Reads
 	members *members.Table
 	table   *Table
 
@@ -72,7 +72,7 @@ func (s *Stray) blocksMember() bool {
 	return s.step != strayTolerated && (s.step != strayCancelled || s.awaited)
 }
 
-func newStrays(lead *leader.State, reads *leader.Reads, all *members.Table, table *Table) *Strays {
+func newStrays(lead *leadership.State, reads *leadership.Reads, all *members.Table, table *Table) *Strays {
 	return &Strays{
 		lead: lead, reads: reads, members: all, table: table,
 		byMember: make(map[*members.Member]map[orrery.Fence]*Stray),

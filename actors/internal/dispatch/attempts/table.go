@@ -7,7 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -18,7 +18,7 @@ import (
 // Table indexes the open attempts by fence, execution and member, and accounts for the capacity that they use. It sends
 // nothing.
 type Table struct {
-	lead    *leader.State
+	lead    *leadership.State
 	members *members.Table
 
 	byFence     map[orrery.Fence]*Attempt
@@ -43,7 +43,7 @@ type workload struct {
 	unreconciled bool
 }
 
-func newTable(lead *leader.State, all *members.Table) *Table {
+func newTable(lead *leadership.State, all *members.Table) *Table {
 	return &Table{
 		lead:        lead,
 		members:     all,

@@ -5,5 +5,5 @@
 // From then on the time follows the median of those clocks (follow.go). A small error is slewed, which means corrected
 // gradually, and a large error is stepped. Remote workers are not trusted, so their clocks do not count.
 //
-// The package writes [leader.State.Clock], and proposes the command SetClock. Begin with keeper.go.
+// The package writes [leadership.State.Clock], and proposes the command SetClock. Begin with keeper.go.
 package clocks

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -12,7 +12,7 @@ import (
 
 // Keeper finds and corrects the cluster's time during one leadership.
 type Keeper struct {
-	lead    *leader.State
+	lead    *leadership.State
 	members *members.Table
 
 	stepIndex uint64
@@ -25,7 +25,7 @@ type Keeper struct {
 }
 
 // NewKeeper returns a Keeper that knows no clocks.
-func NewKeeper(lead *leader.State, table *members.Table) *Keeper {
+func NewKeeper(lead *leadership.State, table *members.Table) *Keeper {
 	return &Keeper{lead: lead, members: table}
 }
 

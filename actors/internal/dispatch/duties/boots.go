@@ -5,7 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -15,7 +15,7 @@ import (
 // in its heartbeats, and the state records the ids that have been handled. One command records a new id and starts the
 // jobs, so a change of leader neither skips nor repeats them.
 type Boots struct {
-	lead        *leader.State
+	lead        *leadership.State
 	members     *members.Table
 	eligibility *attempts.Eligibility
 
@@ -32,7 +32,7 @@ type BootProposal struct {
 }
 
 // NewBoots returns the duty for a new leadership.
-func NewBoots(lead *leader.State, table *members.Table, eligibility *attempts.Eligibility) *Boots {
+func NewBoots(lead *leadership.State, table *members.Table, eligibility *attempts.Eligibility) *Boots {
 	return &Boots{lead: lead, members: table, eligibility: eligibility, cleared: make(map[*members.Member]bool)}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -46,7 +46,7 @@ func (t burstNear) At() time.Time { return t.at }
 // Nothing is decided or reserved. An edit or a pause counts until the due time, and a wrong forecast only costs
 // connections. Decision 011 in docs/dev/decisions says why no more is done in advance.
 type Bursts struct {
-	lead        *leader.State
+	lead        *leadership.State
 	members     *members.Table
 	eligibility *attempts.Eligibility
 
@@ -66,7 +66,7 @@ type forecast struct {
 }
 
 // NewBursts returns the duty for a new leadership.
-func NewBursts(lead *leader.State, table *members.Table, eligibility *attempts.Eligibility) *Bursts {
+func NewBursts(lead *leadership.State, table *members.Table, eligibility *attempts.Eligibility) *Bursts {
 	return &Bursts{lead: lead, members: table, eligibility: eligibility}
 }
 

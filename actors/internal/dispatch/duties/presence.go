@@ -6,7 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -28,7 +28,7 @@ const (
 //
 // Each tick proposes at most one command, however often workers come and go.
 type Presence struct {
-	lead     *leader.State
+	lead     *leadership.State
 	members  *members.Table
 	clocks   *clocks.Keeper
 	attempts *attempts.Table
@@ -48,7 +48,7 @@ type absence struct {
 type PresenceProposal struct{ removed []*members.Member }
 
 // NewPresence returns the duty for a new leadership.
-func NewPresence(lead *leader.State, table *members.Table, keeper *clocks.Keeper, open *attempts.Table) *Presence {
+func NewPresence(lead *leadership.State, table *members.Table, keeper *clocks.Keeper, open *attempts.Table) *Presence {
 	return &Presence{lead: lead, members: table, clocks: keeper, attempts: open}
 }
 
@@ -75,7 +75,7 @@ func (p *Presence) Tick() {
 	var seen orrerypb.SeenWorkers
 	var removed []*members.Member
 	for _, m := range p.members.All() {
-		if !m.IsRemote() || m.IsRemoved() || len(seen.Workers) == leader.MaxItems {
+		if !m.IsRemote() || m.IsRemoved() || len(seen.Workers) == leadership.MaxItems {
 			continue
 		}
 		a := p.absences.Of(m)

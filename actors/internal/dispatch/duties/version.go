@@ -3,7 +3,7 @@ package duties
 import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -16,7 +16,7 @@ const bootstrapWaitBeats = 3
 // Version raises the version of Apply, the rules by which log entries change the state, to the newest version that all
 // voting servers support. The state never lowers its version, and ignores a raise to the version that it has.
 type Version struct {
-	lead    *leader.State
+	lead    *leadership.State
 	members *members.Table
 	clocks  *clocks.Keeper
 
@@ -28,7 +28,7 @@ type Version struct {
 type RaiseProposal struct{}
 
 // NewVersion returns the duty for a new leadership.
-func NewVersion(lead *leader.State, table *members.Table, keeper *clocks.Keeper) *Version {
+func NewVersion(lead *leadership.State, table *members.Table, keeper *clocks.Keeper) *Version {
 	return &Version{lead: lead, members: table, clocks: keeper}
 }
 

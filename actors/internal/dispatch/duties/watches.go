@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -29,7 +29,7 @@ const (
 // Watches distributes the triggers on files and message brokers, called watches, among the members. Each heartbeat
 // reports the hash of the member's list, and the leader sends the list whenever that hash is not the expected one.
 type Watches struct {
-	lead        *leader.State
+	lead        *leadership.State
 	members     *members.Table
 	eligibility *attempts.Eligibility
 
@@ -44,7 +44,7 @@ type Watches struct {
 
 // NewWatches returns the duty for a new leadership. It assumes that the state has no watches until Invalidate is
 // called.
-func NewWatches(lead *leader.State, table *members.Table, eligibility *attempts.Eligibility) *Watches {
+func NewWatches(lead *leadership.State, table *members.Table, eligibility *attempts.Eligibility) *Watches {
 	return &Watches{
 		lead: lead, members: table, eligibility: eligibility,
 		lists: make(map[*members.Member]*orrerypb.Watches),

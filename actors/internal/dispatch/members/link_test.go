@@ -6,13 +6,13 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestWaitingForTheQuorumCheckIsNoDelayOfTheLink(t *testing.T) {
 	env := actortest.NewEnv("s1", nil)
-	table, m := NewTable(leader.New(env, nil)), &Member{}
+	table, m := NewTable(leadership.New(env, nil)), &Member{}
 	for i := range 10 {
 		sent := time.Duration(i+1) * time.Second
 		env.Uptime = sent + 2*slowTrip

@@ -8,7 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 // Table holds the members that this leader has heard of: from the Roster, by a heartbeat, or as the member of an
 // attempt in the state.
 type Table struct {
-	lead *leader.State
+	lead *leadership.State
 
 	byName map[string]*Member
 	sorted []*Member // the cached result of All; nil after a member was added or dropped
@@ -40,7 +40,9 @@ type Table struct {
 }
 
 // NewTable returns an empty table.
-func NewTable(lead *leader.State) *Table { return &Table{lead: lead, byName: make(map[string]*Member)} }
+func NewTable(lead *leadership.State) *Table {
+	return &Table{lead: lead, byName: make(map[string]*Member)}
+}
 
 // Find returns the member with a name, or nil.
 func (t *Table) Find(name string) *Member { return t.byName[name] }

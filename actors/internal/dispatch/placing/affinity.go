@@ -5,7 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 )
@@ -13,7 +13,7 @@ import (
 // Affinity chooses the member for the next attempt of a single slot. The choice depends on where the slot has run
 // before, and on where the other slots of its execution run.
 type Affinity struct {
-	lead    *leader.State
+	lead    *leadership.State
 	members *members.Table
 	queue   *waitQueue
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -13,7 +13,7 @@ import (
 // Assigns collects the items of Assign commands while one message is handled, and proposes them together. An item
 // either gives members to slots of an execution, or reports that no member was found.
 type Assigns struct {
-	lead         *leader.State
+	lead         *leadership.State
 	reservations *Reservations
 
 	queued []assignment

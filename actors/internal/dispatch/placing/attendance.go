@@ -6,7 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 )
@@ -19,7 +19,7 @@ const stragglerBeats = 5
 // at that moment. So it waits briefly for members that are about to become eligible, and names those that it goes
 // without.
 type Attendance struct {
-	lead        *leader.State
+	lead        *leadership.State
 	members     *members.Table
 	eligibility *attempts.Eligibility
 

@@ -3,7 +3,7 @@ package placing
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 )
@@ -11,7 +11,7 @@ import (
 // Backlog starts the sweeps over the runs that wait in the state, and requests their pages. [queue.Backlog] tracks
 // where a sweep is, and [Rounds.ServePage] places the runs of each page.
 type Backlog struct {
-	lead    *leader.State
+	lead    *leadership.State
 	members *members.Table
 	queue   *waitQueue
 
@@ -72,7 +72,7 @@ func (b *Backlog) proposed(id orrery.ExecutionID, stale, failed bool) {
 }
 
 // readReady requests up to limit runs of the backlog that come after a turn, and returns the query's reference.
-func readReady(lead *leader.State, after queue.Turn, limit int) (ref uint64) {
+func readReady(lead *leadership.State, after queue.Turn, limit int) (ref uint64) {
 	return lead.Query(func(ref uint64) any {
 		return actor.ReadReady{
 			ReplyTo: actor.DispatcherName, Ref: ref, After: after.Execution, Rank: after.Rank, Limit: limit,

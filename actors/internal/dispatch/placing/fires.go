@@ -8,7 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -59,7 +59,7 @@ type fireOverdue struct{ ref uint64 }
 // Such calls are therefore proposed only as members get room for them. Meanwhile the Scheduler waits, and later due
 // times cost nothing. [store.Yields] says which jobs may be held back, and the Scheduler lets other jobs overtake them.
 type Fires struct {
-	lead         *leader.State
+	lead         *leadership.State
 	members      *members.Table
 	clocks       *clocks.Keeper
 	eligibility  *attempts.Eligibility

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -23,7 +23,7 @@ func (t pausesTurn) Term() uint64 { return t.term }
 // times, so the state cannot find that out itself. A changed list is proposed ahead of any Fire or Assign command, so
 // no execution starts in a pause that the state does not know.
 type Holds struct {
-	lead *leader.State
+	lead *leadership.State
 
 	current   bool      // the latest list is for the current catalog and clock, and its command has not failed
 	until     time.Time // when the latest list expires, because a pause begins or ends; zero if it never does

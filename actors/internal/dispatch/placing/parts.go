@@ -5,7 +5,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 )
@@ -28,7 +28,7 @@ type Parts struct {
 
 // New returns the pieces for a leadership in which nothing waits yet.
 func New(
-	lead *leader.State, reads *leader.Reads, all *members.Table, keeper *clocks.Keeper, open attempts.Parts,
+	lead *leadership.State, reads *leadership.Reads, all *members.Table, keeper *clocks.Keeper, open attempts.Parts,
 ) Parts {
 	var p Parts
 	waiting := queue.New[work]()

@@ -7,7 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
@@ -21,7 +21,7 @@ const minDoubt = 100 * time.Millisecond
 // Reservations claims capacity on a member from the moment the member is chosen until the assignment is committed, so
 // that no capacity is given out twice. From then on, the attempt itself counts toward the member's load.
 type Reservations struct {
-	lead    *leader.State
+	lead    *leadership.State
 	members *members.Table
 	offers  *attempts.Offers
 

@@ -7,7 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
@@ -18,8 +18,8 @@ import (
 // Resources knows who holds the resources that jobs name in their key uses. Open attempts hold them, and so do pending
 // assignments, fan-outs over members between two members, and test runs.
 type Resources struct {
-	lead         *leader.State
-	reads        *leader.Reads
+	lead         *leadership.State
+	reads        *leadership.Reads
 	members      *members.Table
 	attempts     *attempts.Table
 	reservations *Reservations

@@ -7,7 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/queue"
@@ -17,7 +17,7 @@ import (
 // Rounds gives free capacity and resources to the work that waits. A round is one pass over the waiting work, in the
 // order of package queue, with one snapshot of the eligible members.
 type Rounds struct {
-	lead         *leader.State
+	lead         *leadership.State
 	members      *members.Table
 	attempts     *attempts.Table
 	eligibility  *attempts.Eligibility

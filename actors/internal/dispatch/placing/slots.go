@@ -6,7 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -20,8 +20,8 @@ import (
 // slot again for as long as the timer exists. A slot of a fan-out has no timer. It is added once, by its event or
 // during the takeover, and so must stay until an event or a read shows that it no longer waits.
 type Slots struct {
-	lead        *leader.State
-	reads       *leader.Reads
+	lead        *leadership.State
+	reads       *leadership.Reads
 	members     *members.Table
 	attempts    *attempts.Table
 	eligibility *attempts.Eligibility

@@ -6,7 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -17,8 +17,8 @@ import (
 // Tracker keeps the waiting work in step with the state. It handles the events, reads and outcomes that concern several
 // pieces of this package, and it puts the runs that use resources into their lines.
 type Tracker struct {
-	lead         *leader.State
-	reads        *leader.Reads
+	lead         *leadership.State
+	reads        *leadership.Reads
 	members      *members.Table
 	queue        *waitQueue
 	reservations *Reservations

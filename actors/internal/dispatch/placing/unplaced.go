@@ -6,7 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/queue"
@@ -19,8 +19,8 @@ import (
 // misfire_after is reported to the state, by an item of an Assign command without slots. The state then decides whether
 // the execution is missed or keeps waiting.
 type Unplaced struct {
-	lead      *leader.State
-	reads     *leader.Reads
+	lead      *leadership.State
+	reads     *leadership.Reads
 	clocks    *clocks.Keeper
 	queue     *waitQueue
 	resources *Resources
@@ -65,7 +65,7 @@ func (u *Unplaced) remove(id orrery.ExecutionID) {
 }
 
 // ReadInherited requests the executions that already wait when this leader starts placing, to continue their timeouts.
-func (u *Unplaced) ReadInherited() { u.ref = readReady(u.lead, queue.Turn{}, leader.PageSize) }
+func (u *Unplaced) ReadInherited() { u.ref = readReady(u.lead, queue.Turn{}, leadership.PageSize) }
 
 // Awaits reports whether ref is the reference of the pending query.
 func (u *Unplaced) Awaits(ref uint64) bool { return ref == u.ref }
@@ -78,8 +78,8 @@ func (u *Unplaced) InheritedRead(page []store.JobExecution) {
 		u.startTimeout(id)
 		u.checkAt[id] = u.checkAt[id].Add(-u.waitedBefore(je.Execution))
 	}
-	if len(page) == leader.PageSize {
-		u.ref = readReady(u.lead, turnOf(page[len(page)-1].Execution), leader.PageSize)
+	if len(page) == leadership.PageSize {
+		u.ref = readReady(u.lead, turnOf(page[len(page)-1].Execution), leadership.PageSize)
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -35,7 +35,7 @@ func (t renewalTurn) Term() uint64 { return t.term }
 // the leadership. The check must begin after the heartbeat has arrived. One check runs at a time, for all waiting
 // heartbeats.
 type Leases struct {
-	lead     *leader.State
+	lead     *leadership.State
 	members  *members.Table
 	clocks   *clocks.Keeper
 	attempts *attempts.Table

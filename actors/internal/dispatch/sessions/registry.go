@@ -5,7 +5,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/clocks"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/duties"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -24,7 +24,7 @@ type History struct {
 
 // Registry opens, confirms and closes the sessions of one leadership.
 type Registry struct {
-	lead     *leader.State
+	lead     *leadership.State
 	members  *members.Table
 	clocks   *clocks.Keeper
 	attempts attempts.Parts
@@ -37,7 +37,7 @@ type Registry struct {
 
 // New returns the sessions and leases of a new leadership. Both read and update history.
 func New(
-	lead *leader.State, table *members.Table, keeper *clocks.Keeper,
+	lead *leadership.State, table *members.Table, keeper *clocks.Keeper,
 	open attempts.Parts, watches *duties.Watches, history *History,
 ) (*Registry, *Leases) {
 	leases := &Leases{lead: lead, members: table, clocks: keeper, attempts: open.Table, history: history}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
-	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leader"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 )
 
@@ -38,7 +38,7 @@ type History struct {
 
 // Monitor judges how well this server leads, during one leadership.
 type Monitor struct {
-	lead    *leader.State
+	lead    *leadership.State
 	members *members.Table
 	history *History
 
@@ -51,7 +51,7 @@ type Monitor struct {
 }
 
 // NewMonitor returns a Monitor that reads and updates history.
-func NewMonitor(lead *leader.State, table *members.Table, history *History) *Monitor {
+func NewMonitor(lead *leadership.State, table *members.Table, history *History) *Monitor {
 	return &Monitor{lead: lead, members: table, history: history}
 }
 
