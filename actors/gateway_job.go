@@ -54,7 +54,8 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}}, nil
 }
 
-// movedSkip returns how the skip of the stored job moves when job replaces that, or nil.
+// movedSkip returns the change that keeps the pause of `orrery job skip` on the skipped due times, when the given
+// definition replaces the stored job and moves those times. It returns nil if no such pause moves.
 func (e jobEdit) movedSkip(job orrery.Job) *orrerypb.MovedSkip {
 	if e.Definition == nil {
 		return nil
@@ -82,8 +83,9 @@ func (e jobEdit) steppedBack() bool {
 	return latest.Sub(e.at) > e.Config.MisfireAfter || decidedEarly(e.State, e.at)
 }
 
-// withDroppedKeys returns a request with the rules of the stored job, and its newer keys, if the job comes from a
-// client or a member of an older release, which drops these. Any other request is returned as it is.
+// withDroppedKeys repairs a request that came through a client or member of an older release, which drops the job keys
+// that it does not know, such as rules and approval. The result is a copy with those keys taken from the stored job.
+// Any other request is returned unchanged.
 func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrerypb.Author) *orrerypb.PutJobRequest {
 	if request.GetKnowsRules() || author.GetMember() == "" || e.Definition == nil || request.GetJob() == nil {
 		return request
@@ -106,7 +108,7 @@ func (e jobEdit) withRules(job *orrery.Job, sent *orrerypb.Job) *orrerypb.Job {
 	switch {
 	case !feature.Has(e.Version, feature.Rules), !jobs.CountsWorkingDates(*job):
 		job.Former = orrery.FormerRules{}
-	case e.Definition != nil: // a new job keeps the months that its export names
+	case e.Definition != nil: // only for an edit: a new job keeps the former_rules that its file gives
 		replaced := e.Job
 		times, _ := e.timeline()
 		replaced.Former = schedule.FormerRulesOf(times)

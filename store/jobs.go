@@ -28,14 +28,16 @@ func (s *State) Job(name string) (record *orrerypb.JobRecord, state *orrerypb.Jo
 	return leader.Job(&s.data, name)
 }
 
-// NameOfUUID returns the name of the job whose UUID for pings has the given hash, or "" if there is no such job.
+// NameOfUUID returns the name of the job whose UUID has the given hash, or "" if there is no such job. A job that runs
+// outside Orrery can identify itself by that UUID when it reports a run.
 func (s *State) NameOfUUID(hash string) (name string) { return leader.NameOfUUID(&s.data, hash) }
 
-// HadName reports whether name is one of the names that a job had before it was renamed. state may be nil.
+// HadName reports whether a job had the given name before it was renamed. The job's state may be nil.
 func HadName(state *orrerypb.JobState, name string) bool { return facts.HadName(state, name) }
 
-// PredatesRelease1 reports whether a job record from a query is known to have been written before release 1.0.0, or is
-// marked as legacy. Unlike the field Legacy, it is also true for old jobs whose options mean the same in every release.
+// PredatesRelease1 reports whether a job is known to have been written before release 1.0.0, or has "legacy: true" to
+// be treated as such. The record must come from a query. Checking the job's Legacy field is not enough, because an old
+// job has that flag only if release 1.0.0 changed the meaning of one of its options.
 func PredatesRelease1(record *orrerypb.JobRecord) bool { return facts.PredatesRelease1(record) }
 
 // WritesPausedText is the text of the error that a write of a job gets while writes are paused. The error has the code

@@ -37,7 +37,8 @@ func (c *Client) PutJob(ctx context.Context, job Job) (stored Job, err error) {
 	job.ErrorCount = 0
 	job.LastSuccess = time.Time{}
 	job.LastError = time.Time{}
-	strict := url.Values{"strict": {"true"}} // each field of a Job is meant, so none may be ignored
+	// A typed Job has no accidental keys, so the server must refuse an invalid value instead of ignoring it.
+	strict := url.Values{"strict": {"true"}}
 	put := Request{Method: http.MethodPut, Path: jobPath(job.Name), Query: strict, Header: header, Body: job}
 	_, err = c.Do(ctx, put, &stored)
 	return stored, err

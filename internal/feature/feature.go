@@ -172,7 +172,7 @@ const (
 	_ Feature = 9*perVersion + iota
 
 	Abandoned   // the attempt of a deleted member can be resumed, and with on_lost: wait is not retried
-	MovedSkips  // the pause of job skip follows the due times that it skips
-	KeptHolds   // an edited pause of release 1.0.0 keeps its rules
-	ShortOutput // under earlier rules, a parameter takes the end of an output that is too long for it
+	MovedSkips  // when an edit moves a due time that `orrery job skip` has skipped, it stays skipped
+	KeptHolds   // a pause from release 1.0.0 keeps that release's semantics when it is edited
+	ShortOutput // before rules 8, output that is too long for a parameter is cut instead of failing the run
 )

@@ -9,14 +9,18 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// A write replaces the whole job. This file has the exceptions: what a definition inherits from the stored job because
-// its author has not said it, or could not say it.
+// A write normally replaces the whole job. This file has the exceptions: the keys that a new definition inherits from
+// the stored job, because the author has omitted them or uses a client that is too old to send them.
 
-// InheritedRules returns the rules of a job that replaces some versions, which come latest first and are read only as
-// far as needed. Unless the job names its rules, it gets those of the latest version with which it shares the subject
-// of a [RuleChange]. So a key that an edit leaves alone keeps its meaning, and reverting an edit restores the meaning.
+// InheritedRules returns the rules number for the edited job j, which selects the release whose semantics j has. The
+// iterator yields the job's stored versions, latest first, and is read only as far as needed.
 //
-// If no version decides, the job gets fresh, the rules of a new job. Those may be 0 for the current ones.
+// An explicit j.Rules wins. Otherwise j inherits from the latest version with which it has a release-dependent setting
+// in common (see [RuleChange]), such as the same schedule that counts working days. So a key that an edit leaves alone
+// keeps its meaning, and reverting an edit restores the former meaning.
+//
+// The last argument is the number that a new job would get, and is the fallback if no version has such a setting. The
+// number 0 stands for the current rules.
 func InheritedRules(j Job, versions iter.Seq[Job], fresh schedule.Rules) schedule.Rules {
 	own := RuleChanges(j, schedule.Rules6)
 	if j.Rules != 0 || len(own) == 0 {
@@ -28,23 +32,24 @@ func InheritedRules(j Job, versions iter.Seq[Job], fresh schedule.Rules) schedul
 	isLatest := true
 	for v := range versions {
 		if isLatest && !KeepsRules(v) && len(RuleChanges(v, fresh)) > 0 {
-			fresh = 0 // the job relies on the current rules, so an old client does not take them away
+			fresh = 0 // the stored job relies on the current rules, which an old client's edit must not downgrade
 		}
 		isLatest = false
 		switch {
 		case slices.ContainsFunc(RuleChanges(v, v.Rules), isShared):
 			return v.Rules
 		case slices.ContainsFunc(RuleChanges(v, schedule.Rules6), isShared):
-			return fresh // under which the shared keys mean the same
+			return fresh // the settings in common mean the same under the rules of a new job
 		case v.Rules == schedule.CurrentRules:
-			return 0 // a person has chosen them, so earlier versions no longer count
+			return 0 // a user has explicitly chosen the current rules, so earlier versions no longer count
 		}
 	}
 	return fresh
 }
 
-// InheritsLegacy reports whether a file that does not mention [Job.Legacy] keeps that of the stored job. It does unless
-// it names other rules, or has a new text that Legacy would read differently, such as a reference to a parameter.
+// InheritsLegacy reports whether j, whose file omits [Job.Legacy], inherits that flag from the stored job. The flag is
+// not inherited if j declares parameters, names another rules number, adds a text that the flag would give another
+// meaning (such as a reference to a parameter), or removes the last such text.
 func InheritsLegacy(j, stored Job) bool {
 	if !stored.Legacy || len(j.Params) > 0 || (j.Rules != 0 && j.Rules != stored.Rules) {
 		return false
@@ -56,9 +61,10 @@ func InheritsLegacy(j, stored Job) bool {
 	return !slices.ContainsFunc(after, func(c LegacyChange) bool { return !slices.Contains(before, c) })
 }
 
-// WithNewerKeys returns a job that a client or a member of release 1.1.0 or earlier has written, with the keys of the
-// stored job that such a release drops. A key is left out if what it refines is gone, such as a canary without parallel.
-// WithNewerKeys does not modify j's maps.
+// WithNewerKeys returns j plus the stored job's values for the keys that releases up to 1.1.0 do not know, such as
+// approval. Use it when j came through a client or member of such a release, which drops those keys. A key is not
+// copied if j lacks the setting that the key depends on: for example, "canary" needs "parallel". WithNewerKeys does not
+// modify j's maps.
 func WithNewerKeys(j, stored Job) Job {
 	j.Approval = cmp.Or(j.Approval, stored.Approval)
 	if len(j.Uses) > 0 {

@@ -100,7 +100,7 @@ func (ps Params) Resolve(given, root Given, parents []Parent) (Values, error) {
 		return nil, check.Invalidf("%s", text)
 	}
 	var all Values
-	var tails []int // the values that get what room the others leave
+	var tails []int // indices of the values from a parent's output that may be cut to fit the size limit
 	size := 0
 	for _, name := range ps.Names() {
 		p, field := ps[name], "parameter "+name

@@ -40,8 +40,9 @@ type Parent struct {
 	Several bool     // Stdout is a JSON object by item or member
 	Partial []string // the results that may lack an item or a member; see UnknownResults
 
-	// MayShorten lets a job with earlier rules take only the end of Output, if its values would be too long. It is false
-	// for a run that ended under release 1.2.0 or earlier.
+	// MayShorten allows cutting off the beginning of Output if the child job's parameter values would otherwise be too
+	// long. It applies only to children with rules before 8, and is false if the parent's run ended under release 1.2.0
+	// or earlier.
 	MayShorten bool
 
 	mixesOutput bool // for a job with earlier rules; see [ParentsFor]

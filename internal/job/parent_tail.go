@@ -5,10 +5,12 @@ import (
 	"strings"
 )
 
-// Before rules 8, a parameter that takes a job's output gets the end of it, and never all of a long one. So it may as
-// well get a little less, and a failure report still runs after an import that has printed a lot.
+// Under the rules of releases before 1.2.0, a parameter that takes a parent job's output gets only the tail of a long
+// output. The value is incomplete anyway, so cutting it further is better than failing on the size limit. For example,
+// a job that reports a failed import still runs if the import has printed a lot.
 
-// isTailOfOutput reports whether a value, which was found at a path, is such an end.
+// isTailOfOutput reports whether the parameter value v is the tail of a parent job's printed output, and may be cut to
+// fit the size limit. The path argument names the result that v came from, such as "import.output".
 func isTailOfOutput(v Value, path string, parents []Parent) bool {
 	if v.Source != SourceResult || v.Sealed != nil || strings.TrimPrefix(path, v.Job+".") != outputResult {
 		return false
@@ -19,8 +21,8 @@ func isTailOfOutput(v Value, path string, parents []Parent) bool {
 	})
 }
 
-// shortenTails cuts the beginnings off the values at some indices until they total at most room bytes. The longest
-// values lose most. It reorders tails.
+// shortenTails cuts the beginnings off the values whose indices are listed in tails, until those values together fit
+// into the given number of bytes. The longest values lose most. The slice of indices is reordered.
 func shortenTails(all Values, tails []int, room int) {
 	slices.SortStableFunc(tails, func(a, b int) int { return len(all[a].Text) - len(all[b].Text) })
 	for n, i := range tails {

@@ -11,22 +11,23 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// A job means what it did under the rules that it was written under. This file lists what differs between the rules
-// since release 1.0.0, and legacy.go what differs from the releases before it.
+// Some releases have changed what a key of a job means. A stored job keeps its meaning through its rules number: 6 for
+// the semantics of release 1.0.0, 7 for 1.1.0, and 8 for later releases. This file lists the differences between those
+// rules. legacy.go covers the releases before 1.0.0.
 
 // RuleChange is a key of a job whose meaning a release has changed.
 type RuleChange struct {
-	Key   string         // its path in a definition, such as params.repo
+	Key   string         // the key's path in a definition, such as params.repo
 	Since schedule.Rules // the first rules with the new meaning
 	Now   string         // a clause that says what the new meaning is
-	Keep  string         // what to write to keep the former meaning; "": only the former rules do
+	Keep  string         // what to write to keep the former meaning; "" if only the former rules number keeps it
 
-	// subject is what the rules read differently. It stays the same if a parameter is renamed, or a limit gets another
-	// number.
+	// subject identifies the affected setting when two versions of a job are compared. Unlike Key, it survives the
+	// renaming of a parameter. It also stays the same when a limit gets another value.
 	subject string
 }
 
-// RuleChanges returns the keys of a job that mean something else under the current rules than under some earlier ones.
+// RuleChanges returns the keys of j whose meaning differs between the given rules and the current rules.
 func RuleChanges(j Job, rules schedule.Rules) []RuleChange {
 	all := slices.Concat(changesOfRules7(j), changesOfRules8(j))
 	return slices.DeleteFunc(all, func(c RuleChange) bool { return c.Since <= schedule.OrCurrent(rules) })
@@ -90,22 +91,25 @@ func changesOfRules8(j Job) (all []RuleChange) {
 			Key:     "each",
 			Now:     "its items leave a quarter of the slots free",
 			Keep:    "parallel: 100%",
-			subject: "parallel", // its default
+			subject: "parallel", // what has changed is the default of the "parallel" key
 		})
 	}
 	return all
 }
 
-// HasStrictLimits reports whether max_parallel and parallel also hold after an attempt of a job is lost. For that, a
-// member that is cut off must kill its exclusive attempts. Before rules 8 they continue, and no longer count.
+// HasStrictLimits reports whether the job's limits "max_parallel" and "parallel" hold even when an attempt is lost. A
+// member that is cut off from the leader must then kill the job's exclusive attempts. Under rules before 8 (release
+// 1.2.0), such attempts keep running, and no longer count against the limits.
 func HasStrictLimits(j *Job) bool { return schedule.OrCurrent(j.Rules) >= schedule.Rules8 }
 
-// LeavesHeadroom reports whether the items of a job leave some slots to other work. Before rules 8 they take all.
+// LeavesHeadroom reports whether the job's items must leave some slots free for other work. That applies to a job with
+// "each" but no "parallel" limit. Under rules before 8 (release 1.2.0), items may take all slots.
 func LeavesHeadroom(j *Job) bool {
 	return !j.Each.IsZero() && j.Parallel.N == 0 && schedule.OrCurrent(j.Rules) >= schedule.Rules8
 }
 
-// keysThatKill returns the limits of a job to which [HasStrictLimits] makes a difference.
+// keysThatKill returns which of the keys "max_parallel" and "parallel" would, under the current rules, be the reason
+// that a member kills j's attempts when it is cut off from the leader. See [HasStrictLimits].
 func keysThatKill(j Job) (keys []string) {
 	isExclusive := cmp.Or(j.Delivery, defaultDelivery(j.Executor)) == DeliveryExclusive
 	if !isExclusive || j.OnLost == OnLostWait || j.Overlap != OverlapAllow {
@@ -120,17 +124,21 @@ func keysThatKill(j Job) (keys []string) {
 	return keys
 }
 
-// KeepsRules reports whether a job has earlier rules, and they make a difference.
+// KeepsRules reports whether j has the rules of an earlier release, and would behave differently under the current
+// rules.
 func KeepsRules(j Job) bool {
 	return schedule.OrCurrent(j.Rules) < schedule.CurrentRules && len(RuleChanges(j, j.Rules)) > 0
 }
 
-// CountsWorkingDates reports whether the due times of a job may differ between rules.
+// CountsWorkingDates reports whether j's schedule counts working days (W) in a way that releases interpret differently,
+// so that j's due times may depend on its rules number.
 func CountsWorkingDates(j Job) bool {
 	return j.ForDate != schedule.ForSame && schedule.DependsOnRules(j.ScheduleSpec(ClusterConfig{}, time.Time{}))
 }
 
-// Replacing returns the FormerRules of a job that replaces a stored one at a time.
+// Replacing returns the value of j.Former for an edit that replaces the stored job by j at the given time. If the edit
+// changes the rules by which working days are counted, the result says until which month the former rules still apply,
+// so that no month's run is lost or repeated.
 func Replacing(j, stored Job, cfg ClusterConfig, now time.Time) schedule.FormerRules {
 	if !CountsWorkingDates(j) || !CountsWorkingDates(stored) {
 		return schedule.FormerRules{}
@@ -148,8 +156,9 @@ func Replacing(j, stored Job, cfg ClusterConfig, now time.Time) schedule.FormerR
 	return schedule.FormerRules{Rules: former, Until: schedule.FirstMonthFor(j.ScheduleSpec(cfg, now), former, now)}
 }
 
-// FirstMove returns the days of the first due times within a year that differ between two jobs with the same schedule
-// and other rules. differs is false if there are none, or one job is never due again.
+// FirstMove compares the due times of a and b, which have the same schedule but different rules numbers, over the next
+// year. At the first difference, it returns the date on which a is due and the date on which b is due. The boolean is
+// false if there is no difference, or if one of the jobs is never due again.
 func FirstMove(a, b Job, cfg ClusterConfig, now time.Time) (before, after schedule.Date, differs bool) {
 	first, err := schedule.Parse(a.ScheduleSpec(cfg, now))
 	if err != nil {
@@ -167,8 +176,8 @@ func FirstMove(a, b Job, cfg ClusterConfig, now time.Time) (before, after schedu
 	return schedule.DateOf(from, first.Zone()), schedule.DateOf(to, first.Zone()), !from.IsZero() && !to.IsZero()
 }
 
-// keysTakingOutput returns the keys of a job that take the output of a job that it needs, or a part of it. Each has its
-// path, such as output.rows.
+// keysTakingOutput finds the parameters and the item list of j that take their value from the output of an upstream
+// job. The result maps each such key to the part of the output that it reads, such as "params.count" to "output.rows".
 func keysTakingOutput(j Job) map[string]string {
 	if len(j.Needs) == 0 {
 		return nil
@@ -189,9 +198,9 @@ func keysTakingOutput(j Job) map[string]string {
 	return paths
 }
 
-// ParentsFor returns parents as a job sees them, and may modify its argument. Before rules 8, their result output is
-// both streams of all their items or members, as far as they were kept, and a path into it reads stderr if stdout is
-// empty.
+// ParentsFor marks in place how j reads the output of its parent jobs, and returns the slice. Under rules before 8
+// (release 1.2.0), the result named "output" is the stored stdout and stderr of all items or members of a parent. A
+// path such as "output.rows" then reads stderr if stdout is empty.
 func ParentsFor(j *Job, parents []Parent) []Parent {
 	for i := range parents {
 		parents[i].mixesOutput = schedule.OrCurrent(j.Rules) < schedule.Rules8
@@ -199,8 +208,8 @@ func ParentsFor(j *Job, parents []Parent) []Parent {
 	return parents
 }
 
-// Slash says whether the value of a parameter may have a / in the middle of a URL's path, where it
-// chooses another route.
+// Slash says whether a parameter's value may contain a "/" when it is inserted in the middle of a URL's path. Such a
+// value could send the request to another route of the server.
 type Slash uint8
 
 const (
@@ -221,8 +230,8 @@ func SlashParams(j Job) (names []string) {
 	return names
 }
 
-// ambiguousPathParams returns the parameters in the middle of the URL's path that may get a /, and do not say
-// what follows.
+// ambiguousPathParams returns the parameters that are inserted in the middle of the URL's path, may contain a "/", and
+// do not set the "slash" key to allow or refuse such a value.
 func ambiguousPathParams(j Job) (names []string) {
 	if j.ExecutorConfig["url"] == "" {
 		return nil
@@ -244,5 +253,5 @@ func (j Job) checkRules(ClusterConfig) error {
 	return nil
 }
 
-// ExpectedRules ends the error about an unknown number of rules.
+// ExpectedRules is the end of the error message for an invalid value of a job's "rules" key.
 const ExpectedRules = "expected 8 for the current rules, 7 for those of release 1.1.0, 6 for 1.0.0, or 5 for earlier ones"

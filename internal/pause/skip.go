@@ -9,13 +9,14 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// A skip is the pause that job skip writes. It lasts from the first due time that it skips until just after the last.
+// A skip is the pause that `orrery job skip` creates. It lasts from the first skipped due time until just after the
+// last skipped due time.
 
-// SkipLength is how long a skip lasts beyond its last due time.
+// SkipLength is how long the pause of `orrery job skip` lasts beyond the last skipped due time.
 const SkipLength = time.Second
 
-// IsWrittenFor reports whether a pause has the form and the name of those that Orrery writes for one job, such as
-// skip-backup for the verb skip.
+// IsWrittenFor reports whether p looks like a pause that an Orrery command has created for a single job. Such a pause
+// is named after the command's verb and the job: `orrery job skip backup` creates "skip-backup".
 func IsWrittenFor(p *Pause, verb string) bool {
 	if len(p.Jobs) != 1 || strings.ContainsAny(p.Jobs[0], "*?") || p.Schedule != "" || p.From.IsZero() {
 		return false
@@ -25,15 +26,17 @@ func IsWrittenFor(p *Pause, verb string) bool {
 	return IsNamed(p.Name, usual) || (len(usual) > maxName && strings.HasPrefix(p.Name, verb+"-"))
 }
 
-// IsSkip reports whether a pause is a skip. One that a person has edited into something else is not.
+// IsSkip reports whether p has the name and form of a pause that `orrery job skip` creates. It is false once a user has
+// edited the pause into another form, for example by removing its end.
 func IsSkip(p *Pause) bool {
 	return p.Missed == MissedSkip && !p.Until.IsZero() && IsWrittenFor(p, "skip")
 }
 
-// LastSkipped returns the last due time in a skip.
+// LastSkipped returns the last due time covered by p, a pause that `orrery job skip` has created.
 func LastSkipped(p *Pause) time.Time { return p.Until.Add(-SkipLength) }
 
-// PendingSkip returns the skip of a job that still has a due time ahead, or nil.
+// PendingSkip returns the pause that `orrery job skip` has created for the job, if that pause still covers a future due
+// time. Otherwise it returns nil.
 func PendingSkip(ps Pauses, job, scope string, now time.Time) *Pause {
 	for _, plan := range ps {
 		p := &plan.Pause
@@ -45,8 +48,8 @@ func PendingSkip(ps Pauses, job, scope string, now time.Time) *Pause {
 	return nil
 }
 
-// MoveSkip returns the first and the last due time of a skip after its job's schedule has changed at a time, and
-// whether either has moved.
+// MoveSkip computes where p, a pause of `orrery job skip`, belongs when its job changes from the first given schedule
+// to the second. It returns the new first and last skipped due times, and whether either has moved.
 func MoveSkip(p *Pause, before, after *schedule.Schedule, now time.Time) (first, last time.Time, moved bool) {
 	last = counterpart(LastSkipped(p), before, after, now)
 	first = counterpart(p.From, before, after, now)
@@ -56,11 +59,11 @@ func MoveSkip(p *Pause, before, after *schedule.Schedule, now time.Time) (first,
 	return first, last, !first.Equal(p.From) || !last.Equal(LastSkipped(p))
 }
 
-// counterpart returns the due time of a new schedule that takes the place of one of the old schedule. Of the two that
-// surround the old one, it prefers in this order: one within a few hours, on the same day, within a few days, in the
-// same month, and the nearer one.
+// counterpart maps a due time of the old schedule to the due time that replaces it in the new schedule. The candidates
+// are the new due times just before and just after the old time. In order of priority, counterpart prefers a candidate
+// within a few hours, on the same day, within a few days, in the same month, and finally the nearer candidate.
 //
-// The result is due itself if it has passed, or its counterpart has, or there is none.
+// The old due time is returned unchanged if it has passed, if its replacement has passed, or if it has no replacement.
 func counterpart(due time.Time, before, after *schedule.Schedule, now time.Time) time.Time {
 	if !due.After(now) || !schedule.IsDueTime(before, due) {
 		return due
@@ -93,8 +96,9 @@ const (
 	longWeekend = 4 * 24 * time.Hour
 )
 
-// belongsToNeighbor reports whether a new due time t stands for the one before or after due in the old schedule: it is
-// at least as far away, or on that one's day. So when a holiday removes Monday's due time, Tuesday's is not skipped.
+// belongsToNeighbor reports whether t, a due time of the new schedule, replaces not the given old due time but its
+// neighbor in the old schedule. That is so if t is at least as far away as the neighbor, or falls on the neighbor's day
+// and is more than a few hours away. So when a holiday removes a skipped Monday, Tuesday is not skipped in its place.
 func belongsToNeighbor(t, due time.Time, old *schedule.Schedule) bool {
 	neighbor := old.Next(due)
 	if t.Before(due) {

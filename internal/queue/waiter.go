@@ -46,8 +46,8 @@ type List uint8
 
 const (
 	NoList    List = iota
-	Bounded        // parallel does, which is 100% by default under the rules of earlier releases
-	Unbounded      // only the [Headroom] does
+	Bounded        // the job's "parallel" key limits the items; under earlier releases' rules, it defaults to 100%
+	Unbounded      // only the [Headroom] limits the items
 )
 
 // ListOf returns the kind of list that the runs of a job have.

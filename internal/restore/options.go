@@ -8,18 +8,20 @@ import (
 // Access says whose roles, tokens, remote workers and secrets a cluster has after a restore.
 type Access string
 
-// The choices.
+// The values of Access.
 const (
-	AccessByID       Access = "" // the cluster's if the snapshot is its own, and otherwise the snapshot's and the caller's
+	// AccessByID is the default. A cluster that restores its own snapshot keeps its current access. With another
+	// cluster's snapshot, it takes the snapshot's access, and the admin who restores stays an admin.
+	AccessByID       Access = ""
 	AccessOfCluster  Access = "cluster"
 	AccessOfSnapshot Access = "snapshot"
 
-	// AccessByUse is the rule of the releases up to 1.1.0, for their clients. A cluster that has a scope, or ever had
-	// a job or a token, keeps its roles, tokens and remote workers. The secrets are the snapshot's.
+	// AccessByUse gives clients of release 1.1.0 or earlier the behavior of their release. A cluster that has a scope,
+	// or ever had a job or a token, keeps its roles, tokens and remote workers. The secrets come from the snapshot.
 	AccessByUse Access = "by use"
 )
 
-// ParseAccess reads a choice. The error has the code Invalid.
+// ParseAccess parses "cluster", "snapshot", or "" for the default. Any other text is an error with the code Invalid.
 func ParseAccess(text string) (Access, error) {
 	switch a := Access(text); a {
 	case AccessByID, AccessOfCluster, AccessOfSnapshot:
@@ -28,22 +30,26 @@ func ParseAccess(text string) (Access, error) {
 	return "", check.Invalidf("access %.40q: expected cluster or snapshot", text)
 }
 
-// Options are what a restore gets besides the two states. The zero value knows nothing more.
+// Options are the inputs of a restore besides the snapshot and the state that the snapshot replaces. The zero value is
+// valid.
 type Options struct {
 	Cluster string // the id of the cluster that is restored; "": unknown
 	Access  Access
 
-	// Caller is the admin who asks for the restore, as the replaced state knows that author; nil: nobody.
+	// Caller identifies the admin who requests the restore, or is nil if there is none. The token ids in Caller refer
+	// to the cluster's state before the restore, not to the snapshot.
 	Caller *orrerypb.Author
 
-	// Archived is what the archive knows of the time since the snapshot; nil: nothing. The restore adds to it.
+	// Archived is what the archive has recorded since the snapshot was taken, or nil if nothing is known. The restore
+	// adds its own findings to this value.
 	Archived *Evidence
 
-	// Opens reports whether the cluster can decrypt a secret; nil: it can.
+	// Opens reports whether the cluster can decrypt a secret. If Opens is nil, every secret counts as decryptable.
 	Opens func(name string, sealed []byte) bool
 }
 
-// The actions of the audit log for a run by hand, a retry, and the bookings that a restore holds.
+// These actions appear in the audit log when a user starts a job, retries an execution, or releases or discards a
+// booking (a run requested for a later time) that a restore has put on hold.
 const (
 	ActionRunJob  = "run_job"
 	ActionRetry   = "retry_execution"

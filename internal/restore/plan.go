@@ -62,7 +62,7 @@ const (
 	Follows      Reason = "follows"        // a job was to run after an execution
 	Enabled      Reason = "enabled"        // a job is disabled now, and enabled afterwards
 	CallKey      Reason = "call_key"       // a secret lets a webhook's caller start a job
-	OfCaller     Reason = "caller"         // the access of the restore's caller rests on it
+	OfCaller     Reason = "caller"         // the admin who restores would lose access without this entry
 )
 
 // Change is one effect on some things of a kind.

@@ -10,8 +10,9 @@ import (
 // The zero value is [CurrentRules].
 type Rules uint8
 
-// The rules, oldest first. There will be no further ones, because a file that names none must mean the same on every
-// new cluster. A better default becomes a key, and a wrong result is corrected under all rules.
+// The rules numbers, oldest first. Each selects the semantics of a release. No number will be added, because a job file
+// without a "rules" key must mean the same on every new cluster. Instead, a better default is offered as a new key, and
+// a wrong result is corrected under all rules.
 const (
 	Rules6 Rules = 6 // of release 1.0.0
 	Rules7 Rules = 7 // of release 1.1.0

@@ -11,13 +11,14 @@ import (
 )
 
 const (
-	// version is the first version of the state whose decisions the reference checks.
+	// version is the oldest version of the replicated state whose decisions the reference scheduler can check.
 	version = 8
 
-	// latestRules are those of a definition that names none, in that version and all later ones.
+	// latestRules is the rules number of a job without a "rules" key, from version 8 of the state on.
 	latestRules = 8
 
-	// versionAbandoned is the first that does not retry an attempt with on_lost: wait when its member is gone.
+	// versionAbandoned is the first version of the state that does not retry an attempt with "on_lost: wait" when the
+	// attempt's member is gone.
 	versionAbandoned = 9
 )
 

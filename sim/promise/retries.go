@@ -240,10 +240,11 @@ func (w stallCheck) free(x *execution, from, to time.Duration) bool {
 	})
 }
 
-// abandonedFrom is the first version that does not retry an attempt with on_lost: wait when its member is gone.
+// abandonedFrom is the first version of the state that does not retry an attempt with "on_lost: wait" when the
+// attempt's member is gone.
 const abandonedFrom = 9
 
-// mayRetry reports whether the policies of a job allow another attempt after one that is over.
+// mayRetry reports whether the job's retry and on_lost policies allow a retry of the given attempt, which has ended.
 func (t *checker) mayRetry(a *attempt) bool {
 	def := a.x.version.def
 	isAbandoned := def.OnLost == orrery.OnLostWait && a.lostFor == orrery.ReasonShutdown &&

@@ -15,8 +15,8 @@ import (
 // This file routes what the Dispatcher learns about the replicated state: events, the answers to queries that concern
 // several parts, and the outcomes of proposals.
 
-// happened routes the events of one applied entry. The Store sends only the kinds that [actor.Interests] lists for the
-// Dispatcher.
+// happened passes each event of one applied log entry to the parts of the Dispatcher that need it. The Store sends only
+// the kinds of events that [actor.Interests] lists for the Dispatcher.
 func (d *Dispatcher) happened(m actor.Happened) {
 	d.lead.Archives = m.Archives
 	for _, e := range m.Events {
@@ -43,7 +43,8 @@ func (d *Dispatcher) happened(m actor.Happened) {
 			d.attemptAssigned(e)
 		case store.EventAttemptResumed:
 			a := d.attempts.Mirror.Resumed(e)
-			d.placing.Slots.Reread(a.ID().Execution) // the slots that the loss has made due must leave the queue
+			// The attempt was thought lost but still runs, so a retry that was queued for it must leave the queue.
+			d.placing.Slots.Reread(a.ID().Execution)
 		case store.EventAttemptEnded, store.EventAttemptLost, store.EventAttemptWithdrawn:
 			a := d.attempts.Mirror.Ended(e)
 			d.placing.Tracker.AttemptEnded(a, e)
@@ -64,17 +65,20 @@ func (d *Dispatcher) happened(m actor.Happened) {
 	}
 }
 
-// attemptAssigned passes a piece of work from placing to attempts.
+// attemptAssigned handles the event that an attempt was assigned to a member. Responsibility for the work passes from
+// package placing, which chooses members, to package attempts, which follows an attempt until it ends.
 func (d *Dispatcher) attemptAssigned(e *orrerypb.Event) {
 	if e.GetIncarnation() == 0 {
 		return // the attempt runs outside the cluster, and only reports by pings
 	}
 	a := d.attempts.Mirror.Assigned(e)
 	d.placing.Tracker.AttemptAssigned(a, e)
-	d.attempts.Offers.Await(a) // last, because the Tracker has told the attempt whether it belongs to a fan-out
+	// Await comes last, because the Tracker must first record whether the attempt belongs to a fan-out: an execution
+	// that is split over several items or members.
+	d.attempts.Offers.Await(a)
 }
 
-// clockSet adopts the cluster's time, after it was found, slewed or stepped.
+// clockSet adopts the cluster's time after that time was first determined, adjusted gradually, or made to jump.
 func (d *Dispatcher) clockSet(m actor.ClockSet) {
 	by, stepped := d.clocks.Set(m)
 	if stepped {
@@ -91,7 +95,8 @@ func (d *Dispatcher) catalogChanged(catalog *store.Catalog) {
 	d.placing.Holds.Invalidate()
 }
 
-// executionsRead shows each requested execution to the parts. An execution that no longer exists is shown as zero.
+// executionsRead passes each execution that was requested from the Store to the parts of the Dispatcher. For an
+// execution that no longer exists, the parts get the zero value.
 func (d *Dispatcher) executionsRead(found []store.JobExecution) {
 	byID := make(map[orrery.ExecutionID]store.JobExecution, len(found))
 	for _, je := range found {
@@ -103,7 +108,9 @@ func (d *Dispatcher) executionsRead(found []store.JobExecution) {
 		if je.Execution != nil {
 			d.attempts.Mirror.ExecutionRead(je)
 		}
-		// Strays come last, so that a resumed attempt counts with its job before its member is unblocked.
+		// A stray is an attempt that a member reports although the state does not list it as running there. Resolving a
+		// stray may let the member take new work. So strays come last: if the state has taken the attempt back, the
+		// Mirror above must first learn its job, in order to count what the attempt occupies.
 		for _, stray := range d.attempts.Strays.TakeWaiting(id) {
 			unblocked := d.attempts.Strays.Resolve(stray, je)
 			if unblocked {
@@ -113,7 +120,8 @@ func (d *Dispatcher) executionsRead(found []store.JobExecution) {
 	}
 }
 
-// readyRead routes a page of the executions that wait for members to the piece that has requested it.
+// readyRead receives a page of the executions that wait for a member, and passes the page to its requester: either
+// Unplaced or Rounds.
 func (d *Dispatcher) readyRead(m actor.ReadyRead) {
 	if d.placing.Unplaced.Awaits(m.Ref) {
 		d.placing.Unplaced.InheritedRead(m.Executions)
@@ -121,8 +129,8 @@ func (d *Dispatcher) readyRead(m actor.ReadyRead) {
 	}
 	d.placing.Rounds.ServePage(m.Executions)
 
-	// While the backlog is blocked, flush keeps results back so that they can share an entry with this page's
-	// assignments.
+	// While waiting executions are blocked, [Dispatcher.flush] delays the results of finished attempts, so that the
+	// results can share a log entry with the assignments from this page. Propose the delayed results now.
 	switch {
 	case !d.placing.Backlog.IsBlocked():
 	case d.placing.Assigns.HasQueued():
@@ -166,7 +174,8 @@ func (d *Dispatcher) proposed(outcome actor.Proposed) {
 	}
 }
 
-// finishProposed acknowledges the results that a Finish command has put into the state.
+// finishProposed handles the outcome of a Finish command, which records the results of attempts. Each recorded result
+// is acknowledged to the member that sent it.
 func (d *Dispatcher) finishProposed(p attempts.FinishProposal, outcome actor.Proposed) {
 	for _, result := range d.attempts.Results.Proposed(p, outcome) {
 		unblocked := d.attempts.Strays.ResultApplied(result)

@@ -55,8 +55,9 @@ func (j *Job) Cautions(stored, w orrery.Job, cfg orrery.ClusterConfig) (all []st
 	return append(all, ruleCautions(stored, w)...)
 }
 
-// ruleCautions describes the keys that an edit of a job with earlier rules gives an unexpected meaning. If the job gets
-// the current rules without naming them, those are the edited keys. If it keeps its rules, they are the new ones.
+// ruleCautions returns warnings for an edit of a stored job that still has the rules (the semantics) of an earlier
+// release. w is the edited job. If the edit implicitly switches the job to the current rules, the warnings name the
+// keys whose meaning changes. If the job keeps its rules, they name the added keys, which get the earlier meaning.
 func ruleCautions(stored, w orrery.Job) (all []string) {
 	if !jobs.KeepsRules(stored) {
 		return nil

@@ -35,8 +35,9 @@ func (c *conversion) formerRules(f *FormerRules) orrery.FormerRules {
 	return orrery.FormerRules{Rules: orrery.Rules(f.Rules), Until: until}
 }
 
-// Amend passes the job, which need not be valid, to change, and takes over the fields in which the result differs. The
-// other fields keep their spelling. Amend does nothing if change reports false, or if a value cannot be converted.
+// Amend edits j through a callback that works on the domain type [orrery.Job]. It converts j, which need not be valid,
+// calls the callback, and copies back only the fields that the callback has changed. All other fields stay exactly as
+// the user wrote them. Amend does nothing if j cannot be converted, or if the callback returns false.
 func (j *Job) Amend(cfg orrery.ClusterConfig, change func(orrery.Job) (orrery.Job, bool)) {
 	before, errs := j.convert(cfg)
 	if errs != nil {
@@ -52,8 +53,9 @@ func (j *Job) Amend(cfg orrery.ClusterConfig, change func(orrery.Job) (orrery.Jo
 	}
 }
 
-// WithExplicitDefaults returns a job with its defaults filled in, but with its executor options as written, since
-// compat: dkron would translate them. So is its history: no number keeps as much as the default.
+// WithExplicitDefaults returns a job with its defaults filled in, except in two fields that stay as written: the
+// executor options, which the setting "compat: dkron" would translate, and the history limit, whose default cannot be
+// expressed as a number.
 func WithExplicitDefaults(job orrery.Job, cfg orrery.ClusterConfig) Job {
 	options, history := job.ExecutorConfig, job.History
 	job = job.WithDefaults(cfg)
@@ -62,7 +64,7 @@ func WithExplicitDefaults(job orrery.Job, cfg orrery.ClusterConfig) Job {
 	return FromDomain(job)
 }
 
-// WithoutOrder returns a copy of parameters that have no positions.
+// WithoutOrder returns a copy of params in which each Position is 0, so that the order of declaration is forgotten.
 func WithoutOrder(params orrery.Params) orrery.Params {
 	params = maps.Clone(params)
 	for name, p := range params {

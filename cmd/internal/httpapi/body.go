@@ -78,8 +78,9 @@ func (c *call) definitions() (plan.Text, error) {
 	return plan.Text{Bytes: body, YAML: isYAML, Strict: c.isStrict()}, err
 }
 
-// isStrict reports whether each key in the body's jobs must have a valid value. A command line that names its release
-// sends only keys that it knows, so it is strict without asking.
+// isStrict reports whether an invalid value in a submitted job, such as "env: production", must be refused instead of
+// ignored with a warning. Clients ask for that with ?strict. A command line with a release number in its User-Agent is
+// always strict, because it sends no accidental keys.
 func (c *call) isStrict() bool {
 	return c.params.Strict || strings.HasPrefix(c.r.UserAgent(), "orrery/")
 }

@@ -94,7 +94,8 @@ func olderRelease(userAgent, own string) string {
 	if !named {
 		return ""
 	}
-	if build, misnamed := strings.CutPrefix(release, "1.1.0"); misnamed { // the real 1.1.0 sends no number
+	// Release 1.2.0 wrongly calls itself 1.1.0. The real 1.1.0 sends no release number at all.
+	if build, misnamed := strings.CutPrefix(release, "1.1.0"); misnamed {
 		release = "1.2.0" + build
 	}
 	var theirs, ours [2]int // patch releases change no format

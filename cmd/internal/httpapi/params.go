@@ -63,7 +63,7 @@ type pretty struct {
 	Pretty bool `query:"pretty" doc:"indent the JSON"`
 }
 
-// strictKeys applies to the operations whose body has jobs.
+// strictKeys declares the query parameter ?strict for the operations whose request body contains jobs.
 type strictKeys struct {
 	Strict bool `query:"strict" doc:"refuse a value that does not fit a key such as env or rules, instead of ignoring it with a warning"`
 }

@@ -113,7 +113,8 @@ type restoreParams struct {
 	Addressing string `query:"addressing" doc:"of that archive: path or virtual"`
 }
 
-// options returns the choices of a request. A member that forwards a request passes on its caller and its User-Agent.
+// options builds the options of a restore from the request's query, caller and User-Agent. That also works for a
+// forwarded request, because the forwarding member passes on the original caller and User-Agent.
 func (q restoreParams) options(c *call) (how api.RestoreOptions, err error) {
 	at := api.ArchiveAddress{URL: q.Archive, Endpoint: q.Endpoint, Region: q.Region, Addressing: q.Addressing}
 	if at != (api.ArchiveAddress{}) {
@@ -157,7 +158,9 @@ func planRestore(c *call, q restoreParams) error {
 		return err
 	}
 	plan := api.FromRestoration(r)
-	if how.Access == restore.AccessByUse { // such a client shows no changes, and expects all of the snapshot
+	// A client of release 1.1.0 or earlier does not show the plan's changes, and expects the whole snapshot to be
+	// restored. Warn it of the revoked access that is left out.
+	if how.Access == restore.AccessByUse {
 		for _, change := range plan.Changes {
 			if change.Reason == string(restore.Revoked) {
 				c.warn(fmt.Sprintf("%s %s: %s", change.Kind, change.FirstNames(), change.Why))

@@ -2,21 +2,25 @@ package reference
 
 import "maps"
 
-// The rules of docs/queue.md about what items leave free.
+// This file models the headroom of docs/queue.md: the quarter of a member's slots, and of a scope's quota, that the
+// items of a long list must leave free for other work.
 
-// headroom returns how many slots of a member, or runs of a quota, are left free.
+// headroom returns how much of a capacity (a member's slots or a scope's quota) items must leave free for other work: a
+// quarter and at least 1, but never the whole capacity.
 func headroom(of int) int { return min(of-1, max(1, of/4)) }
 
-// leavesHeadroom reports whether a run has items and no parallel, under the current rules.
+// leavesHeadroom reports whether the run's items must leave some capacity free for other work. That applies if the run
+// has a list of items, and its job neither sets a "parallel" limit nor keeps the rules of an earlier release.
 func (r *Run) leavesHeadroom() bool {
 	return r.hasItems() && r.Def.Parallel.N == 0 && r.Def.hasCurrentRules()
 }
 
-// leavesHeadroom is false for the first item, which starts like any run.
+// leavesHeadroom reports whether the waiting work c must leave some capacity free for other work. The first item of a
+// run is exempt, and starts like any other run.
 func (c claim) leavesHeadroom() bool { return c.Part != nil && c.Run.leavesHeadroom() }
 
-// sitesWithHeadroom returns the slots of some members and the quota of a run, as far as they are limited, with
-// their sizes.
+// sitesWithHeadroom returns the capacities of which items must leave a part free: the slots of each given member, and
+// the quota that applies to r. Unlimited capacities are left out.
 func (s *Scheduler) sitesWithHeadroom(r *Run, members ...*Member) amounts {
 	sizes := amounts{}
 	for _, m := range members {
@@ -30,10 +34,10 @@ func (s *Scheduler) sitesWithHeadroom(r *Run, members ...*Member) amounts {
 	return sizes
 }
 
-// headrooms says who must leave which headroom, while the line is served.
+// headrooms tracks, during one pass over the waiting work, where capacity must be left free.
 type headrooms struct {
-	items amounts      // what the items hold that leave headroom
-	left  map[site]int // the rank of the first item that waits to leave it
+	items amounts      // the capacity in use by items that must leave headroom
+	left  map[site]int // for each member or quota, the rank of the first item that waits because of the headroom
 }
 
 func (s *Scheduler) headrooms() headrooms {
@@ -44,7 +48,7 @@ func (s *Scheduler) headrooms() headrooms {
 	return h
 }
 
-// withHeadroom returns what is used, with the headroom that a claim must leave.
+// withHeadroom returns the used capacity as the waiting work c sees it: capacity that c must leave free counts as used.
 func (s *Scheduler) withHeadroom(c claim, h headrooms, used amounts) amounts {
 	if !c.leavesHeadroom() && len(h.left) == 0 {
 		return used
@@ -59,7 +63,8 @@ func (s *Scheduler) withHeadroom(c claim, h headrooms, used amounts) amounts {
 	return all
 }
 
-// leaveHeadroom keeps the headroom from lower priorities and later items, if a claim that waits lacks nothing else.
+// leaveHeadroom records that the item c waits only because it must leave capacity free. Later items and work of lower
+// priority must then leave that capacity free too, so that they do not overtake c.
 func (s *Scheduler) leaveHeadroom(c claim, h headrooms, running amounts) {
 	if !c.leavesHeadroom() || s.lacks(c.Run, running) != nil {
 		return

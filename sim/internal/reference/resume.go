@@ -14,7 +14,7 @@ import (
 func (s *Scheduler) Lose(p *Part, reason string) error {
 	retried := p.retried
 	if reason == "shutdown" && p.Run.Def.OnLost == scenario.LostWaits && !s.RetriesAbandoned {
-		p.final = true // its member is gone, but its process may not be
+		p.final = true // no retry: the member is gone, but the attempt's process may still run
 	}
 	err := s.Report(p, Result{Reason: reason})
 	p.provisional = true
@@ -167,7 +167,8 @@ func (s *Scheduler) ReclaimTurn(r *Run) {
 // stoppedBefore reports whether stop_after has kept a part from starting.
 func (p *Part) stoppedBefore() bool { return p.N == 0 && p.outcome == Skipped }
 
-// isLostUnheard reports whether the attempt of a part is lost although its process may still run.
+// isLostUnheard reports whether the attempt of p was declared lost without a result from its member, so that its
+// process may still run.
 func (s *Scheduler) isLostUnheard(p *Part) bool {
 	isAbandoned := p.result.Reason == "shutdown" && !s.RetriesAbandoned
 	return p.provisional && (p.result.Reason == "silent" || isAbandoned)

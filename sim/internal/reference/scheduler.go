@@ -52,8 +52,8 @@ type Scheduler struct {
 	Upgraded bool // an earlier release created the cluster, so jobs without a scope may run as the users of scopes
 	Former   bool // the state still has the version of an earlier release, in which no run is owed
 
-	// RetriesAbandoned is set while the state has a version that retries an attempt with on_lost: wait when its member
-	// has gone without a result.
+	// RetriesAbandoned selects the behavior of the state before version 9: an attempt is retried, despite "on_lost:
+	// wait", when its member has gone without reporting a result.
 	RetriesAbandoned bool
 
 	crons     map[string]*oracle.Schedule // see readCron

@@ -14,7 +14,7 @@ type Kept struct {
 	tokens    []*orrerypb.TokenRecord
 	workers   []*orrerypb.WorkerRecord
 	lastToken uint64
-	version   uint32 // of the state
+	version   uint32 // the version of the replicated state
 }
 
 // Keep returns those of a state.

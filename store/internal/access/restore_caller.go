@@ -15,15 +15,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// The caller of a restore is an admin of the whole cluster. That rests on at most two things in the state: a
-// credential, and one entry in the scope *. This file copies them into a backup.
+// The caller of a restore is an admin of the whole cluster, and should still be one afterwards. The caller's role
+// depends on at most two records: a credential, and one entry in the cluster-wide scope "*". This file copies both from
+// the state that is being replaced into the backup that is being restored.
 
-// credentialID returns the id of an author's token or login, or of the token of its proxy, or 0.
+// credentialID returns the id of the token or login that has authenticated the author of a request. For an author
+// behind a proxy, it returns the id of the proxy's token. It returns 0 if there is no such id.
 func credentialID(author *orrerypb.Author) uint64 {
 	return cmp.Or(author.GetToken(), author.GetProxy())
 }
 
-// Credential returns the token or login of an author, or the token of its proxy. It is nil if the state has none.
+// Credential returns the record of the token, login or proxy token that has authenticated the author of a request. It
+// returns nil if the state before the restore has no such record.
 func (k Kept) Credential(author *orrerypb.Author) *orrerypb.TokenRecord {
 	for _, token := range k.tokens {
 		if token.Id == credentialID(author) {
@@ -33,10 +36,11 @@ func (k Kept) Credential(author *orrerypb.Author) *orrerypb.TokenRecord {
 	return nil
 }
 
-// IsAdminIn reports whether an author of the replaced state is an admin of the whole cluster in the restored state, at
-// a time in Unix nanoseconds.
+// IsAdminIn reports whether a caller who was authenticated before the restore is an admin of the whole cluster in the
+// restored state. The rights are evaluated at the given time, in Unix nanoseconds.
 func (k Kept) IsAdminIn(restored Directory, author *orrerypb.Author, at int64) bool {
-	if credentialID(author) != 0 { // in the restored state, that id may be another token's
+	// Find the credential by its hash, because its id may belong to another token in the restored state.
+	if credentialID(author) != 0 {
 		hash := k.Credential(author).GetHash()
 		id, found := restored.KV.Get(HashKey(hash))
 		if !found {
@@ -53,11 +57,12 @@ func (k Kept) IsAdminIn(restored Directory, author *orrerypb.Author, at int64) b
 	return err == nil && rights.May(orrery.RoleAdmin, orrery.AllScopes)
 }
 
-// AddCredential adds a token or login of the replaced state to those of a backup, and returns its name there. If the
-// backup has another token of that name, the added one gets a suffix, as in ci-2.
+// AddCredential copies a token or login from the state before the restore into the backup t, and returns the name of
+// the copy. If the backup has another token of the same name, the copy gets a suffix, as in ci-2.
 //
-// The credential keeps its id, and a token of the backup gives way: a member that has not yet received the restored
-// state sends the caller's next request with that id. meta.LastToken must cover both states.
+// The credential keeps its id, because a member that has not yet received the restored state sends the caller's next
+// request with that id. A token of the backup with the same id is renumbered. meta.LastToken must be at least the
+// highest token id in either state.
 func AddCredential(t *kv.Tx, meta *orrerypb.StateMeta, credential *orrerypb.TokenRecord) (name string) {
 	taken := map[string]bool{}
 	for _, token := range allTokens(t) {
@@ -82,8 +87,9 @@ func AddCredential(t *kv.Tx, meta *orrerypb.StateMeta, credential *orrerypb.Toke
 	return added.Name
 }
 
-// WithAdminEntry returns the scope * of a backup, with the entry that makes an author an admin in the scope * of the
-// replaced state. Either record may be nil. The result is nil if there is no such entry.
+// WithAdminEntry returns a copy of the backup's cluster-wide scope "*", plus the role or pipeline entry that made the
+// author an admin before the restore. The two records are that scope in the backup and in the replaced state, and
+// either may be nil. The result is nil if there is no such entry, or if the author's credential was revoked.
 func (k Kept) WithAdminEntry(backup, replaced *orrerypb.NamedRecord, author *orrerypb.Author) *orrerypb.NamedRecord {
 	credential := k.Credential(author)
 	isRevoked := credential == nil && credentialID(author) != 0
@@ -110,8 +116,9 @@ func (k Kept) WithAdminEntry(backup, replaced *orrerypb.NamedRecord, author *orr
 	return scope
 }
 
-// copyAdminRole copies the entry that makes a person an admin, and reports whether there is one. A group stays a group:
-// the person's address in its place would keep the role after the person has left the group.
+// copyAdminRole copies the entry that makes a person an admin from one scope record to another, and reports whether
+// such an entry exists. A group's entry is copied as it is. Granting the role to the person's email address instead
+// would let the person keep the role after leaving the group.
 func (k Kept) copyAdminRole(to, from *orrerypb.NamedRecord, name string, groups []string) bool {
 	scopes := ParseScopes([]*orrerypb.NamedRecord{from})
 	grants := Directory{Version: k.version, Scopes: &scopes}.grantsOfPerson(name, groups)
@@ -121,7 +128,8 @@ func (k Kept) copyAdminRole(to, from *orrerypb.NamedRecord, name string, groups 
 	entry := grants[0].Group
 	to.Named.Team.Roles = slices.Insert(to.Named.Team.Roles, 0, &orrerypb.Grant{Role: grants[0].Role, Group: entry})
 
-	// The entry matches a group that is named like an address only if it did before.
+	// Copy whether the entry counts as an email address, so that a group whose name looks like an address matches the
+	// entry only if it did before the restore.
 	to.Addresses = slices.DeleteFunc(to.Addresses, func(address string) bool { return address == entry })
 	if slices.Contains(from.Addresses, entry) {
 		to.Addresses = append(to.Addresses, entry)
@@ -130,8 +138,9 @@ func (k Kept) copyAdminRole(to, from *orrerypb.NamedRecord, name string, groups 
 	return true
 }
 
-// copyAdminPipeline copies a pipeline that has the role admin and one of the references, and reports whether there is
-// one. It replaces a pipeline of the same name, because the name is part of the caller's token.
+// copyAdminPipeline copies from one scope to another the first CI pipeline that has the role admin and is named by the
+// caller's references. It reports whether such a pipeline exists. A pipeline of the same name is replaced: the copy
+// cannot be renamed, because its name is part of the caller's token.
 func copyAdminPipeline(to, from *orrerypb.Scope, references []string) bool {
 	for _, stored := range from.GetPipelines() {
 		p := wire.ToPipeline(stored)

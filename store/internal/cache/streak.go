@@ -10,11 +10,11 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 )
 
-// Streaks tracks since when and how often each failing job has failed in a row. A job's history may be too short to
-// tell. The streaks come from the log entries that this server has applied; for the time before a snapshot, only the
-// failures that are still in the history are known.
+// Streaks tracks each failing job's streak: how many times in a row the job has failed, and since when. The job's
+// stored history may be too short to tell, so the streaks are counted as this server applies log entries. For the time
+// before a snapshot, only the failures that are still in the history are known.
 type Streaks struct {
-	ByJob   map[uint64]Streak // the streak of each failing job, by uid
+	ByJob   map[uint64]Streak // the consecutive failures of each failing job, by the job's uid
 	Pending []Failure         // the changes of the log entry being applied, which may still be rolled back
 }
 
@@ -22,21 +22,23 @@ type Streaks struct {
 type Streak struct {
 	Since      int64 // when the first of the runs ended, in Unix nanoseconds
 	Failures   uint64
-	Incomplete bool // the streak may have begun earlier than this server knows
+	Incomplete bool // the job may have begun to fail earlier than this server knows
 }
 
-// Failure is one change of the streak of the job with the given UID.
+// Failure is a pending update to a job's count of consecutive failures. It adds one failed run to the job with the
+// given UID or, if TakeBack is set, subtracts one.
 type Failure struct {
 	UID      uint64
 	At       int64 // when the failed run ended, in Unix nanoseconds
-	First    bool  // the job's previous run did not fail, so a new streak begins
+	First    bool  // the job's previous run did not fail, so the count starts again
 	TakeBack bool  // subtract the latest failure instead, because its execution was reopened
 }
 
 // Add notes a failure. The failure is not counted until [Streaks.Commit] is called.
 func (s *Streaks) Add(f Failure) { s.Pending = append(s.Pending, f) }
 
-// Commit commits the pending failures. Call it when a log entry has been applied, and jobs is up to date.
+// Commit counts the failures that [Streaks.Add] has noted. Call it after a log entry has been applied and the job index
+// has been updated.
 func (s *Streaks) Commit(jobs *JobIndex) {
 	for _, f := range s.Pending {
 		if !jobs.Failing.Contains(f.UID) {
@@ -59,7 +61,8 @@ func (s *Streaks) Commit(jobs *JobIndex) {
 	s.Pending = s.Pending[:0]
 }
 
-// AddFromSnapshot reconstructs the streak of a failing job from the job's history, after a snapshot was restored.
+// AddFromSnapshot recounts the consecutive failures of a failing job from the job's history, after a snapshot was
+// restored.
 func (s *Streaks) AddFromSnapshot(t *kv.Tx, j *orrerypb.JobState) {
 	found := Streak{Since: j.LastErrorNs, Incomplete: true}
 	t.ScanDown(records.Runs.Of(j.Uid), "", func(key, _ string) bool {

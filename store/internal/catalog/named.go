@@ -31,8 +31,8 @@ func PutNamed(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord) *
 // PutVersion is [PutNamed] for callers that supply the record's Addresses and Rules themselves, usually to preserve
 // those of an existing record. It drops the oldest versions beyond [VersionsKept] and [VersionBytesKept].
 //
-// The new version is dated by the latest timestamp that the state has seen, so it applies only to due times that are
-// not yet decided.
+// The new version is dated by the latest timestamp that the state has seen, so it does not affect due times that have
+// already been fired or skipped.
 func PutVersion(
 	tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord, addresses []string, rules uint32,
 ) *orrerypb.Answer {
@@ -61,7 +61,7 @@ func PutVersion(
 	}
 	ReplaceVersions(tx, named, versions)
 	if named.Kind == wire.KindScope {
-		tx.RenewWatches() // the members and secrets that the scope's triggers may use can have changed
+		tx.RenewWatches() // the edit may change which members and secrets the scope's triggers can use
 	}
 	tx.Emit(&orrerypb.Event{
 		Kind:    named.Kind + "_put",
@@ -80,9 +80,9 @@ func putInTrial(tx *txn.Tx, record *orrerypb.NamedRecord) *orrerypb.Answer {
 	return apply.Unchanged()
 }
 
-// DeleteNamed deletes a named definition with all its versions, and emits an event with the reason. It refuses with
-// Conflict if a scope is not empty, or if jobs or pauses still use a calendar or resource. A pause can always be
-// deleted.
+// DeleteNamed deletes a calendar, pause, resource or scope with all its versions, and emits an event with the reason.
+// It refuses with Conflict if a scope is not empty, or if jobs or pauses still use a calendar or resource. A pause can
+// always be deleted.
 func DeleteNamed(tx *txn.Tx, record *orrerypb.NamedRecord, reason orrery.Reason) *orrerypb.Answer {
 	named := record.Named
 	if named.Kind == wire.KindScope {
@@ -114,9 +114,9 @@ func DeleteNamed(tx *txn.Tx, record *orrerypb.NamedRecord, reason orrery.Reason)
 	return &orrerypb.Answer{Version: record.Version, Changed: true}
 }
 
-// ReplaceVersions replaces all stored versions of a named definition by versions, oldest first. An empty list deletes
-// the definition. It raises the catalog's revision, and asks the leader to recompute the due times of the affected
-// jobs. The caller emits the event about the definition.
+// ReplaceVersions replaces all stored versions of a calendar, pause, resource or scope by the given list, oldest first.
+// An empty list deletes the definition. ReplaceVersions raises the catalog's revision, and asks the leader to recompute
+// the due times of the affected jobs. The caller emits the event about the definition.
 func ReplaceVersions(tx *txn.Tx, named *orrerypb.Named, versions []defs.NamedVersion) {
 	ref, before := defs.RefOf(named.Kind, named.Name), defs.OrEmpty(tx.State.Catalog)
 	for _, v := range defs.VersionsOf(before, ref) {
@@ -136,7 +136,8 @@ func ReplaceVersions(tx *txn.Tx, named *orrerypb.Named, versions []defs.NamedVer
 		applyRunQuota(tx, named.Name)
 	}
 	for _, affected := range defs.AffectedBy(before, ref) {
-		// Begin the walk, or restart it from the first job. Resources have no effect on due times.
+		// Ask the leader to recompute the due times of all jobs that use the definition. The Walks record is the
+		// leader's cursor in those jobs, and 0 sets it back to the first job. Resources have no effect on due times.
 		if load.CountUsers(tx.KV, affected) > 0 &&
 			named.Kind != wire.KindResource &&
 			!(named.Kind == wire.KindPause && tx.Knob("hold-after-pause")) {
@@ -155,12 +156,12 @@ func ReplaceVersions(tx *txn.Tx, named *orrerypb.Named, versions []defs.NamedVer
 // log entry, so that no revision is used a second time after a backup is restored.
 func NextRevision(tx *txn.Tx) uint64 { return max(tx.Meta.Revision+1, tx.Index) }
 
-// JobsShown is the most jobs or executions that an answer lists for one named definition. The limit lets an answer
-// about all definitions fit into one message.
+// JobsShown is the most jobs or executions that an answer lists for one calendar, pause, resource or scope. The limit
+// lets an answer about all these definitions fit into one message.
 const JobsShown = 100
 
-// NamedView returns the current version of a named definition, with the pauses and the first [JobsShown] jobs that use
-// it. Names that the reader may not see are masked. The definition must exist.
+// NamedView returns the current version of a calendar, pause, resource or scope, with the pauses and the first
+// [JobsShown] jobs that use it. Names that the reader may not see are masked. The definition must exist.
 func NamedView(q txn.Query, ref string) *orrerypb.NamedView {
 	view := &orrerypb.NamedView{Record: defs.Current(q.State.Catalog, ref), Uses: load.CountUsers(q.KV, ref)}
 	for _, pause := range defs.PausesNaming(q.State.Catalog, ref) {
@@ -173,9 +174,9 @@ func NamedView(q txn.Query, ref string) *orrerypb.NamedView {
 	return view
 }
 
-// WithResumption returns a copy of the pause named that records its resumption: at is the time in Unix nanoseconds, or
-// 0 for none, and missed is the policy for the due times that passed during the pause. If named is another kind of
-// definition, it is returned unchanged.
+// WithResumption returns a copy of a pause that records when the pause was resumed, and the policy for the due times
+// that were missed during the pause. The time is in Unix nanoseconds, or 0 for "not resumed". A definition that is not
+// a pause is returned unchanged.
 func WithResumption(named *orrerypb.Named, at int64, missed uint32) *orrerypb.Named {
 	if named.Pause != nil {
 		named = proto.CloneOf(named)

@@ -89,9 +89,12 @@ func HasRules(named *orrerypb.Named) bool {
 	return named.Kind == wire.KindCalendar || named.Kind == wire.KindPause
 }
 
-// rulesOfNamed returns the rules number for a named definition that replaces former, which may be nil. A pause from
-// release 1.0.0 keeps its old number as long as it holds only due times. Its file may omit the key holds, and under
-// newer rules the same file would hold more.
+// rulesOfNamed returns the rules number to store with a calendar or pause, which selects the release whose semantics
+// apply. It returns 0 for other kinds of definitions. The last argument is the record being replaced, or nil.
+//
+// An edited pause from release 1.0.0 keeps its number as long as it has "holds: due", which stops only new due times.
+// That was the default in 1.0.0, so the pause's file may omit the key. Under newer rules, the same file would also stop
+// chains and waiting executions.
 func rulesOfNamed(tx *txn.Tx, named *orrerypb.Named, former *orrerypb.NamedRecord) uint32 {
 	holdsOnlyDue := named.Pause.GetHolds() == uint32(orrery.HoldsDue)
 	switch {

@@ -10,18 +10,21 @@ import (
 )
 
 const (
-	// clockWindow is how long the fastest heartbeat serves as the reference for the others. That is longer than a queue
-	// in the network stays full, and too short for the clocks to drift.
+	// clockWindow is the period over which the fastest heartbeat is chosen, against which the delay of other heartbeats
+	// is measured. The period outlasts network congestion, but is too short for clocks to drift apart.
 	clockWindow = 30 * time.Second
 
-	// syncGrace is how long a machine may take after booting to synchronize its clock. Until then, a clock that is
-	// behind does not count.
+	// syncGrace is how long a machine may take after booting to synchronize its wall clock. During that time, a clock
+	// that is behind is taken to be not yet set, and is ignored.
 	syncGrace = 10 * time.Minute
 )
 
-// estimate tracks a member's wall clock by its heartbeats. The offset of a heartbeat is its arrival on the leader's
-// boot-time clock minus its departure on the member's. The heartbeat with the smallest offset was the fastest, and
-// any larger offset shows how much longer another heartbeat has traveled.
+// estimate is the leader's estimate of one member's wall clock: the wall time in the member's latest heartbeat,
+// corrected for that heartbeat's delay in the network.
+//
+// The delay is measured with boot-time clocks, which count from a machine's boot and never jump. A heartbeat's offset
+// is its arrival time on the leader's boot-time clock minus its send time on the member's boot-time clock. The fastest
+// heartbeat has the smallest offset, and a heartbeat whose offset is 30 ms larger has traveled 30 ms longer.
 type estimate struct {
 	known         bool          // a heartbeat has been observed
 	minOffset     time.Duration // the smallest offset in the current window
@@ -36,7 +39,8 @@ type estimate struct {
 	agreed bool // the clock has matched the cluster's time at least once, so it is synchronized
 }
 
-// bootOffset returns the offset of the fastest recent heartbeat.
+// bootOffset returns how far the leader's boot-time clock is ahead of the member's boot-time clock, as measured by the
+// fastest recent heartbeat.
 func (e *estimate) bootOffset() time.Duration { return min(e.minOffset, e.prevMinOffset) }
 
 // observe updates the estimate from a heartbeat that has arrived now.
@@ -58,8 +62,8 @@ func (e *estimate) observe(h *orrerypb.Heartbeat, now actor.Uptime, heartbeatEve
 	e.heardAt = now
 	e.upFor = time.Duration(h.GetSentNs())
 
-	// On a fast link, a member has the grant for one heartbeat before it sends the next. An older grant shows a slow
-	// link.
+	// The leader answers a heartbeat with a grant, which renews the member's lease. On a fast link, the grant arrives
+	// before the member sends its next heartbeat. So a heartbeat that names an older grant shows a slow link.
 	e.delay = members.GrantAge(h)
 	if e.delay < heartbeatEvery+actor.SlowDelivery {
 		e.delay = 0
@@ -73,13 +77,14 @@ type reading struct {
 	clock *estimate
 }
 
-// unsynced reports whether a clock may not have been synchronized yet: its machine has just booted, the clock has never
-// matched the cluster's time, and it is more than skew behind now.
+// unsynced reports whether a wall clock may not have been synchronized yet: its machine has just booted, the clock has
+// never matched the cluster's time, and it lags behind the given time by more than the allowed skew.
 func (r reading) unsynced(now time.Time, skew time.Duration) bool {
 	return r.upFor < syncGrace && !r.clock.agreed && now.Sub(r.at) > skew
 }
 
-// readings returns what all trusted and known clocks show now. The leader's own clock comes first.
+// readings returns the current time on the leader's wall clock, followed by the estimated time of each other member
+// whose clock is known. Remote workers are not trusted, and are left out.
 func (k *Keeper) readings() []reading {
 	now := k.lead.Uptime()
 	all := []reading{{k.lead.Env.Now(), time.Duration(now), &k.own}}

@@ -10,59 +10,61 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// PauseTimer says that a pause of jobs begins or ends.
+// PauseTimer is the timer message that arrives when a pause of jobs begins or ends.
 type PauseTimer = pausesTurn
 
 // pausesTurn is the name under which traces and recordings know [PauseTimer].
 type pausesTurn struct{ term uint64 }
 
-// Term returns the leadership that has set the timer.
+// Term returns the Raft term in which the leader set the timer.
 func (t pausesTurn) Term() uint64 { return t.term }
 
-// Holds gives the state the list of the pauses of jobs that are in force, by a Holds command. Only the leader computes
-// times, so the state cannot find that out itself. A changed list is proposed ahead of any Fire or Assign command, so
-// no execution starts in a pause that the state does not know.
+// Holds keeps the replicated state informed of which pauses of jobs are active, by proposing the list of active pauses
+// in a Holds command. Only the leader evaluates schedules, so the state cannot compute the list itself. A changed list
+// is proposed ahead of any Fire or Assign command, so that no execution starts during a pause unknown to the state.
 type Holds struct {
 	lead *leadership.State
 
-	current   bool      // the latest list is for the current catalog and clock, and its command has not failed
-	until     time.Time // when the latest list expires, because a pause begins or ends; zero if it never does
-	inForce   bool      // the latest list contains a pause
-	stored    bool      // the list in the state may contain a pause
-	failed    bool      // the latest command was not applied, and is repeated only with the next tick or start
-	stopTimer func()    // stops the PauseTimer; nil if the latest list has none
+	current   bool      // the latest list of pauses fits the catalog and clock, and its command has not failed
+	until     time.Time // when the next pause begins or ends, which outdates the list; zero if never
+	inForce   bool      // the latest computed list has at least one active pause
+	stored    bool      // the replicated state may still list an active pause
+	failed    bool      // the latest command was not applied; its retry waits for a tick or an assignment
+	stopTimer func()    // stops the PauseTimer; nil if no timer was set
 }
 
-// HoldsProposal is a pending Holds command.
+// HoldsProposal describes a proposed Holds command, which lists the active pauses, until its outcome is known.
 type HoldsProposal struct {
 	empty bool // the command's list contains no pause
 }
 
-// Begin records whether earlier leaders have left a list with a pause in the state.
+// Begin records, for a new leader, whether the replicated state still lists an active pause from an earlier leader.
 func (h *Holds) Begin(stored bool) { h.stored = stored }
 
-// Invalidate has the list computed again, because the catalog or the time has changed.
+// Invalidate marks the list of active pauses as outdated. Call it when the catalog, which defines the pauses, or the
+// cluster's time has changed.
 func (h *Holds) Invalidate() { h.current = false }
 
 // AllowRetry lets Propose repeat a command that was not applied.
 func (h *Holds) AllowRetry() { h.failed = false }
 
-// Stop stops the timer.
+// Stop cancels the timer for the next beginning or end of a pause.
 func (h *Holds) Stop() {
 	if h.stopTimer != nil {
 		h.stopTimer()
 	}
 }
 
-// Propose proposes the pauses that are in force now, unless the state knows them. After a command has failed, it waits
-// for AllowRetry to avoid a tight loop, except if the caller is about to propose assignments.
+// Propose proposes the list of the currently active pauses, unless the state already has that list. After a failed
+// command, Propose does nothing until AllowRetry is called, to avoid a tight loop. A caller that is about to propose
+// assignments sets assignsFollow to retry at once.
 func (h *Holds) Propose(assignsFollow bool) {
 	if !h.failed || assignsFollow {
 		h.proposeAt(h.lead.Now())
 	}
 }
 
-// proposeAt proposes the pauses that are in force at a time, unless the state knows them.
+// proposeAt proposes the list of the pauses that are active at the given time, unless the state already has that list.
 func (h *Holds) proposeAt(at time.Time) {
 	upToDate := h.current && (h.until.IsZero() || at.Before(h.until))
 	if h.lead.Catalog == nil || !h.lead.Has(feature.Holds) || upToDate {
@@ -85,8 +87,9 @@ func (h *Holds) proposeAt(at time.Time) {
 	}
 }
 
-// Proposed handles the outcome of a Holds command. A command that was committed but had no effect is not repeated: the
-// catalog had changed, and the new catalog gets a list of its own.
+// Proposed handles the outcome of a Holds command, which lists the active pauses. A command that was not applied will
+// be retried. A command that was applied without effect is not retried: it was computed from outdated definitions, and
+// the change of those definitions causes a new command anyway.
 func (h *Holds) Proposed(p HoldsProposal, outcome actor.Proposed) {
 	switch {
 	case actor.TookEffect(outcome):

@@ -232,7 +232,8 @@ func (r rawValue) decode(into any) (*yaml.Value, yaml.Report) {
 	return v, decodeParsed(v, into, r.path)
 }
 
-// decodeParsed decodes a value by the rules of JSON. path is that of the value within its document.
+// decodeParsed decodes the parsed value v into a Go value, with the type conversions of JSON rather than YAML. The path
+// argument says where v is within its document.
 func decodeParsed(v *yaml.Value, into any, path string) yaml.Report {
 	joinSchedules(v, true)
 	if v.Kind == yaml.List {

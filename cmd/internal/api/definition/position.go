@@ -26,8 +26,8 @@ func errorAt(at text.Position, format string, args ...any) error {
 type Source struct {
 	value        *yaml.Value // for JSON, nil until a position is needed
 	json         []byte
-	line, column int32   // where json starts
-	strays       *strays // nil: none
+	line, column int32   // where the text in the json field starts within its document
+	strays       *strays // the keys that are ignored because of unsuitable values; nil if none
 }
 
 func sourceOf(raw rawValue) Source {
@@ -38,7 +38,8 @@ func (s Source) start() text.Position {
 	return text.Position{Line: int(s.line), Column: int(s.column)}
 }
 
-// parsed returns the value with its positions, or nil if there is no text that can be parsed.
+// parsed returns the source's syntax tree with line and column numbers, and parses JSON text on first use. It returns
+// nil if the source has no text that can be parsed.
 func (s *Source) parsed() *yaml.Value {
 	if s.value == nil && s.json != nil {
 		s.value, _ = yaml.ParseJSONAt(s.json, s.start())

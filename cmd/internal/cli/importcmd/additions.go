@@ -48,16 +48,17 @@ func (conv *conversion) keepAdditions(cmd *cobra.Command, c *client.Client) erro
 	return nil
 }
 
-// addition is a value in a stored job that the source format cannot express and the import does not set. It is a whole
-// field, or one key of a map such as metadata.
+// addition is a setting that was added to a job in the cluster, such as retries, and that the imported format, such as
+// a crontab, cannot express. An addition is a whole field, or one key of a map such as metadata.
 type addition struct {
 	name  string
 	addTo func(api.Job) api.Job
 }
 
-// withAdditions returns the imported job with the additions of the stored job. It leaves out an addition that would
-// make the job invalid, such as retries in a job that now has the executor "elsewhere". The notes name the additions
-// that are kept and those that are lost.
+// withAdditions returns the imported job plus the stored job's additions: the settings that the imported format cannot
+// express. ownedFields names the fields that the format can express. An addition is dropped if it would make the job
+// invalid, such as retries in a job that now has the executor "elsewhere". The notes tell the user which additions are
+// kept and which are lost.
 func withAdditions(job, stored api.Job, ownedFields []string) (_ api.Job, notes []string) {
 	if stored.Overlap != "" {
 		// The stored overlap policy, such as queue or replace, is more specific than Dkron's field concurrency.
@@ -68,8 +69,8 @@ func withAdditions(job, stored api.Job, ownedFields []string) (_ api.Job, notes 
 		whole = a.addTo(whole)
 	}
 	problem := func(j api.Job) error { _, err := j.ToDomain(orrery.ClusterConfig{}); return err }
-	// If either job is invalid even alone, its validity may depend on the cluster's settings, which are not known here.
-	// Keep all additions then, and let the cluster decide.
+	// If the imported or the stored job is invalid even before the merge, its validity may depend on the cluster's
+	// settings, which are not known here. Keep all additions then, and let the cluster decide.
 	fits := problem(whole) == nil || problem(job) != nil || problem(stored) != nil
 	var kept []string
 	for _, a := range all {
@@ -91,7 +92,7 @@ func additions(job, stored api.Job, ownedFields []string) (all []addition) {
 	stored = stored.Folded()
 	for _, f := range stored.Definition() {
 		switch {
-		case f.Name == "legacy": // this field describes the options that the import replaces
+		case f.Name == "legacy": // legacy says how to read the stored options, which the import replaces
 		case f.Name == "executor_config":
 			all = append(all, addedKeys(f.Name, func(j *api.Job) *map[string]string {
 				return (*map[string]string)(&j.ExecutorConfig)
@@ -110,8 +111,11 @@ func additions(job, stored api.Job, ownedFields []string) (all []addition) {
 	return all
 }
 
-// addedKeys returns the additions within the map field that the function of selects. A key that begins with "orrery/"
-// is an addition even if the source format owns the whole field, because no other scheduler has such keys.
+// addedKeys returns the entries of one map field, such as metadata, that an import must preserve: those that the stored
+// job has and the imported job lacks. The callback returns the address of that map within a job.
+//
+// An entry is not preserved if ownedFields, which lists what the imported format can express, names the entry or the
+// whole map. Naming the whole map does not cover keys that begin with "orrery/", because no other scheduler has them.
 func addedKeys(
 	field string, of func(*api.Job) *map[string]string, job, stored api.Job, ownedFields []string,
 ) (all []addition) {

@@ -25,7 +25,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 )
 
-// rehearseFlags has the flags of rehearse.
+// rehearseFlags holds the flags of `orrery rehearse`, which simulates a day of the cluster's jobs.
 type rehearseFlags struct {
 	scope   string
 	source  sourceFlags
@@ -158,8 +158,9 @@ func writePicture(w io.Writer, format string, a *rehearse.Answer) error {
 	return err
 }
 
-// showCompared rehearses the day with and without the changes, and shows both results. If --fault is combined with
-// other changes, the faults apply to both days, so that the comparison shows only the effect of those other changes.
+// showCompared simulates the day with and without the changes that flags such as --with request, and shows both
+// results. If --fault is combined with other changes, the faults apply to both days, so that the comparison shows only
+// the effect of those other changes.
 func (r *rehearseFlags) showCompared(cmd *cobra.Command, format string, day rehearse.Rehearsal) error {
 	changed, err := r.changes.apply(day, cmd)
 	if err != nil {
@@ -191,7 +192,7 @@ func (r *rehearseFlags) showCompared(cmd *cobra.Command, format string, day rehe
 	return cmp.Or(err, r.failIfWorse(both))
 }
 
-// maxSeeds limits --seeds, the number of rehearsals of one day. It is more than anybody would wait for.
+// maxSeeds limits --seeds, the number of simulations of one day. Nobody would wait for that many simulations.
 const maxSeeds = 1000
 
 // maxRehearsed limits --for to a year, which includes every holiday once. The report then takes 8 MB for each group of
@@ -213,8 +214,8 @@ func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err er
 		return day, err
 	}
 	if err := assumeDurations(day.Jobs, r.source.takes); err != nil && !r.changes.any() && !r.source.past() {
-		// With changes or a past day, a pattern in --takes may match jobs that are added later, and is checked again
-		// then. In this case no jobs follow, so the error is final.
+		// A pattern in --takes that matches no job is an error only once the list of jobs is complete. Flags such as
+		// --with and --check can still add jobs, so their code checks --takes again later.
 		return day, err
 	}
 	if err := reportOnly(r.scope, day.Jobs); err != nil {
@@ -244,8 +245,8 @@ func (r *rehearseFlags) read(cmd *cobra.Command) (day rehearse.Rehearsal, err er
 	return day, nil
 }
 
-// reportOnly limits the report to the jobs of scope. The other jobs are marked as background load, and still take slots
-// and resources. An empty scope reports all jobs.
+// reportOnly limits the report to the jobs in the given scope. The other jobs are marked as background load, and still
+// take slots and resources. If the scope is "", all jobs are reported.
 func reportOnly(scope string, jobs []rehearse.Job) error {
 	if scope == "" {
 		return nil
@@ -260,7 +261,7 @@ func reportOnly(scope string, jobs []rehearse.Job) error {
 	return nil
 }
 
-// startOf returns the start of the rehearsal, in the time zone of now.
+// startOf returns the start of the simulated period from the values of --day and --from, in the zone now.Location().
 func startOf(cmd *cobra.Command, day, clock string, now time.Time) (time.Time, error) {
 	date := now
 	switch strings.ToLower(day) {
@@ -300,8 +301,8 @@ func rehearseDay(
 	return answer, err
 }
 
-// withProgress calls run with a callback that shows the progress on a terminal. The callback takes the finished share
-// from 0 to 1, and returns false once ctx has ended, which stops the rehearsal.
+// withProgress calls the given function, and passes it a callback that shows the progress on a terminal. The callback
+// takes the finished fraction from 0 to 1, and returns false once ctx has ended, which stops the rehearsal.
 func withProgress(ctx context.Context, stderr io.Writer, run func(progress func(part float64) bool) error) error {
 	// Collect garbage less often during a rehearsal. Nearly all of its memory is short-lived, and a collection after
 	// every few megabytes would take a third of the time.

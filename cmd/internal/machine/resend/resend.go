@@ -1,10 +1,11 @@
-// Package resend decides when an HTTP request is sent again, instead of net/http.
+// Package resend takes over from net/http the decision of when an HTTP request is sent again.
 //
 // If a reused connection breaks, [http.Transport] repeats a GET, and any request with an Idempotency-Key, on each of
 // its idle connections in turn. Over HTTP/2 it repeats any method, also after PROTOCOL_ERROR, which does not say that
 // the request had no effect. It has no option against either, and reports neither.
 //
-// Only [Send] repeats a request. A pool of connections, such as [Transport], makes single tries and reports their fate.
+// Only [Send] repeats a request. A connection pool, such as [Transport], gives Send functions that try the request once
+// and report how far it got.
 package resend
 
 import (
@@ -17,21 +18,22 @@ import (
 // stream.
 var ErrNoResponse = errors.New("the server closed the connection without a response")
 
-// Try is the result of writing a request once at most. It has either a response or an error.
+// Try is the result of one try to send a request, during which the request was written at most once. Either Response or
+// Err is set.
 type Try struct {
 	Response *http.Response
 	Err      error
 	Fate     Fate
 }
 
-// Fate says how far a try has come.
+// Fate says how far a request got in one try, which decides whether the request may be sent again.
 type Fate int
 
 // The fates of a try.
 const (
-	Final       Fate = iota // it has a response, or an error that a new connection would not cure
-	Unconnected             // it got no connection
-	Unsent                  // its connection failed before the request was written
+	Final       Fate = iota // there is a response, or an error that a new connection would not cure
+	Unconnected             // no connection could be obtained
+	Unsent                  // the connection failed before the request was written
 	Refused                 // an HTTP/2 server said that it had not begun the request
 	Unanswered              // the request may have arrived, and a new connection may bring a response
 )
@@ -46,17 +48,18 @@ const (
 	AfterNoResponse        // the request may have arrived twice
 )
 
-// Tries says how to send a request.
+// Tries gives [Send] the functions that make the first and the second try of a request, and says whether the server may
+// safely receive the request twice.
 type Tries struct {
-	First  func(*http.Request) Try // may reuse a connection
-	Second func(*http.Request) Try // must open its own
+	First  func(*http.Request) Try // sends the request once, and may reuse a connection
+	Second func(*http.Request) Try // sends the request once, on a newly opened connection
 
 	// MayArriveTwice allows a second try even if the first may have had an effect.
 	MayArriveTwice bool
 }
 
-// Send is like [http.RoundTripper], with two tries at most. It reports a repeat also with an error. A request has only
-// one try if it is cancelled, or has a body without GetBody.
+// Send sends r as an [http.RoundTripper] would, and tries at most twice. The Repeat result says whether r was written
+// twice, and is valid even with an error. There is no second try if r is cancelled, or has a body but no GetBody.
 func Send(r *http.Request, tries Tries) (*http.Response, Repeat, error) {
 	first := tries.First(r)
 	var repeat Repeat
@@ -90,7 +93,8 @@ func Send(r *http.Request, tries Tries) (*http.Response, Repeat, error) {
 	return second.Response, repeat, second.Err
 }
 
-// rewound returns a request for sending it again, or nil if it was cancelled or its body cannot be read twice.
+// rewound returns r ready to be sent again, with its body at the start. It returns nil if r was cancelled, or if the
+// body cannot be read twice.
 func rewound(r *http.Request) *http.Request {
 	switch {
 	case r.Context().Err() != nil:

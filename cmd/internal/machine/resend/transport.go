@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 )
 
-// Transport sends requests. One that was never written moves to another connection as often as needed. One that was
-// is sent once more at most, on a new connection, if it may have failed only because its connection was not new.
-// It is safe for concurrent use.
+// Transport sends HTTP requests over pooled connections, and writes each request at most twice. Until a request has
+// been written, any number of connections may be tried. A written request is repeated, on a new connection, only if a
+// stale pooled connection may have caused its failure. Transport is safe for concurrent use.
 type Transport struct {
 	// Pool has the shared connections. Use it to open and close connections, but not to send.
 	Pool *http.Transport
@@ -19,10 +19,11 @@ type Transport struct {
 	fresh *http.Transport // opens a connection for each request
 }
 
-// New returns a Transport with the settings of pool, which it modifies and keeps.
+// New returns a Transport that sends through the given [http.Transport], whose Proxy function it replaces by a wrapper.
 func New(pool *http.Transport) *Transport {
 	proxy := pool.Proxy
-	pool.Proxy = func(r *http.Request) (*url.URL, error) { // net/http asks before each try, except within HTTP/2
+	// net/http calls Proxy before each of its own retries, except within HTTP/2, so this hook can stop a retry.
+	pool.Proxy = func(r *http.Request) (*url.URL, error) {
 		if g, ok := r.Context().Value(guardKey{}).(*guard); ok && g.stopIfWritten() {
 			return nil, ErrNoResponse
 		}
@@ -36,8 +37,9 @@ func New(pool *http.Transport) *Transport {
 	return &Transport{Pool: pool, fresh: fresh}
 }
 
-// Send is like [http.RoundTripper]. repeated reports whether the server may have got the request twice, also with an
-// error. The request's context must be cancelled after use, and a body needs GetBody to be sent again.
+// Send sends r as an [http.RoundTripper] would. The boolean result reports whether the server may have received r
+// twice, and is valid even with an error. The caller must cancel r's context after use. A request with a body is
+// repeated only if it has GetBody.
 func (t *Transport) Send(r *http.Request) (response *http.Response, repeated bool, err error) {
 	response, repeat, err := Send(r, Tries{
 		First:          func(r *http.Request) Try { return try(t.Pool, r) },
@@ -55,12 +57,12 @@ func (t *Transport) SendOnce(r *http.Request) (*http.Response, error) {
 
 // guard keeps net/http from writing a request twice in one try.
 type guard struct {
-	written atomic.Bool // its headers are complete, if only in a buffer: a server may act on it
-	stopped atomic.Bool // net/http was about to write it again
+	written atomic.Bool // the headers were written, if only to a buffer, so the server may act on the request
+	stopped atomic.Bool // the guard has stopped net/http from writing the request again
 	cancel  context.CancelFunc
 }
 
-// guardKey finds the guard in the context of its request.
+// guardKey is the context key under which a request carries its guard.
 type guardKey struct{}
 
 func try(through *http.Transport, r *http.Request) Try {
@@ -68,7 +70,8 @@ func try(through *http.Transport, r *http.Request) Try {
 	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), guardKey{}, g))
 	g.cancel = cancel
 	response, err := through.RoundTrip(r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		// HTTP/2 calls this before each of its own tries, and looks at the context before it writes.
+		// The HTTP/2 client calls GotConn before each of its own retries, and checks the context before it writes. So
+		// cancelling the context here prevents a second write.
 		GotConn:      func(httptrace.GotConnInfo) { g.stopIfWritten() },
 		WroteHeaders: func() { g.written.Store(true) },
 	})))
@@ -85,7 +88,7 @@ func try(through *http.Transport, r *http.Request) Try {
 	return Try{Err: err}
 }
 
-// stopIfWritten ends the try if its request has been written, and reports that.
+// stopIfWritten cancels the request if it has already been written, and reports whether it was cancelled.
 func (g *guard) stopIfWritten() bool {
 	if !g.written.Load() {
 		return false
@@ -95,8 +98,8 @@ func (g *guard) stopIfWritten() bool {
 	return true
 }
 
-// closedAsIdle reports whether [http.Transport] has lost a response without a body: it counts the connection as idle
-// before it hands that over, and its timer can close it in between.
+// closedAsIdle reports whether err comes from a race in [http.Transport]. For a response without a body, net/http marks
+// the connection as idle before it delivers the response. If the idle timer fires in between, the response is lost.
 func closedAsIdle(err error) bool {
 	const idlePhrase = "http: idle connection timeout" // net/http does not export this error
 	return strings.HasSuffix(err.Error(), idlePhrase)

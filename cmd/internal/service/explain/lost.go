@@ -17,8 +17,8 @@ const maxRepairs = 20
 
 // Losses is what is known of the lost attempts of an execution, and of those whose work it has taken over as a repair.
 type Losses struct {
-	Away    string // a disconnected worker that may come back with one; "": none
-	Deleted string // a member that was deleted without reporting the end of one; "": none
+	Away    string // a disconnected worker that may come back with a lost attempt; "" if none
+	Deleted string // a member that was deleted before it reported the end of an attempt; "" if none
 
 	// Attempts that have ended after their loss was final. Stopped: by the leader, when its member came back.
 	Succeeded, Failed, Stopped LateEnd
@@ -139,7 +139,8 @@ func (c Cluster) isLostInSilence(s *orrerypb.SlotRecord) bool {
 		slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
 }
 
-// isLostFor reports whether a slot has ended as lost for a reason, and its member has sent no result.
+// isLostFor reports whether a slot (one item's or member's part of an execution) has ended as lost for the given
+// reason, without a result from its last attempt.
 func isLostFor(s *orrerypb.SlotRecord, reason orrery.Reason) bool {
 	if len(s.GetAttempts()) == 0 || orrery.Outcome(s.GetOutcome()) != orrery.OutcomeLost {
 		return false

@@ -53,7 +53,8 @@ func (c Cluster) aboutRoom(r *orrerypb.ExecutionRecord, job orrery.Job) (text st
 	return text
 }
 
-// boundOfList returns the key, with its value, that lets the items of a job leave no headroom.
+// boundOfList returns the setting, such as "parallel: 8" or "rules: 7", that exempts a job's items from leaving a
+// quarter of the slots free for other work.
 func boundOfList(job orrery.Job) string {
 	if job.Parallel.N == 0 {
 		return fmt.Sprintf("rules: %d", job.Rules)

@@ -68,7 +68,8 @@ func (who Caller) keySpace() string {
 	return who.Name
 }
 
-// Author returns the caller as the state knows it.
+// Author returns the caller's identity in the form that commands carry, from which the replicated state derives the
+// caller's rights.
 func (who Caller) Author() *orrerypb.Author {
 	author := &orrerypb.Author{
 		Who:       who.Name,

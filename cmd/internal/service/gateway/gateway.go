@@ -97,8 +97,8 @@ type Request struct {
 	From   string      // the caller's address, for the audit log
 	Role   orrery.Role // reads show only the scopes in which the caller has this role; at least read
 
-	// OldClient is set for the command lines and Go clients up to release 1.1.0, which know neither rules nor the keys
-	// that came with them.
+	// OldClient is set for the command lines and Go clients of release 1.1.0 or earlier. They do not know the job keys
+	// that were added later, such as "rules" and "approval".
 	OldClient bool
 
 	Key    string // writes with the same key take effect once; "": each call counts

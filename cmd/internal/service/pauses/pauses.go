@@ -174,7 +174,7 @@ func skipDueTimes(
 			earlier = w
 		}
 		if verb == "skip" && schedule.Prev(earlier.Until.Add(-1)).Before(earlier.From) {
-			earlier = orrery.PauseWindow{} // an edit has removed the due times that it skipped
+			earlier = orrery.PauseWindow{} // an edit has removed the due times that the stored pause skipped
 		}
 		p.Name = stored.Name
 	} else {

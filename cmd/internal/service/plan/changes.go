@@ -44,10 +44,10 @@ func (l *List) decode(j *listedJob) change {
 	return l.compare(read, job)
 }
 
-// read returns the definition of a job, with what it inherits from the existing one.
+// read decodes one job of the list, and adds the keys that the job inherits from its stored version.
 func (l *List) read(j *listedJob) *definition.Definition {
 	read := j.source.Read()
-	_ = l.complete(&read.Job) // addJob has read all that it needs
+	_ = l.complete(&read.Job) // cannot fail: addJob has already read and cached the stored versions
 	return read
 }
 

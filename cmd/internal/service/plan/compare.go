@@ -48,7 +48,7 @@ func compare(v *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, secr
 		api.KeepEmptyConcurrency(&ch.job)
 	}
 	desired := ch.job
-	desired.Former = current.Former // the leader maintains it
+	desired.Former = current.Former // the leader maintains former_rules, so a difference is not an edit
 	if !secrets {
 		hide, redacted := orrery.Job.Redacted, desired.CheckShown() != nil
 		if redacted { // it was read without secrets
@@ -121,9 +121,9 @@ type existingJob struct {
 	uid, version uint64
 	createdNs    int64
 	legacyKnown  bool // as in its record
-	legacy       bool // as in its definition
+	legacy       bool // the job's definition has legacy: true
 	job          []byte
-	withFormer   *orrerypb.JobView // nil until its former versions are needed
+	withFormer   *orrerypb.JobView // the job with its former versions; nil until they are needed
 
 	open, bookings int32             // its executions that have not ended, and its bookings that wait
 	undone         int32             // its pieces of undone work

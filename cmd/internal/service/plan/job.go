@@ -106,7 +106,7 @@ func (j Job) Put(
 		CheckVersion: version,
 		RunOnCreate:  run,
 		Tally:        j.tally,
-		KnowsRules:   !c.IsOld(), // this member may have read an outdated version of the job
+		KnowsRules:   !c.IsOld(), // for an old client, the leader adds the newer keys from the latest version
 	}
 	switch features := gateway.FeaturesOf(j.Job, j.tally); {
 	case invalid != nil && j.Name == "":
@@ -198,7 +198,7 @@ func Versions(c *gateway.Client, name string) ([]api.Version, error) {
 	versions := make([]api.Version, len(records))
 	for i, record := range records {
 		job := wire.ToJob(record.GetJob())
-		job.Former = orrery.FormerRules{} // nobody has written it
+		job.Former = orrery.FormerRules{} // former_rules is the leader's bookkeeping, not part of a user's edit
 		if !c.SeesSecrets(job.Scope()) {
 			job = job.ForReaders()
 		}

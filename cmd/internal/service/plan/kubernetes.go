@@ -24,7 +24,7 @@ func (w writer) rulesOfKubernetes(j *api.Job, stored *orrerypb.JobView) int {
 	if former := stored.GetRecord().GetJob(); former.GetExecutor() == j.Executor {
 		return int(schedule.OrCurrent(orrery.Rules(former.GetRules())))
 	}
-	hasPlugin := w.client.IsOld() // its members may be away
+	hasPlugin := w.client.IsOld() // an old client knows only the plugin, whose members may be offline
 	hasBuiltIn := false
 	for _, m := range w.members.alive {
 		switch {

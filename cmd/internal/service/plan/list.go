@@ -58,7 +58,7 @@ type List struct {
 	invalid     []api.Mistake
 	dkron       string // the phrase for the last of those
 	decodeErr   error  // the first decoding error
-	readErr     error  // why a stored job could not be read, which is no mistake of the list
+	readErr     error  // why a stored job could not be read; not an error in the submitted list
 }
 
 // ReadList reads a list, checks it against the existing jobs and orders its changes. It validates each job as it is

@@ -52,7 +52,8 @@ type Text struct {
 	Bytes []byte
 	YAML  bool // otherwise JSON
 
-	// Strict refuses the values that [definition.Definition.IgnoreStrays] would ignore.
+	// Strict makes an unsuitable value such as "env: production" an error. Otherwise,
+	// [definition.Definition.IgnoreStrays] drops the key with a warning.
 	Strict bool
 }
 

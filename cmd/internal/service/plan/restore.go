@@ -46,10 +46,10 @@ func Restore(c *gateway.Client, k gateway.Catalog, file Text, report Report) err
 type restorer struct {
 	writer
 	report Report
-	strict bool // as in [Text]
+	strict bool // refuse unsuitable values instead of ignoring them; see [Text.Strict]
 
 	existing map[string]*existingJob
-	readErr  error // why existing is incomplete; no job is written then, since it could not inherit its rules
+	readErr  error // why reading the stored jobs failed; nothing is written then, since jobs inherit from them
 	wanted   jobSet[json.RawMessage]
 	tallies  bool // some job has counters
 }
@@ -93,7 +93,9 @@ func (r *restorer) decode(element json.RawMessage) (change, error) {
 		return change{name: named.Name}, err
 	}
 	j := read.Job
-	if mayMeanPlugin(&j) && !suitsPods(&j) { // the plugin may be installed later, like any other
+	// The built-in kubernetes executor would refuse this job, so assume that the job is for a plugin of that name. The
+	// plugin may be installed after the restore.
+	if mayMeanPlugin(&j) && !suitsPods(&j) {
 		j.Rules = rulesOfPlugin(r.catalog)
 	}
 	if err := r.complete(&j, r.existing[j.Name].stored(r.client)); err != nil {

@@ -16,18 +16,21 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// A definition keeps the rules that it was written under, although its file does not name them. It also keeps the keys
-// that its client cannot know. Every write of a job gets both from [writer.complete], before it is validated.
+// A job's rules number says which release's semantics the job has. An edit keeps the stored number even if the file
+// omits it, and keeps the stored keys that the client is too old to know. [writer.complete] adds the number and those
+// keys to every submitted job before validation.
 
-// writer is the source of some definitions, and the cluster that they are written to.
+// writer holds what is needed to complete submitted jobs before they are stored: the client that submits them, and the
+// cluster's settings and members.
 type writer struct {
 	client  *gateway.Client
 	catalog gateway.Catalog
 	members roster
 }
 
-// complete adds to a definition what it inherits from the job that it replaces. The error says that the stored job was
-// needed and could not be read. The definition must then not be written, because it would get another meaning.
+// complete adds to j what j inherits from the stored job: the rules number, the legacy flag, and the keys that an old
+// client cannot send. An error means that the stored job could not be read. The caller must not write j then, because
+// the job's meaning could change.
 func (w writer) complete(j *api.Job, stored *storedJob) error {
 	if mayMeanPlugin(j) {
 		j.Rules = w.rulesOfKubernetes(j, stored.view())
@@ -46,11 +49,12 @@ func (w writer) complete(j *api.Job, stored *storedJob) error {
 	return stored.err
 }
 
-// rulesOf returns the rules that a job gets; 0: the current ones, or they make no difference.
+// rulesOf returns the rules number for a submitted job, which selects the release whose semantics apply. The result is
+// 0 if the current rules apply, or if the job means the same under all rules.
 func (w writer) rulesOf(job orrery.Job, stored *storedJob) orrery.Rules {
 	var fresh orrery.Rules
 	switch {
-	case !w.catalog.Has(feature.Rules): // the state has only the rules of its oldest server to give
+	case !w.catalog.Has(feature.Rules): // during an upgrade, the state can only assign its oldest server's rules
 		return cmp.Or(job.Rules, gateway.DefinitionOf(stored.view()).Rules)
 	case w.client.IsOld():
 		fresh = schedule.Rules7
@@ -58,8 +62,9 @@ func (w writer) rulesOf(job orrery.Job, stored *storedJob) orrery.Rules {
 	return jobs.InheritedRules(job, stored.versions, fresh)
 }
 
-// unrestorable warns an old client if some versions of a job, latest first, differ in keys that it does not know. Its
-// job restore reads them, and then sends an ordinary write, which cannot be told from an edit.
+// unrestorable returns a warning for an old client if a job's versions, given latest first, differ in keys that the
+// client does not know. That client's `orrery job restore` cannot restore such keys: it reads a version and sends it
+// back as an ordinary edit, without them.
 func unrestorable(versions []*orrerypb.JobRecord) []string {
 	current := wire.ToJob(versions[0].GetJob())
 	lacks := func(a, b orrery.Job) bool { return !reflect.DeepEqual(a, jobs.WithNewerKeys(a, b)) }
@@ -74,7 +79,8 @@ func unrestorable(versions []*orrerypb.JobRecord) []string {
 	return nil
 }
 
-// movedDates describes the first due time that moves because a job gets other rules, if there is one.
+// movedDates returns a warning if a change of the job's rules number moves a due time within a year, because releases
+// count working days differently. The warning names the first date that moves.
 func movedDates(stored *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConfig, now time.Time) []string {
 	former := gateway.DefinitionOf(stored)
 	if !jobs.CountsWorkingDates(former) || schedule.OrCurrent(former.Rules) == schedule.OrCurrent(job.Rules) {
@@ -91,8 +97,9 @@ func movedDates(stored *orrerypb.JobView, job orrery.Job, cfg orrery.ClusterConf
 	return []string{fmt.Sprintf("schedule: with these rules, the execution of %s moves to %s", before, after)}
 }
 
-// inheritHolds gives a pause of jobs that does not say what it holds the value of the stored pause, if that is of
-// release 1.0.0 or the client does not know the key.
+// inheritHolds copies the "holds" key, which says what work a pause stops, from the stored pause into a submitted pause
+// of jobs that omits the key. It does so only if the stored pause is from release 1.0.0, whose default was different,
+// or if the client is too old to know the key.
 func inheritHolds(c *gateway.Client, k gateway.Catalog, n *api.Named) {
 	stored := k.Record(api.KindPause, n.Pause)
 	if stored == nil || n.Holds != "" || len(n.Members) > 0 {
@@ -103,8 +110,8 @@ func inheritHolds(c *gateway.Client, k gateway.Catalog, n *api.Named) {
 	}
 }
 
-// isStoredCalendar reports whether a definition is a calendar as it is stored, apart from its scope. That stays valid,
-// even if today's rules would refuse one of its dates.
+// isStoredCalendar reports whether n equals the stored calendar of the same name, apart from its scope. An unchanged
+// calendar stays valid, even if today's validation would refuse one of its dates.
 func isStoredCalendar(k gateway.Catalog, n api.Named) bool {
 	stored := k.Record(api.KindCalendar, n.Calendar).GetNamed()
 	if stored == nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// skipWarnings says what becomes of a job's skip if an edit takes away the due times that it covers. stored returns the
-// job that is replaced, or nil.
+// skipWarnings returns warnings if an edit moves or removes a due time that the user has skipped with `orrery job
+// skip`. The callback returns the job before the edit, or nil for a new job.
 func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery.Job, now time.Time) []string {
 	skip := pause.PendingSkip(k.Pauses, job.Name, job.Scope(), now)
 	if skip == nil {
@@ -53,14 +53,15 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 	return warnings
 }
 
-// movedEnd is the first or the last due time of a skip, before and after an edit.
+// movedEnd is the first or the last due time that `orrery job skip` has skipped, before and after an edit of the job.
 type movedEnd struct{ from, to time.Time }
 
-// keepMovedSkip gives a skip the window of the stored one, if only that still covers a due time of its job. An export
-// has the skips as they were then, and applying it again must not take one off the due time that it has followed.
+// keepMovedSkip prevents an outdated export from moving the pause of `orrery job skip` back. Suppose that the skipped
+// due time, and the pause with it, has moved from the 3rd to the 4th. If the submitted pause n still has the former
+// period on the 3rd, when the job is no longer due, keepMovedSkip gives n the stored period instead.
 func keepMovedSkip(c *gateway.Client, k gateway.Catalog, n *api.Named) {
 	stored := k.Pause(n.Pause)
-	sent, _ := n.ToPause(k.Config) // the caller reports its mistakes
+	sent, _ := n.ToPause(k.Config) // the caller validates n, and reports any error
 	if stored == nil || !pause.IsSkip(&stored.Pause) || !pause.IsSkip(&sent) {
 		return
 	}
@@ -81,9 +82,10 @@ func keepMovedSkip(c *gateway.Client, k gateway.Catalog, n *api.Named) {
 	}
 }
 
-// hadWindow reports whether a version of a stored pause has the window of p. If none has, a person has edited it.
+// hadWindow reports whether any stored version of the pause p has the same From and Until as p. If no version has, the
+// period in p is a deliberate edit, and does not come from an old export.
 func hadWindow(c *gateway.Client, p orrery.Pause) bool {
-	versions, _ := c.Named(api.KindPause, p.Name, true) // if the pause is gone, it has none
+	versions, _ := c.Named(api.KindPause, p.Name, true) // a deleted pause has no versions
 	return slices.ContainsFunc(versions, func(v api.NamedView) bool {
 		former, _ := v.Definition.ToPause(orrery.ClusterConfig{})
 		return former.From.Equal(p.From) && former.Until.Equal(p.Until)

@@ -10,18 +10,19 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// storedJob is the job that a write replaces. Most writes do not depend on it, so it is read on first use.
+// storedJob gives access to the job that a write replaces. The job is read on first use, since most writes do not need
+// it.
 type storedJob struct {
-	view       func() *orrerypb.JobView // nil for a new job, and after an error
-	withFormer func() *orrerypb.JobView // the same with its former versions
+	view       func() *orrerypb.JobView // returns the stored job, or nil if there is none or the read fails
+	withFormer func() *orrerypb.JobView // returns the stored job with its former versions
 	err        error                    // why a read has failed; a job that does not exist is no error
 
-	// passesOnLegacy is set if the stored job has the key legacy, and is replaced from a list. A list that omits the key
-	// keeps it, while the write of a single job removes it.
+	// passesOnLegacy is set if the stored job has "legacy: true" and is being replaced as part of a list of jobs. A job
+	// in a list inherits that key, whereas a request for a single job removes the key by omitting it.
 	passesOnLegacy bool
 }
 
-// peekJob returns the job that the write of a single job replaces.
+// peekJob returns lazy access to the stored job of the given name, for a request that writes a single job.
 func peekJob(c *gateway.Client, name string) *storedJob {
 	s := &storedJob{}
 	s.view = sync.OnceValue(func() *orrerypb.JobView { return s.found(c.PeekJob(name)) })
@@ -29,8 +30,8 @@ func peekJob(c *gateway.Client, name string) *storedJob {
 	return s
 }
 
-// stored returns the job that an entry of a list replaces. e is nil for a new job. A list is decoded several times, and
-// e keeps what the first pass has read, so that no later pass can fail or come to another result.
+// stored returns lazy access to e, the job that an entry of a submitted list replaces. e is nil for a new job. The list
+// is decoded several times, so e caches what the first pass has read: no later pass can fail or see other versions.
 func (e *existingJob) stored(c *gateway.Client) *storedJob {
 	s := &storedJob{view: sync.OnceValue(e.view), passesOnLegacy: e != nil && e.legacy}
 	s.withFormer = func() *orrerypb.JobView {
@@ -42,7 +43,7 @@ func (e *existingJob) stored(c *gateway.Client) *storedJob {
 	return s
 }
 
-// found returns the result of a read, and remembers a failure.
+// found passes on the job that a read has returned, and records the first unexpected read error in s.err.
 func (s *storedJob) found(view *orrerypb.JobView, err error) *orrerypb.JobView {
 	switch orrery.CodeOf(err) {
 	case orrery.NotFound, orrery.Invalid, orrery.Forbidden: // the write reports a bad name or missing rights

@@ -8,8 +8,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
-// decodeOne is [definition.DecodeJob], followed by [Text.ignoreStrays]. If a stray is ignored, unknown is nil, and the
-// definition lists all ignored fields.
+// decodeOne decodes a single job, and drops keys with unsuitable values as [Text.ignoreStrays] describes. The second
+// result lists the unknown fields. If a key was dropped, that result is nil, and the definition's Unknown field lists
+// all ignored fields instead.
 func decodeOne(
 	c *gateway.Client, k gateway.Catalog, t Text, name string,
 ) (read *definition.Definition, unknown []string, err error) {
@@ -24,8 +25,9 @@ func decodeOne(
 	return read, unknown, nil
 }
 
-// ignoreStrays returns a job of the text without its strays, unless the text is strict. name is the job's name if it
-// has none.
+// ignoreStrays returns a decoded job without its strays: keys that earlier releases ignored, and whose values are
+// invalid today, such as "env: production". Nothing is dropped if t.Strict is set. The name argument is used if the job
+// has no name of its own.
 //
 // Only the definition decides what is a stray. A valid value that the cluster refuses, such as a user that the scope
 // does not allow, remains an error.
@@ -37,7 +39,7 @@ func (t Text) ignoreStrays(
 	}
 	return read.IgnoreStrays(func(j api.Job) error {
 		j.Name = cmp.Or(j.Name, name)
-		j.Days = nil // its calendars may follow in the list, or be newer than k
+		j.Days = nil // the job's calendars may come later in the list, or be newer than the catalog k
 		_, _, err := validateDefinition(c, &j, k.Config)
 		if err != nil && mayMeanPlugin(&j) {
 			j.Rules = rulesOfPlugin(k)

@@ -42,7 +42,8 @@ func validateJob(
 	return checkInCluster(c, members, j, job, cfg, warnings)
 }
 
-// validateDefinition is validateJob without the checks against the members.
+// validateDefinition validates j and converts it to the domain type. Unlike validateJob, it does not check whether the
+// cluster's members can run the job.
 func validateDefinition(
 	c *gateway.Client, j *api.Job, cfg orrery.ClusterConfig,
 ) (job orrery.Job, warnings []string, err error) {

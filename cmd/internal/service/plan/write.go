@@ -65,7 +65,9 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 		Job:          wire.FromJob(ch.job),
 		CheckVersion: ch.version,
 		Tally:        ch.tally,
-		KnowsRules:   ch.version != 0 || !c.IsOld(), // without a version, the job may have changed since it was read
+		// Unless the write is tied to a version, the job may have changed since this member read it. The leader must
+		// then fill in the keys that an old client drops.
+		KnowsRules: ch.version != 0 || !c.IsOld(),
 	})
 }
 

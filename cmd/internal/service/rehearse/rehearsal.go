@@ -534,7 +534,8 @@ func offsetChanges(from, to time.Time) bool {
 	return before != after
 }
 
-// replacing returns a job of a file with the rules that it inherits from the stored job.
+// replacing returns a job from a file as it would be after replacing the stored job: with the inherited Legacy, Rules
+// and Former fields, which preserve the semantics of earlier releases.
 func replacing(job, stored orrery.Job) orrery.Job {
 	job.Legacy = job.Legacy || jobs.InheritsLegacy(job, stored)
 	job.Rules = jobs.InheritedRules(job, slices.Values([]orrery.Job{stored}), 0)

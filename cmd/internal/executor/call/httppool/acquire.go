@@ -6,10 +6,12 @@ import (
 )
 
 const (
-	// maxTurns is how many requests dial at a time: few, since a handshake costs as much as several calls.
+	// maxTurns is how many requests may dial one HTTP/2 server at a time, while the others wait for their turn. The
+	// number is small because a TLS handshake costs as much as several requests.
 	maxTurns = 4
 
-	// maxWait is how long a request waits for its turn, so that dials that hang fail only their own requests.
+	// maxWait is how long a request waits for its turn to dial before it dials anyway. Without this limit, a few
+	// hanging dials would block all other requests.
 	maxWait = time.Second
 )
 
@@ -36,12 +38,12 @@ func (s *server) acquire(ctx context.Context, share sharing) (use, error) {
 	}
 }
 
-// openInTurn is like open, and passes the caller's turn on.
+// openInTurn opens a connection for a request that holds a place in the semaphore s.dialing, and frees that place.
 func (s *server) openInTurn(ctx context.Context, share sharing) (use, error) {
 	if s.expectsHTTP2.Load() {
 		defer func() { <-s.dialing }()
 	} else {
-		<-s.dialing // no connection will be handed over, so nobody should wait
+		<-s.dialing // free the place early: waiting requests are never handed an HTTP/1 connection
 	}
 	return s.open(ctx, share)
 }
@@ -56,7 +58,8 @@ func (s *server) open(ctx context.Context, share sharing) (use, error) {
 	return use{conn: c, last: !share.allows(c)}, nil
 }
 
-// offer gives an idle connection to the request that has waited longest, and reports whether one has taken it.
+// offer hands an idle HTTP/2 connection to the request that has waited longest to dial. It returns false if no request
+// is waiting, or if the connection uses HTTP/1.
 func (s *server) offer(c *conn, reused bool) bool {
 	if !c.isHTTP2 {
 		return false

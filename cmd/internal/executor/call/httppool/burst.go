@@ -24,7 +24,8 @@ func (p *Pool) Prepare(r *http.Request, n int, due time.Time) {
 	defer cancel()
 	s, until := p.serverOf(r), due.Add(burstFor)
 	missing := min(n, maxWaiting) - s.retain(until)
-	for atOnce := 1; missing > 0; atOnce = maxDialing { // the others may resume the TLS session of the first
+	// Open the first connection alone, so that the later connections can resume its TLS session.
+	for atOnce := 1; missing > 0; atOnce = maxDialing {
 		var dials errgroup.Group
 		for range min(missing, atOnce) {
 			dials.Go(func() error { return s.prepare(ctx, until) })
@@ -36,7 +37,8 @@ func (p *Pool) Prepare(r *http.Request, n int, due time.Time) {
 	}
 }
 
-// retain keeps the idle connections that can wait until a time, and returns their number.
+// retain keeps idle connections open until the given time, for an expected burst of requests. It skips connections that
+// may not stay idle for so long, and returns how many it has kept.
 func (s *server) retain(until time.Time) (kept int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,7 +58,7 @@ func (s *server) retain(until time.Time) (kept int) {
 	return kept
 }
 
-// prepare opens a connection that waits until a time.
+// prepare opens a connection ahead of a burst of requests, and keeps the connection available until the given time.
 func (s *server) prepare(ctx context.Context, until time.Time) error {
 	c, err := s.dialer.dial(ctx, s.now())
 	if err != nil {

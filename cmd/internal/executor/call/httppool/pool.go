@@ -1,15 +1,17 @@
 // Package httppool sends the requests of jobs, and decides which connection each one takes.
 //
-// [http.Transport] only dials here. Its own pool repeats any request with an Idempotency-Key, cannot connect in
-// advance, and keeps a busy connection forever. An [http.ClientConn] never repeats a request.
+// The package uses [http.Transport] only to dial, because the Transport's own pool repeats any request with an
+// Idempotency-Key, cannot connect in advance, and keeps a busy connection forever. Requests are sent on an
+// [http.ClientConn], which never repeats a request.
 //
 // A connection carries one request at a time, also over HTTP/2. A server may answer one bad request by closing the
 // connection, as nginx does for a long header, and that must not fail the calls of other jobs.
 //
-// [resend.Send] gives a request two tries at most. The first may reuse a connection, and the second has a new one. An
-// unsafe request, which may change something, gets the second only if the first cannot have had an effect. So it fails
-// if the server closes a connection while the request is on its way. A server of HTTP/1 does that to idle connections
-// without saying which requests it has read, so an unsafe request reuses those only if it asks to.
+// [resend.Send] tries a request at most twice. The first try may reuse a connection, and the second try opens a new
+// connection. An unsafe request, such as a POST, gets a second try only if the first cannot have had an effect. So an
+// unsafe request fails if the server closes the connection while the request is on its way. HTTP/1 servers close idle
+// connections without saying which requests they have read, so an unsafe request reuses an HTTP/1 connection only with
+// the option keepAlive.
 package httppool
 
 import (
@@ -29,7 +31,7 @@ const maxServers = 1024
 // Pool has the connections and TLS sessions of one TLS configuration. It is safe for concurrent use. It needs no
 // closing: idle connections end by themselves.
 type Pool struct {
-	settings *http.Transport // only cloned
+	settings *http.Transport // the template that each server's dialer clones
 	now      func() time.Time
 	after    func(time.Duration) <-chan time.Time
 
@@ -40,13 +42,14 @@ type Pool struct {
 // target identifies the requests that may share a connection.
 type target struct {
 	scheme, host, port string
-	safe               bool // they only read
+	safe               bool // the requests only read: GET, HEAD or OPTIONS
 }
 
 func (t target) address() string { return net.JoinHostPort(t.host, t.port) }
 
-// sharing says when a request shares its connection with earlier and later ones. It is not part of the target, since
-// the forecast of a burst lacks it.
+// sharing says when a request may reuse a connection, and leave the connection open for later requests: never, only
+// over HTTP/2, or always. It is not part of the pool's key, the target type, because connections are also opened in
+// advance, when the headers and options of the coming requests are not known.
 type sharing int
 
 const (
@@ -79,7 +82,7 @@ func IsSafe(method string) bool {
 	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
 }
 
-// Port returns the port of an http or https URL, or that of its scheme.
+// Port returns the port of an http or https URL, or the scheme's default port if the URL names none.
 func Port(u *url.URL) string {
 	switch {
 	case u.Port() != "":

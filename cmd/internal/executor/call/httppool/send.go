@@ -14,7 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
 )
 
-// ErrLost means that a reused connection ended under an unsafe request.
+// ErrLost means that a reused connection closed before the response to an unsafe request, such as a POST. The server
+// may have carried out the request.
 var ErrLost = errors.New("the server closed a reused connection without a response, and may have carried out the call")
 
 var errRefused = errors.New("the server refused the call, and has not begun it")
@@ -69,11 +70,12 @@ func (s *server) send(r *http.Request, u use) resend.Try {
 	r.Close = u.last
 	response, err := u.RoundTrip(r)
 	if err == nil {
-		// A server that rejects a request may hang up without notice, and the next unsafe one could not be sent again.
+		// After an error status, a server may close the connection without notice. Do not reuse the connection for an
+		// unsafe request, such as a POST, which could not be sent again.
 		if !s.safe && response.StatusCode >= http.StatusBadRequest {
 			u.last = true
 		}
-		if u.isHTTP2 || !r.Close { // or else net/http closes the connection
+		if u.isHTTP2 || !r.Close { // over HTTP/1 with r.Close set, net/http closes the connection itself
 			response.Body = &body{ReadCloser: response.Body, server: s, use: u}
 		}
 		return resend.Try{Response: response}
@@ -112,7 +114,7 @@ func (s *server) diagnose(err error, u use, written bool) resend.Try {
 	return resend.Try{Err: err}
 }
 
-// lostError returns ErrLost, with the way to avoid it.
+// lostError wraps ErrLost with advice on how the job can avoid reused connections.
 func lostError(c *conn) error {
 	if c.isHTTP2 {
 		return fmt.Errorf(`%w; with the header "Connection: close", each call has its own connection`, ErrLost)
@@ -120,8 +122,8 @@ func lostError(c *conn) error {
 	return fmt.Errorf("%w; without keepAlive, each call has its own connection", ErrLost)
 }
 
-// body releases its connection when it is closed. Only a complete response leaves the connection reusable: after a
-// timeout, it may be dead or still busy.
+// body is a response body whose Close returns the connection to the pool. The connection is reused only if the response
+// was read completely: after a timeout, the connection may be dead or still busy.
 type body struct {
 	io.ReadCloser
 	server   *server

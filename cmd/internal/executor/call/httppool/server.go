@@ -9,47 +9,50 @@ import (
 )
 
 const (
-	// safeIdle is how long after a response its connection takes a safe request. Servers wait for a few seconds.
+	// safeIdle is how long a connection may be idle and still be reused for a read-only request, such as a GET. Servers
+	// usually keep idle connections for a few seconds.
 	safeIdle = time.Second
 
-	// unsafeIdle is the same for an unsafe request: a quarter of the shortest common timeout, Gunicorn's.
+	// unsafeIdle is how long a connection may be idle and still be reused for a request that may change something, such
+	// as a POST. It is a quarter of Gunicorn's idle timeout, the shortest among common servers.
 	unsafeIdle = 500 * time.Millisecond
 
-	// maxAge is how long a connection takes requests. The next one asks DNS and the load balancer again.
+	// maxAge is the age after which a connection takes no new requests. Reconnecting lets changes in DNS and load
+	// balancers take effect.
 	maxAge = 30 * time.Second
 
 	// maxWaiting bounds each list of connections to a server. It is about as many calls as a member runs at once.
 	maxWaiting = 1024
 )
 
-// server has the connections to one target.
+// server pools the connections to one scheme, host and port, either for read-only requests or for all other requests.
 //
 //	Prepare → unused ─take→ carries one request ─release→ reusable ─take→ …
 //	                  open ↗
 type server struct {
-	safe   bool // its requests only read
+	safe   bool // the connections carry only GET, HEAD and OPTIONS
 	dialer *dialer
 	now    func() time.Time
 	after  func(time.Duration) <-chan time.Time
 
-	expectsHTTP2 atomic.Bool   // going by the last connection that a request has opened
-	dialing      chan struct{} // has an element for each request that dials in its turn
-	handOver     chan use      // unbuffered: the requests that wait for a turn receive from it
+	expectsHTTP2 atomic.Bool   // the last connection that a request opened uses HTTP/2; at first, true for https
+	dialing      chan struct{} // a semaphore that limits concurrent dials to maxTurns
+	handOver     chan use      // unbuffered; passes idle connections to requests that wait to dial
 
 	mu       sync.Mutex
-	unused   []*conn // opened for a burst
-	reusable []*conn // the last is taken first, so that a surplus expires
+	unused   []*conn // idle connections that were opened ahead of a burst of requests
+	reusable []*conn // idle after a request; the newest is taken first, so that surplus connections expire
 }
 
-// conn is a connection.
+// conn is a pooled connection with its deadlines.
 type conn struct {
 	*http.ClientConn
 	isHTTP2  bool
-	retireAt time.Time // it takes no request after this
+	retireAt time.Time // the connection takes no new request after this time
 
-	// The server's mutex guards the rest.
-	listed    bool      // in unused or reusable, so it carries no request
-	expiresAt time.Time // it waits for a request until then
+	// server.mu guards the following fields.
+	listed    bool      // the connection is idle, in server.unused or server.reusable
+	expiresAt time.Time // the connection is closed if it is still idle at this time
 	expiry    *time.Timer
 }
 
@@ -58,7 +61,8 @@ func (c *conn) usable(now time.Time) bool {
 	return now.Before(c.expiresAt) && now.Before(c.retireAt) && c.Available() > 0
 }
 
-// discard closes a connection that is not listed.
+// discard stops the connection's idle timer, and closes the connection in the background. The connection must not be in
+// the server's lists of idle connections.
 func (c *conn) discard() {
 	if c.expiry != nil {
 		c.expiry.Stop()
@@ -70,8 +74,8 @@ func (c *conn) discard() {
 type use struct {
 	*conn
 	waited bool // the connection was open before the request
-	reused bool // it has carried another request
-	last   bool // it will carry no other
+	reused bool // the connection has carried an earlier request
+	last   bool // the connection must be closed after this request
 }
 
 // take returns an idle connection, if there is one.
@@ -90,8 +94,8 @@ func (s *server) take(share sharing) (u use, ok bool) {
 	return use{conn: c, waited: true, reused: reused, last: !share.allows(c)}, true
 }
 
-// pop removes connections from the end of a list until one is usable, and returns it or nil. It closes the others, and
-// stops at one that share does not allow.
+// pop removes and returns the last usable connection of a list, and closes the unusable connections that it passes. It
+// returns nil if the list runs out, or on reaching a connection that the request's sharing policy forbids.
 func pop(list *[]*conn, share sharing, now time.Time) *conn {
 	for i, c := range slices.Backward(*list) {
 		if !share.allows(c) {
@@ -114,11 +118,12 @@ func (s *server) maxIdle() time.Duration {
 	return unsafeIdle
 }
 
-// mayAwaitBurst reports whether a used connection may stay idle beyond maxIdle for a burst. If the server closes it
-// just then, the request must be able to move to another.
+// mayAwaitBurst reports whether a used connection may stay idle for longer than maxIdle, to serve an expected burst of
+// requests. The server may close such a connection just as a request is sent, so the request must be repeatable: either
+// it only reads, or HTTP/2 tells the client that the server has not begun it.
 func (s *server) mayAwaitBurst(c *conn) bool { return s.safe || c.isHTTP2 }
 
-// release ends the request of a connection, which is closed unless it is reusable.
+// release takes a connection back after its request has ended, and either keeps the connection for reuse or closes it.
 func (s *server) release(c *conn, reusable bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,8 +138,8 @@ func (s *server) release(c *conn, reusable bool) {
 	s.keep(&s.reusable, c, until)
 }
 
-// keep hands an idle connection to a waiting request, or lets it wait in a list until a time. It closes the connection
-// if that is not usable or the list is full. The caller holds the mutex.
+// keep hands an idle connection to a waiting request, or else stores the connection in the list until the given time.
+// If the connection is unusable or the list is full, the connection is closed instead. The caller holds s.mu.
 func (s *server) keep(list *[]*conn, c *conn, until time.Time) {
 	s.setExpiry(c, until)
 	if !c.usable(s.now()) || len(*list) >= maxWaiting {
@@ -148,7 +153,7 @@ func (s *server) keep(list *[]*conn, c *conn, until time.Time) {
 	c.listed = true
 }
 
-// setExpiry closes a connection at a time, if it is idle then. The caller holds the mutex.
+// setExpiry arranges for c to be closed at the given time, if c is idle then. The caller holds s.mu.
 func (s *server) setExpiry(c *conn, at time.Time) {
 	c.expiresAt = at
 	wait := at.Sub(s.now())
@@ -162,7 +167,7 @@ func (s *server) setExpiry(c *conn, at time.Time) {
 func (s *server) expire(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !c.listed || s.now().Before(c.expiresAt) { // it was taken, or the timer was set again meanwhile
+	if !c.listed || s.now().Before(c.expiresAt) { // meanwhile, a request has taken c or its expiry was postponed
 		return
 	}
 	same := func(other *conn) bool { return other == c }
