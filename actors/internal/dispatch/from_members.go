@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// This file routes what the Dispatcher learns about members, from the Roster and from the members themselves, where
-// that concerns several parts.
+// The Roster and the members themselves report on members. This file handles the reports that more than one part of the
+// Dispatcher needs.
 
 // rosterRead fills the table of members at the start of a leadership.
 func (d *Dispatcher) rosterRead(read actor.RosterRead) {

@@ -94,7 +94,8 @@ func AdaptRecovered(s *txn.State, as Raised) Restoration {
 		reportLostRuns(r.witnesses, r.report)
 		reportLostCalls(tx, r.witnesses, r.report)
 		tx.Meta.Archive = archiveState
-		// If the history was still being copied to the archive, settling may have trimmed executions before their turn.
+		// The restore has closed executions, which can push older ones out of the history. If the history was still
+		// being copied to the archive, the copy may not have reached those yet.
 		if archiveState.Copy != nil && r.droppedSince < tx.At {
 			lost := &orrerypb.ArchiveGap{Cause: string(gap.Lost), CreatedNs: r.droppedSince, FromNs: tx.At, ToNs: tx.At}
 			tx.ArchiveOutbox().AddGap(lost)

@@ -26,8 +26,8 @@ func ApplyPauseAfter(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	switch {
 	case j.Deleted:
 	case x.Outcome == uint32(orrery.OutcomeSucceeded) && stats.IsOutdated(tx, j, x):
-		// A newer run has failed, so the pause stays. But if the loss of x caused the pause, the next success may end
-		// it, even that of a run that began before the pause.
+		// x was counted as lost, and has now succeeded. The job stays paused, because a newer execution has failed.
+		// If that mistaken loss began the pause, the next success ends the pause, whenever its execution started.
 		if x.Pause != "" {
 			x.Pause = ""
 			j.PausedAfterFence = 0

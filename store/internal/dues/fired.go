@@ -69,9 +69,9 @@ func Unfire(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	tx.SaveJob(j)
 }
 
-// mayUnfireEarly reports whether the skipped early execution x is certainly the only execution for its due time. There
-// may be another if a user has asked to rerun the job's early runs, or if x is skipped by a restore: the replaced
-// cluster may have run the due time.
+// mayUnfireEarly reports whether the due time of x may fire again. x was created too early, while the clocks were
+// ahead, and has been skipped. Firing again is safe unless another execution may exist for that due time: a user has
+// asked to rerun the job's early executions, or a restore skips x, and the replaced cluster may have run it.
 func mayUnfireEarly(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if !tx.Has(feature.Steps) || tx.Restoring || !facts.RanEarly(j.JobState, x.DueNs) {
 		return false

@@ -83,7 +83,8 @@ func addVersion(tx *txn.Tx, j *txn.Job, record *orrerypb.JobRecord, next int64) 
 // enabled, disabled, renamed or detached. Nobody has resubmitted the definition, so the record keeps the secrets, admin
 // flag, legacy status and rules of the current version, and for approvals its last editor.
 func derivedRecord(tx *txn.Tx, j *txn.Job, disabled bool) *orrerypb.JobRecord {
-	// Start from the stored record: j.Def also contains the rules that were inferred for readers.
+	// Start from the stored record: for a job of an older release, j.Def has a key rules that was inferred for display,
+	// and must not be stored.
 	stored := load.Definition(tx.KV, j.Uid, j.Version)
 	record := &orrerypb.JobRecord{
 		Job:     facts.WithDisabled(stored.Job, disabled),

@@ -83,7 +83,7 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 		history.Archive(tx, x)
 	}
 
-	// 5. Count and announce the end. Undone work comes first, because it decides whether a success is notified as a
+	// 5. Count and announce the end. Track comes first: a success that makes up for an earlier failure is notified as a
 	// recovery. RecordEnd reads the job's previous outcome, which CountEnd overwrites. Nothing so far starts or closes
 	// another execution, so this end is counted and announced before any end that it causes.
 	didUndoneWork := owed.Track(tx, j, x)

@@ -24,9 +24,9 @@ import (
 // original takes its place in the chain and the booking again. A repair that has other items to run stays, and only
 // leaves out the item that has succeeded.
 
-// repairGivesWay reports whether the lost attempt a can be resumed as far as repairs are concerned. Either x has no
-// repair, or the return of the attempt's member makes the repair needless: the repair has not started, has the same
-// values as x, and only repeats work that was lost on that member.
+// repairGivesWay reports whether a lost attempt may be resumed without doubling the work of a repair (a user's retry).
+// That holds if the execution has no repair. It also holds if the repair can be withdrawn: it has not started, has the
+// same parameter values, and only repeats work that was lost on the attempt's member.
 func repairGivesWay(tx *txn.Tx, x *txn.Execution, a *orrerypb.AttemptRecord) bool {
 	if x.RepairedBy == 0 {
 		return true

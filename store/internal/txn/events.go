@@ -55,7 +55,7 @@ func (tx *Tx) EmitCreated(x *Execution) {
 }
 
 // EmitReady emits [event.ExecutionReady], which asks the leader to find members for an execution. It also records in
-// x.ReadyNs when that wait began, so the execution must have been saved since the last flush.
+// x.ReadyNs when that wait began. Call [Tx.SaveExecution] first, which marks the record to be written.
 func (tx *Tx) EmitReady(x *Execution) {
 	if tx.Has(feature.ReadyStamp) {
 		x.ReadyNs = tx.At
