@@ -249,7 +249,8 @@ func removeMember(c *call) error {
 		}
 	}
 	if unknown == nil && m.Status == api.MemberAlive {
-		return orrery.Errorf(orrery.Conflict, "member %q is alive: ask it to leave", name)
+		return orrery.Errorf(orrery.Conflict,
+			"member %q is alive: ask it to leave, or, if it has just stopped, try again once it is listed as failed", name)
 	}
 	m.Name = name
 	return removeAbsent(c, m, unknown)

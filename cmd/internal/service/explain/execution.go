@@ -583,6 +583,11 @@ func (c Cluster) whySilent(s *orrerypb.SlotRecord, job orrery.Job) (sentence str
 		return fmt.Sprintf(", but %s was removed: the attempt will be declared lost within %s",
 			s.GetMember(), lostAfter), rule{}
 	}
+	// Gossip drops a member that was deleted, but also one that failed long ago. Only a deletion ends the wait.
+	if job.OnLost == orrery.OnLostWait && c.IsListed != nil && !c.IsListed(s.GetMember()) {
+		return fmt.Sprintf(", but %s is no longer listed: if it was deleted, the attempt will be declared lost "+
+			"within %s; otherwise the job waits for it to return", s.GetMember(), lostAfter), onLostRule(job)
+	}
 	sentence = fmt.Sprintf(", but %s does not respond", s.GetMember())
 	if job.OnLost == orrery.OnLostWait {
 		return sentence + ", and the job waits for it to return", onLostRule(job)

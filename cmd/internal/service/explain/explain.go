@@ -59,6 +59,9 @@ type Cluster struct {
 
 	Capacities map[string]int64 // of the cluster's resources
 
+	// IsListed reports whether the list of members has a name, in any status. It may be nil.
+	IsListed func(member string) bool
+
 	// Scope returns the definition of a scope, or nil. It may be nil itself.
 	Scope func(name string) *orrery.Scope
 

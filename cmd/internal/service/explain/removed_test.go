@@ -20,3 +20,13 @@ func TestNoJobWaitsForARemovedWorker(t *testing.T) {
 		}
 	}
 }
+
+func TestWhySaysWhenADeletedMembersAttemptIsLost(t *testing.T) {
+	c := Cluster{IsListed: func(member string) bool { return member != "deleted" }}
+	for member, want := range map[string]string{"failed": "does not respond", "deleted": "declared lost within 30s"} {
+		got, _ := c.whySilent(&orrerypb.SlotRecord{Member: member}, orrery.Job{OnLost: orrery.OnLostWait})
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

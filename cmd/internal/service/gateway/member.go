@@ -218,3 +218,8 @@ func AsOrdinary(members []orrery.Candidate) []orrery.Candidate {
 	}
 	return members
 }
+
+// IsListed reports whether a member is among [Client.Members], in any status.
+func (c *Client) IsListed(name string) bool {
+	return slices.ContainsFunc(c.Members(), func(m api.Member) bool { return m.Name == name })
+}
