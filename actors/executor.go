@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -142,6 +143,7 @@ type Executor struct {
 	watching uint64            // hash of the watches
 	problems map[string]string // of the Watcher
 	lag      lagMeter
+	health   healthMeter
 
 	draining bool
 	drainSeq uint64 // seq of the first heartbeat that reported the drain; 0: none, or it was granted
@@ -225,6 +227,8 @@ func (x *Executor) Receive(msg any) {
 			x.env.Send(Address{Actor: WatcherName}, WatchesHeard{m.GetWatches()})
 		}
 		x.watching = m.GetHash()
+	case message.HealthObserved:
+		x.observeHealth(m)
 	case WatchProblems:
 		x.problems = m.ByJob
 	case *orrerypb.OfferAttempts:

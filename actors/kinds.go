@@ -77,6 +77,8 @@ func Kinds() []any {
 		readTurn{},
 		WorkersChanged{},
 		message.MemberForgotten{},
+		message.HealthObserved{},
+		message.HealthChanged{},
 		LinkChanged{},
 
 		// Of the Comparer.

@@ -33,7 +33,8 @@ var mayImport = map[string][]string{
 	"internal/heavytest":    {},
 	"internal/lineage":      {},
 	"internal/attention":    {"internal/access", "internal/check", "proto/orrerypb"},
-	"internal/message":      {"proto/orrerypb"},
+	"internal/health":       {},
+	"internal/message":      {"internal/health", "proto/orrerypb"},
 	"internal/gate":         {"internal/access", "internal/check", "internal/execution", "proto/orrerypb"},
 	"internal/snapshotfile": {"internal/check", "proto/orrerypb"},
 	"internal/execution":    {"internal/check"},
@@ -100,7 +101,7 @@ var mayImport = map[string][]string{
 		forDispatch("leadership", "members", "clocks", "succession", "attempts", "placing", "duties", "sessions"),
 		"internal/message"),
 	"actors": {
-		"actors/internal/actor", "actors/internal/dispatch",
+		"actors/internal/actor", "actors/internal/dispatch", "internal/health",
 		"internal/codec", "internal/execution", "internal/gate",
 		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
 		"internal/queue", "internal/schedule", "proto", "proto/orrerypb", "store",
