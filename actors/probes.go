@@ -107,6 +107,8 @@ const (
 	ProbeProcessFound       Probe = "executor-process-found"
 	ProbeResultRepeated     Probe = "executor-result-repeated"
 	ProbeToldToRunAgain     Probe = "executor-told-again"
+	probeSick               Probe = "executor-sick"
+	probeStartRefused       Probe = "executor-start-refused"
 	ProbeFenceOver          Probe = "executor-fence-over"
 	ProbeGrantOvertaken     Probe = "executor-grant-overtaken"
 
@@ -457,6 +459,8 @@ var Probes = orrery.Probes{
 		Marks:     "an attempt arrives that was assigned to the previous agent",
 	},
 	{Name: string(ProbeProcessFound), Component: "Executor", Marks: "a process outlived its agent"},
+	{Name: string(probeSick), Component: "Executor", Marks: "a member becomes sick"},
+	{Name: string(probeStartRefused), Component: "Executor", Marks: "the machine cannot start an attempt"},
 	{
 		Name:      string(ProbeResultRepeated),
 		Component: "Executor",

@@ -126,12 +126,13 @@ var mayImport = map[string][]string{
 	},
 	"sim/disk":    {"netsim"},
 	"sim/files":   {"netsim", "sim/disk"},
-	"sim/process": {".", "proto", "proto/orrerypb", "store", "actors", "netsim"},
+	"sim/process": {".", "internal/health", "internal/message", "proto", "proto/orrerypb", "store", "actors", "netsim"},
 	"sim/gossip":  {"actors", "netsim"},
-	"sim/raft":    {".", "proto", "proto/orrerypb", "store", "actors", "netsim", "sim/disk"},
+	"sim/raft":    {".", "internal/health", "proto", "proto/orrerypb", "store", "actors", "netsim", "sim/disk"},
 	"sim": {
 		".",
 		"internal/feature",
+		"internal/health",
 		"internal/instrument",
 		"internal/lineage",
 		"internal/message",
@@ -174,7 +175,7 @@ func init() {
 		),
 		"internal/attention", "internal/clusterid", "internal/execution", "internal/gate", "internal/items",
 		"internal/job", "internal/pause", "internal/placement", "internal/receiver", "internal/restore",
-		"internal/schedule", "internal/snapshotfile",
+		"internal/health", "internal/schedule", "internal/snapshotfile",
 	)
 	for _, name := range storeLevels {
 		mayImport["store/internal/"+name] = slices.Clone(below)

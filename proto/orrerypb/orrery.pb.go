@@ -5750,6 +5750,7 @@ type FinishItem struct {
 	Result        *Result                `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
 	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"` // version 7, as is the following: that sent it; "": an older leader has not checked
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`
+	Refused       bool                   `protobuf:"varint,400,opt,name=refused,proto3" json:"refused,omitempty"` // version 9: see AttemptDone
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5810,6 +5811,13 @@ func (x *FinishItem) GetAdmission() uint64 {
 		return x.Admission
 	}
 	return 0
+}
+
+func (x *FinishItem) GetRefused() bool {
+	if x != nil {
+		return x.Refused
+	}
+	return false
 }
 
 type Lost struct {
@@ -10891,6 +10899,7 @@ type ExecutionRecord struct {
 	OfMembers     bool              `protobuf:"varint,366,opt,name=of_members,json=ofMembers,proto3" json:"of_members,omitempty"`                                                     // its others are members, not items
 	SharedGiven   *Values           `protobuf:"bytes,367,opt,name=shared_given,json=sharedGiven,proto3" json:"shared_given,omitempty"`                                                // what later repairs are given, if its own values were only for its chosen items
 	PartOfList    bool              `protobuf:"varint,368,opt,name=part_of_list,json=partOfList,proto3" json:"part_of_list,omitempty"`                                                // its root was started for chosen items, so its end is not that of its date
+	Refusals      uint32            `protobuf:"varint,400,opt,name=refusals,proto3" json:"refusals,omitempty"`                                                                        // version 9: while it has no slots, the refusals that its next slots begin with
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11595,6 +11604,13 @@ func (x *ExecutionRecord) GetPartOfList() bool {
 		return x.PartOfList
 	}
 	return false
+}
+
+func (x *ExecutionRecord) GetRefusals() uint32 {
+	if x != nil {
+		return x.Refusals
+	}
+	return 0
 }
 
 // Waiver is what a person has released a run from. A pause or a disabled job leaves it when it ends.
@@ -12631,10 +12647,11 @@ type SlotRecord struct {
 	// Version 7: set in an execution with Progress, and in a repair on several members. With n = 0 the slot has not started:
 	// in StateBackoff it is due, and in StateClosed the outcome is skipped (stop_after), lost (its member was absent),
 	// cancelled or failed (the deadline).
-	Item          *Item `protobuf:"bytes,220,opt,name=item,proto3" json:"item,omitempty"`
-	ResultsCut    bool  `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // version 7: its results were dropped, as those of all slots together are too long
-	Cancelling    bool  `protobuf:"varint,360,opt,name=cancelling,proto3" json:"cancelling,omitempty"`                   // version 8: a person has cancelled this slot alone
-	Cost          *Cost `protobuf:"bytes,430,opt,name=cost,proto3" json:"cost,omitempty"`                                // version 8: of all its attempts; absent: none was measured
+	Item          *Item  `protobuf:"bytes,220,opt,name=item,proto3" json:"item,omitempty"`
+	ResultsCut    bool   `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // version 7: its results were dropped, as those of all slots together are too long
+	Cancelling    bool   `protobuf:"varint,360,opt,name=cancelling,proto3" json:"cancelling,omitempty"`                   // version 8: a person has cancelled this slot alone
+	Cost          *Cost  `protobuf:"bytes,430,opt,name=cost,proto3" json:"cost,omitempty"`                                // version 8: of all its attempts; absent: none was measured
+	Refusals      uint32 `protobuf:"varint,400,opt,name=refusals,proto3" json:"refusals,omitempty"`                       // version 9: how often machines have refused to start its current attempt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12786,6 +12803,13 @@ func (x *SlotRecord) GetCost() *Cost {
 		return x.Cost
 	}
 	return nil
+}
+
+func (x *SlotRecord) GetRefusals() uint32 {
+	if x != nil {
+		return x.Refusals
+	}
+	return 0
 }
 
 type AttemptRecord struct {
@@ -14932,6 +14956,7 @@ type Heartbeat struct {
 	KnowsItems    bool                   `protobuf:"varint,220,opt,name=knows_items,json=knowsItems,proto3" json:"knows_items,omitempty"`                                                                                  // it passes index and total to attempts
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`                                                                                                      // of a remote worker; set at the server's end of its link
 	Features      uint64                 `protobuf:"varint,300,opt,name=features,proto3" json:"features,omitempty"`                                                                                                        // what it can run, as bits of orrery.Features; 0: a release up to 1.1.0, which other fields identify
+	Trouble       string                 `protobuf:"bytes,400,opt,name=trouble,proto3" json:"trouble,omitempty"`                                                                                                           // how its machine is sick, as a health.Trouble; "": healthy, or not reported
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15181,6 +15206,13 @@ func (x *Heartbeat) GetFeatures() uint64 {
 		return x.Features
 	}
 	return 0
+}
+
+func (x *Heartbeat) GetTrouble() string {
+	if x != nil {
+		return x.Trouble
+	}
+	return ""
 }
 
 // HeldAttempt is an attempt that a member knows of: running, or ended and not yet
@@ -16977,6 +17009,7 @@ type AttemptDone struct {
 	Attempt       *AttemptRef            `protobuf:"bytes,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Result        *Result                `protobuf:"bytes,4,opt,name=result,proto3" json:"result,omitempty"`
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of a remote worker; set at the server's end of its link
+	Refused       bool                   `protobuf:"varint,400,opt,name=refused,proto3" json:"refused,omitempty"`     // the result is start_failed through the fault of the machine, not of the job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -17044,6 +17077,13 @@ func (x *AttemptDone) GetAdmission() uint64 {
 		return x.Admission
 	}
 	return 0
+}
+
+func (x *AttemptDone) GetRefused() bool {
+	if x != nil {
+		return x.Refused
+	}
+	return false
 }
 
 // AttemptDoneAck: Dispatcher to Executor, only from a committed Finish.
@@ -25984,13 +26024,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x01n\x18\x02 \x01(\rR\x01n\x12&\n" +
 	"\x05place\x18\x03 \x01(\v2\x10.orrery.v1.PlaceR\x05place\"5\n" +
 	"\x06Finish\x12+\n" +
-	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.FinishItemR\x05items\"\x9f\x01\n" +
+	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.FinishItemR\x05items\"\xba\x01\n" +
 	"\n" +
 	"FinishItem\x12/\n" +
 	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12)\n" +
 	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"1\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x19\n" +
+	"\arefused\x18\x90\x03 \x01(\bR\arefused\"1\n" +
 	"\x04Lost\x12)\n" +
 	"\x05items\x18\x01 \x03(\v2\x13.orrery.v1.LostItemR\x05items\"q\n" +
 	"\bLostItem\x12/\n" +
@@ -26478,7 +26519,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xa1\x1a\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xbe\x1a\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -26588,7 +26629,8 @@ const file_orrery_proto_rawDesc = "" +
 	"of_members\x18\xee\x02 \x01(\bR\tofMembers\x125\n" +
 	"\fshared_given\x18\xef\x02 \x01(\v2\x11.orrery.v1.ValuesR\vsharedGiven\x12!\n" +
 	"\fpart_of_list\x18\xf0\x02 \x01(\bR\n" +
-	"partOfList\x1aM\n" +
+	"partOfList\x12\x1b\n" +
+	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -26710,7 +26752,7 @@ const file_orrery_proto_rawDesc = "" +
 	"mayShorten\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x04\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -26733,7 +26775,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"cancelling\x18\xe8\x02 \x01(\bR\n" +
 	"cancelling\x12$\n" +
-	"\x04cost\x18\xae\x03 \x01(\v2\x0f.orrery.v1.CostR\x04cost\"\xb1\x02\n" +
+	"\x04cost\x18\xae\x03 \x01(\v2\x0f.orrery.v1.CostR\x04cost\x12\x1b\n" +
+	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\"\xb1\x02\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -26950,7 +26993,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\xe5\b\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\x80\t\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -26986,7 +27029,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\vknows_items\x18\xdc\x01 \x01(\bR\n" +
 	"knowsItems\x12\x1d\n" +
 	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x1b\n" +
-	"\bfeatures\x18\xac\x02 \x01(\x04R\bfeatures\x1a<\n" +
+	"\bfeatures\x18\xac\x02 \x01(\x04R\bfeatures\x12\x19\n" +
+	"\atrouble\x18\x90\x03 \x01(\tR\atrouble\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a@\n" +
@@ -27170,13 +27214,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\rUpdateAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12 \n" +
-	"\vrestartable\x18\x03 \x01(\bR\vrestartable\"\xc2\x01\n" +
+	"\vrestartable\x18\x03 \x01(\bR\vrestartable\"\xdd\x01\n" +
 	"\vAttemptDone\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
 	"\aattempt\x18\x03 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12)\n" +
 	"\x06result\x18\x04 \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"&\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x19\n" +
+	"\arefused\x18\x90\x03 \x01(\bR\arefused\"&\n" +
 	"\x0eAttemptDoneAck\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\xd3\x01\n" +
 	"\rClientRequest\x12\x0e\n" +
