@@ -10,6 +10,11 @@ import "time"
 // Stall is how long a write or a start may stay unfinished before its member is sick.
 const Stall = 3 * time.Second
 
+// MaxRefusals is how often an attempt goes back to the queue because a machine could not start it. The next refusal
+// fails the attempt. That is enough to get past several sick members, and a job that no member can start still fails
+// within seconds. Apply uses the number, so changing it needs a new feature.
+const MaxRefusals = 5
+
 // Trouble is the way in which a member is sick.
 type Trouble string
 
