@@ -112,7 +112,7 @@ func (m *Member) Candidate() orrery.Candidate {
 	return orrery.Candidate{
 		Member: m.Name, Tags: m.Roster.Tags, Running: m.Load + m.Reserved,
 		Slots: m.Report.Capacity, Executors: m.executors(), Has: m.Report.resources, Missing: m.Report.Missing,
-		RunAs: m.Report.runAs, TagsLost: m.TagsLost(), Remote: m.Roster.Remote,
+		RunAs: m.Report.runAs, TagsLost: m.TagsLost(), Remote: m.Roster.Remote, Sick: m.Report.Sick,
 	}
 }
 
