@@ -115,17 +115,22 @@ func (h fileHome) excludes(c orrery.Candidate) bool {
 	return h.strict && !slices.Contains(h.members, c.Member)
 }
 
-// narrow reduces the candidates to the first member that has seen the file and suits p. If there is no such member, it
-// returns nil for a strict home, and all candidates otherwise.
+// narrow reduces the candidates to the first member that has seen the file and suits p, and prefers a healthy one.
+// If there is no such member, it returns nil for a strict home, and all candidates otherwise.
 func (h fileHome) narrow(candidates []orrery.Candidate, p orrery.Placement) []orrery.Candidate {
+	var firstSick []orrery.Candidate
 	for _, member := range h.members {
 		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == member && p.Suits(c) })
-		if i >= 0 {
+		switch {
+		case i < 0:
+		case !candidates[i].Sick:
 			return candidates[i : i+1]
+		case firstSick == nil:
+			firstSick = candidates[i : i+1]
 		}
 	}
-	if h.strict {
-		return nil
+	if h.strict || firstSick != nil {
+		return firstSick
 	}
 	return candidates
 }
