@@ -158,6 +158,9 @@ func (j *judge) decision(c *orrerypb.Command, a *orrerypb.Answer, e *effects) {
 			if part != nil && item.GetMember() != "" && item.GetMember() != part.Member {
 				continue // a member reports only on its own attempts
 			}
+			if item.GetRefused() {
+				j.refuse(item.GetAttempt().GetFence(), e)
+			}
 			if e.take("attempt_ended", withFence(item.GetAttempt().GetFence())) != nil {
 				j.finish(item.GetAttempt().GetFence(), item.GetResult())
 			}
