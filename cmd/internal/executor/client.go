@@ -18,6 +18,7 @@
 //	platform      users and processes, by operating system
 //	offload       copies of output in the archive
 //	spool         the output of attempts on disk
+//	diskqueue     disk operations whose callers do not hang with the disk
 //	supervisorpb  the messages between agent and supervisor
 //
 // The options of executors and processors are declared in internal/option/table.go.
@@ -455,6 +456,9 @@ func (c *Client) Close() error {
 // runProcessors handles the processors that run in the agent. After a crash of the agent, this may
 // happen twice.
 func (c *Client) runProcessors(run *orrerypb.RunAttempt, r orrery.Result) {
+	if r.Reason == orrery.ReasonRefused && r.Started.IsZero() { // the attempt will run later, or elsewhere
+		return
+	}
 	processor.Log(c.cfg.Log, c.spool, run, r)
 	c.forwarder.Forward(run, r)
 }

@@ -60,6 +60,7 @@ func (a *attempt) noteOthers(p *Pod) {
 func (a *attempt) gaveUp() task.Exit {
 	e := notStarted(a.givenUp.line(a.out.Masks))
 	e.Step = a.step()
+	e.Refusal = a.givenUp.refusal
 	return e
 }
 

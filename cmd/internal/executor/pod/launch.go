@@ -54,7 +54,12 @@ func (l *launcher) prepare(ctx context.Context) *problem {
 		}
 	}
 	if err := l.keeper.Save(task.Checkpoint{MayRun: true}); err != nil {
-		return &problem{what: "cannot record the start", cause: err.Error(), cure: "check this member's disk"}
+		return &problem{
+			what:    "cannot record the start",
+			cause:   err.Error(),
+			cure:    "check this member's disk",
+			refusal: task.MachineCause(err),
+		}
 	}
 	return nil
 }

@@ -53,14 +53,15 @@ func (r *resultFolders) remove() {
 // link, so it is only opened with the permissions of the job's user.
 type resultsFile string
 
-// take reads and removes the file.
-func (r resultsFile) take(u platform.User, limit int) (map[string]string, error) {
+// takeResults reads and removes the results file of an ended command.
+func (sh *Executor) takeResults(u platform.User, c command) (map[string]string, error) {
+	r := c.results
 	if _, err := os.Lstat(string(r)); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, nil
 	}
+	defer sh.removeFile(u, string(r))
 	var f *os.File
 	err := u.Do(func() (err error) {
-		defer os.Remove(string(r))
 		f, err = os.OpenFile(string(r), os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would block
 		return err
 	})
@@ -73,5 +74,5 @@ func (r resultsFile) take(u platform.User, limit int) (map[string]string, error)
 			err = errors.New("not a regular file")
 		}
 	}
-	return task.ReadResults(f, limit, cause(err))
+	return task.ReadResults(f, c.resultsLimit, cause(err))
 }

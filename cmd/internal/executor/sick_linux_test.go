@@ -1,0 +1,129 @@
+package executor_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+)
+
+// loopMount returns the folder of a new file system that can be frozen.
+func loopMount(t *testing.T) string {
+	t.Helper()
+	longtest.NeedRoot(t)
+	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
+	mount := exec.Command("sh", "-c", `mkfs.ext4 -q "$0" 32M && mount -o loop "$0" "$1"`, image, dir)
+	if out, err := mount.CombinedOutput(); err != nil {
+		longtest.Missing(t, "kernel", string(out))
+	}
+	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
+	return dir
+}
+
+// freeze makes all writes to a loopMount hang until thaw is called, or the test ends. A separate process thaws when its
+// input closes, so also if the tests are killed.
+func freeze(t *testing.T, dir string) (thaw func()) {
+	t.Helper()
+	const script = `trap '' INT; mountpoint -q "$0" && fsfreeze -f "$0" || exit; echo; read line; fsfreeze -u "$0"`
+	cmd := exec.Command("sh", "-c", script, dir)
+	input, _ := cmd.StdinPipe()
+	frozen, _ := cmd.StdoutPipe()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	thaw = sync.OnceFunc(func() { input.Close(); _ = cmd.Wait() })
+	t.Cleanup(thaw)
+	if _, err := frozen.Read(make([]byte, 1)); err != nil {
+		t.Fatal("fsfreeze has failed")
+	}
+	return thaw
+}
+
+func withTmpDir(dir string) func(*executor.Config) {
+	return func(c *executor.Config) { c.Command = append([]string{"/usr/bin/env", "TMPDIR=" + dir}, c.Command...) }
+}
+
+func (m *member) wantRefused(fence orrery.Fence, cause string) {
+	m.t.Helper()
+	if r := m.wait(fence); r.Reason != orrery.ReasonRefused || !r.Started.IsZero() || string(r.Output) != cause+"\n" {
+		m.t.Errorf("%d: %q, started %v, output %q; want a refusal with %q", fence, r.Reason, r.Started, r.Output, cause)
+	}
+}
+
+// While the disk hangs, jobs continue, and leases, timeouts and cancels end them. New attempts are refused, and do not
+// begin after the thaw.
+func TestFrozenDisk_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	disk, marks := loopMount(t), t.TempDir()
+	m := boot(t, disk, "r1", shortHangTimeout, withTmpDir(disk))
+	var calls atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { calls.Add(1) }))
+	defer server.Close()
+	await := func(mark string) string { return fmt.Sprintf("until [ -e %s/%s ]; do sleep 0.1; done; ", marks, mark) }
+	const survivor, leased, limited, cancelled, finishing, forgotten, firstNew, lastNew = 1, 2, 3, 4, 5, 6, 10, 29
+
+	m.SetLease(leaseIn(time.Hour))
+	m.run(startOf(forgotten, "true"))
+	m.Start(startOf(survivor, await("frozen")+"seq 500000; echo $$ >"+marks+"/printed; "+await("thawed")+"echo last"))
+	m.Start(startOf(finishing, "echo n=5 >$ORRERY_RESULTS; echo $$ >"+marks+"/wrote; "+await("frozen")+"echo late"))
+	m.Start(startOf(cancelled, "sleep 1000"))
+	p := startOf(leased, "sleep 1000")
+	p.Leased = true
+	m.Start(p)
+	p = startOf(limited, "sleep 1000")
+	p.Timeout = 4 * time.Second
+	m.Start(p)
+	for fence := range orrery.Fence(finishing) {
+		m.waitStarted(fence + 1)
+	}
+	readPID(t, marks+"/wrote")
+
+	thaw := freeze(t, disk)
+	_ = os.WriteFile(marks+"/frozen", nil, 0o600)
+	for fence := uint64(firstNew); fence < lastNew; fence += 2 {
+		m.Start(order(fence, "http", map[string]string{"method": "POST", "url": server.URL}))
+		m.Start(startOf(fence+1, "touch "+marks+"/begun"))
+	}
+	m.Forget(forgotten)
+	m.SetPlugins(nil)
+	for fence := orrery.Fence(firstNew); fence <= lastNew; fence++ {
+		m.wantRefused(fence, "the disk does not respond")
+	}
+	m.End(cancelled, orrery.ReasonUser)
+	m.SetLease(leaseIn(0))
+	for fence, want := range map[orrery.Fence]orrery.Reason{
+		leased: orrery.ReasonCutOff, limited: orrery.ReasonTimeout, cancelled: orrery.ReasonUser,
+	} {
+		if r := m.wait(fence); r.Reason != want {
+			t.Errorf("%d: %q, want %q", fence, r.Reason, want)
+		}
+	}
+	if r := m.wait(finishing); !r.Succeeded || r.Results["n"] != "5" || string(r.Output) != "late\n" {
+		t.Error(r)
+	}
+	readPID(t, marks+"/printed")
+
+	thaw()
+	m.waitOutput(finishing, "late")
+	_ = os.WriteFile(marks+"/thawed", nil, 0o600)
+	if r := m.wait(survivor); !r.Succeeded {
+		t.Error(r)
+	}
+	m.waitOutput(survivor, "were not kept here: the disk does not respond")
+	if r := m.run(startOf(lastNew+1, "test ! -e "+marks+"/begun")); !r.Succeeded || calls.Load() > 0 {
+		t.Errorf("a refused attempt has begun: %d calls, %s", calls.Load(), r.Output)
+	}
+}
