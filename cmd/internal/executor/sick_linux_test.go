@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -125,5 +126,51 @@ func TestFrozenDisk_long(t *testing.T) {
 	m.waitOutput(survivor, "were not kept here: the disk does not respond")
 	if r := m.run(startOf(lastNew+1, "test ! -e "+marks+"/begun")); !r.Succeeded || calls.Load() > 0 {
 		t.Errorf("a refused attempt has begun: %d calls, %s", calls.Load(), r.Output)
+	}
+}
+
+// A supervisor without file descriptors refuses the attempts of every executor. A job's own mistake is no refusal.
+func TestOutOfDescriptors(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+	address, files := server.Listener.Addr().String(), t.TempDir()
+	writeProgram(t, files+"/orrery-executor-greet", strings.NewReader("#!/bin/sh\n"))
+	_ = os.WriteFile(files+"/kubeconfig", fmt.Appendf(nil, `{"current-context": "c",
+		"contexts": [{"name": "c", "context": {"cluster": "c", "user": "u"}}],
+		"clusters": [{"name": "c", "cluster": {"server": "https://%s"}}],
+		"users": [{"name": "u", "user": {"token": "t"}}]}`, address), 0o600)
+	m := boot(t, t.TempDir(), "r1", func(c *executor.Config) {
+		c.Options.Plugins = []string{files}
+		c.Options.Docker = files + "/engine"
+		c.Options.KubernetesNamespace, c.Options.Kubeconfig = "jobs", files+"/kubeconfig"
+	})
+	m.run(order(nextFence(), "kubernetes", nil)) // loads the kubeconfig, so that the next pod gets as far as a request
+	var usual unix.Rlimit
+	pid := supervisorPID(m.dir)
+	_ = unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &usual)
+	if err := unix.Prlimit(pid, unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 3, Max: usual.Max}, nil); err != nil {
+		t.Fatal(err)
+	}
+	for kind, config := range map[string]map[string]string{
+		"shell":      {"command": "true"},
+		"greet":      {},
+		"docker":     {"image": "none"},
+		"kubernetes": {"image": "none"},
+		"http":       {"url": server.URL},
+		"grpc":       {"url": address + "/a.B/C"},
+		"nats":       {"url": "nats://" + address, "subject": "s", "message": "m"},
+		"kafka":      {"brokerAddress": address, "topic": "t", "message": "m"},
+		"rabbitmq":   {"url": "amqp://" + address, "queue.name": "q", "message.body": "m"},
+	} {
+		fence := nextFence()
+		t.Log(fence, kind)
+		m.Start(order(fence, kind, config))
+		m.wantRefused(orrery.Fence(fence), "too many open files")
+	}
+	_ = unix.Prlimit(pid, unix.RLIMIT_NOFILE, &usual, nil)
+	r := m.run(shellOf(nextFence(), map[string]string{"command": "'/too many open files'"}))
+	if r.Reason != orrery.ReasonStartFailed {
+		t.Error(r)
 	}
 }

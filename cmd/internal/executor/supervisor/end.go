@@ -32,6 +32,9 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 	if !p.begun && e.Err != nil && p.reason == "" {
 		e.Refusal = task.MachineCause(e.Err)
 	}
+	if !p.begun && e.Code == 0 && e.Reason == "" {
+		panic("supervisor: a task has succeeded without calling Begin") // after a crash, it would have run twice
+	}
 	refusal := cmp.Or(p.refusal, e.Refusal)
 	switch {
 	case s.finished: // the journal may be closed: the next supervisor finds the result
