@@ -347,6 +347,7 @@ func (c *Client) Start(order actors.StartProcess) {
 		return // a new supervisor might not know it
 	}
 	a.run = order.Run
+	a.ordered = !a.reported
 	a.running = true
 	a.leased = order.Leased
 	a.start = &supervisorpb.Start{

@@ -2,6 +2,7 @@ package executor_test
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -172,5 +173,36 @@ func TestOutOfDescriptors(t *testing.T) {
 	r := m.run(shellOf(nextFence(), map[string]string{"command": "'/too many open files'"}))
 	if r.Reason != orrery.ReasonStartFailed {
 		t.Error(r)
+	}
+}
+
+// When the supervisor dies, a call that was sent is lost. One that was still connecting is refused,
+// but only if the journal proves that.
+func TestUnsentCallsOfADeadSupervisor(t *testing.T) {
+	t.Parallel()
+	for missing, unsent := range map[string]orrery.Reason{
+		"nothing": orrery.ReasonRefused, "journal": orrery.ReasonRestarted, "agents": orrery.ReasonRestarted,
+	} {
+		m := newMember(t)
+		mute, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer mute.Close()
+		for i, scheme := range []string{"http://", "https://"} { // the second never gets past its handshake
+			m.Start(order(uint64(i+1), "http", map[string]string{"url": scheme + mute.Addr().String()}))
+			conn, err := mute.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			_, _ = conn.Read(make([]byte, 1))
+		}
+		pause(t, supervisorPID(m.dir))
+		_ = os.Remove(filepath.Join(m.dir, "supervisor", missing))
+		m.killSupervisor()
+		if sent, other := m.wait(1).Reason, m.wait(2).Reason; sent != orrery.ReasonRestarted || other != unsent {
+			t.Errorf("%s is missing: the sent call is %q, the unsent one %q", missing, sent, other)
+		}
 	}
 }
