@@ -164,8 +164,8 @@ type Config struct {
 	// means this program with `supervise --dir Dir`.
 	Command []string
 
-	// HangTimeout is how long a supervisor may be silent before it is replaced and its attempts
-	// end; 0 is 20 seconds.
+	// HangTimeout is how long a supervisor may be silent before it is replaced; 0 is 20 seconds. After Open,
+	// a supervisor is not replaced while it has an attempt that may still run.
 	HangTimeout time.Duration
 
 	// Deliver receives the supervisor's messages for the Executor, after Begin. It is never
@@ -350,6 +350,7 @@ func (c *Client) Start(order actors.StartProcess) {
 	a.ordered = !a.reported
 	a.running = true
 	a.leased = order.Leased
+	a.limit(order.Timeout, order.Grace)
 	a.start = &supervisorpb.Start{
 		Run:       order.Run,
 		Leased:    order.Leased,

@@ -11,8 +11,10 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -386,6 +388,42 @@ func IsRunning(dir string) bool {
 
 // Kill kills the supervisor in dir, and with it its attempts. It does not wait.
 func Kill(dir string) error { return sendSignal(dir, unix.SIGKILL) }
+
+// KillWithJobs kills the supervisor in dir, whose process id is known, and the process groups of its attempts. Unlike
+// [Kill], it works on a frozen file system, where no next supervisor could start and kill those groups.
+func KillWithJobs(dir string, pid int) error {
+	if session, err := unix.Getsid(pid); pid <= 1 || err != nil || session != pid {
+		return nil // it has exited
+	}
+	if err := unix.Kill(pid, unix.SIGKILL); err != nil {
+		return fmt.Errorf("kill the supervisor in %s, pid %d: %w", dir, pid, err)
+	}
+	j, err := openJournal(filepath.Join(dir, journalFile), nil)
+	if err != nil {
+		return nil // the next supervisor tries again
+	}
+	platform.Current().Each((*exec.Cmd).Output, func(p platform.Process) {
+		isItsGroup := func(g *supervisorpb.Group) bool { return int(g.GetPgid()) == p.PGID }
+		if p.Session == pid && slices.ContainsFunc(j.groups, isItsGroup) {
+			_ = unix.Kill(-p.PGID, unix.SIGKILL) // likewise
+		}
+	})
+	return nil
+}
+
+// Recorded returns the attempts that have begun or ended according to the journal in dir. ok is false if the journal is
+// damaged, or is not that of the supervisor with the process id.
+func Recorded(dir string, pid int) (fences map[orrery.Fence]bool, ok bool) {
+	j, err := openJournal(filepath.Join(dir, journalFile), nil)
+	if err != nil || !j.intact || int(j.previous.GetSession()) != pid {
+		return nil, false
+	}
+	fences = map[orrery.Fence]bool{}
+	for fence := range j.records {
+		fences[fence] = true
+	}
+	return fences, true
+}
 
 // Terminate asks the supervisor in dir to end its attempts and exit. It does not wait.
 func Terminate(dir string) error { return sendSignal(dir, unix.SIGTERM) }
