@@ -18,7 +18,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // loopMount returns the folder of a new file system that can be frozen.
@@ -204,5 +206,48 @@ func TestUnsentCallsOfADeadSupervisor(t *testing.T) {
 		if sent, other := m.wait(1).Reason, m.wait(2).Reason; sent != orrery.ReasonRestarted || other != unsent {
 			t.Errorf("%s is missing: the sent call is %q, the unsent one %q", missing, sent, other)
 		}
+	}
+}
+
+// On a full disk, a job fails if it may have lost results that other jobs take. Any other job runs and succeeds.
+func TestResultsOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	const write, quiet = "echo n=5 >> $ORRERY_RESULTS; ", "exec 2>/dev/null; "
+	const hidden = "v=RESULTS; echo n=5 >> $(printenv ORRERY_$v); " // as in a script whose text is unknown
+	const fill, free = "cat /dev/zero > $disk/filler 2>/dev/null; ", "rm $disk/filler*; "
+	const useInodes = "(cd $disk; touch $(seq -f filler%g 100)); "
+	for name, c := range map[string]struct {
+		before, script string
+		last           bool // no job follows
+		want           orrery.Reason
+	}{
+		"the write fails":         {before: fill, script: quiet + write, want: orrery.ReasonResults},
+		"in a script":             {before: fill, script: quiet + hidden, want: orrery.ReasonResults},
+		"no file can be created":  {before: useInodes, script: quiet + hidden, want: orrery.ReasonResults},
+		"the job fills the disk":  {script: quiet + fill + hidden, want: orrery.ReasonResults},
+		"and frees it again":      {script: fill + hidden + free, want: orrery.ReasonResults},
+		"no job takes the result": {before: fill, script: write, last: true},
+		"a clean-up":              {before: fill, script: free},
+		"a clean-up with results": {before: fill, script: free + write},
+		"an empty file":           {script: ": > $ORRERY_RESULTS; "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := t.TempDir()
+			if err := unix.Mount("none", disk, "tmpfs", 0, "size=256k,nr_inodes=64"); err != nil {
+				longtest.Missing(t, "root", err)
+			}
+			t.Cleanup(func() { _ = unix.Unmount(disk, unix.MNT_DETACH) })
+			m := boot(t, disk, "r1", withTmpDir(disk))
+			supervisor.ForgetAgents(disk) // otherwise the supervisor deletes that file later, which frees a block
+			m.run(startOf(1, "disk="+disk+"; "+c.before))
+			// The comment makes the record of the start too long for the journal's last block.
+			p := startOf(2, "disk="+disk+"; "+c.script+"echo done #"+strings.Repeat("x", 5000))
+			if !c.last {
+				p.Run.HandOver = &orrerypb.HandOver{}
+			}
+			if r := m.run(p); r.Reason != c.want || !strings.Contains(string(r.Output), "done") {
+				t.Errorf("%q, want %q: %s", r.Reason, c.want, r.Output)
+			}
+		})
 	}
 }

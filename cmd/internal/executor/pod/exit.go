@@ -211,10 +211,5 @@ func (a *attempt) readMessage(p *Pod, e *task.Exit) {
 }
 
 func (a *attempt) expectsResults() bool {
-	for _, value := range a.run.GetExecutorConfig() {
-		if strings.Contains(value, orrery.ResultsVariable) {
-			return true
-		}
-	}
-	return a.run.GetHandOver() != nil
+	return task.NamesResults(a.run) || a.run.GetHandOver() != nil
 }

@@ -115,6 +115,9 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 			return task.Plan{}, err
 		}
 		c.results, c.resultsLimit = file, task.ResultsLimit(run)
+		if run.GetHandOver() != nil {
+			c.resultsCheck = &resultsCheck{named: task.NamesResults(run), before: sh.probe(u, file)}
+		}
 	}
 	if c.items.Offered {
 		c.itemsFile = itemsFile(c.results + ".items")
@@ -248,8 +251,12 @@ func (sh *Executor) run(
 		left.report(out)
 		e.Cost = j.cost(left)
 		j.remove(left)
+		cut := sh.resultsMayBeCut(u, c, out) // before the removals free any space
 		sh.removeFile(u, string(c.itemsFile))
 		e.Results, e.BadResults = sh.takeResults(u, c)
+		if cut {
+			e.Results, e.BadResults = nil, task.ResultsNotStored()
+		}
 		ended(e)
 	}()
 	return j, nil

@@ -27,6 +27,10 @@ const noticedLate = 5 * time.Second
 // termination counts, regardless of its exit code, unless it turns out to have ended before.
 func (s *Supervisor) exited(p *process, e task.Exit) {
 	<-p.started
+	resultsMissing := len(e.Results) == 0 && p.run.GetHandOver() != nil && task.NamesResults(p.run)
+	if resultsMissing && p.out.ShowsFailedWrite() {
+		e.BadResults = task.ResultsNotStored()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !p.begun && e.Err != nil && p.reason == "" {
