@@ -107,7 +107,7 @@ var mayImport = map[string][]string{
 		"internal/queue", "internal/schedule", "proto", "proto/orrerypb", "store",
 	},
 	"actors/envtest":         {"proto/orrerypb", "actors"},
-	"actors/supervisortest":  {".", "proto/orrerypb", "actors"},
+	"actors/supervisortest":  {".", "internal/message", "proto/orrerypb", "actors"},
 	"scenarios":              {},
 	"docs":                   {},
 	"netsim":                 {},
