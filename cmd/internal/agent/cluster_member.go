@@ -107,10 +107,12 @@ func (m *clusterMember) ports() actors.Ports {
 
 func (m *clusterMember) emit(actor string, event any) {
 	switch e := event.(type) {
-	case actors.ScopesChanged: // so rare that it may wait for the disk
+	case actors.ScopesChanged:
 		m.api.Auth.SetScoped(e.Scoped)
-		m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) {
-			s.Scoped = e.Scoped
+		m.disk.awaitWrite(func() {
+			m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) {
+				s.Scoped = e.Scoped
+			})
 		})
 	case actors.WorkersChanged:
 		m.workers.hub.SetWorkers(e)
