@@ -46,6 +46,9 @@ type Options struct {
 
 	// Freezable makes those disks ext4 on loop devices instead of tmpfs, for [Member.FreezeDisk]. It needs mkfs.ext4.
 	Freezable bool
+
+	// TempOnDisk puts each member's temporary files, such as the results of jobs, on that member's disk too.
+	TempOnDisk bool
 }
 
 // Cluster is a cluster on this machine. Its methods are safe for concurrent use; those of a Member are

@@ -293,6 +293,9 @@ func (m *Member) Start(args ...string) error {
 	// Otherwise only root could read the environment.
 	cmd.Env = append(environ(), "LIVE_MEMBER="+m.marker(), "ORRERY_JOB_ENV=LIVE_MEMBER", "GOTRACEBACK=crash")
 	cmd.Env = append(cmd.Env, m.cluster.opts.Env...)
+	if m.cluster.opts.TempOnDisk {
+		cmd.Env = append(cmd.Env, "TMPDIR="+filepath.Join(m.Dir, "disk"))
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := forker().start(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", m.Name, err)

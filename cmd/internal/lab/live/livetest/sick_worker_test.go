@@ -100,7 +100,7 @@ func TestASickWorkersDiskHangs_soak(t *testing.T) {
 
 func TestASickWorkersDiskIsFull_soak(t *testing.T) {
 	longtest.Only(t)
-	c, sick := withTwoWorkers(t, live.Options{})
+	c, sick := withTwoWorkers(t, live.Options{TempOnDisk: true})
 	c.noError(sick.FillDisk())
 	c.reportsSick(sick, " cannot write to its disk: no space left on device")
 
