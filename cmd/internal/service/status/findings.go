@@ -40,6 +40,7 @@ var (
 	silentLeader = declare(topic{name: "leader", worst: true})
 	noQuorum     = declare(topic{name: "quorum", worst: true})
 	quorumAtRisk = declare(topic{name: "quorum-at-risk", worst: true})
+	overdue      = declare(topic{name: "overdue"})
 	bugs         = declare(topic{name: "bugs"})
 	unknownState = declare(topic{name: "state-unknown"})
 	splitStates  = declare(topic{name: "states-split", worst: true})

@@ -2,7 +2,8 @@
 // (attention.go, worded by cure.go and summary.go; jobs.go, pods.go), of its pauses, calendars and resources
 // (definitions.go), of its limits and quotas (fills.go), and what only deserves a warning (scopes.go, suspects.go). An
 // overview adds counts for the first page of the web interface. findings.go dates and acknowledges the problems that
-// are not in a job's attention, and monitor.go looks for problems while nobody asks.
+// are not in a job's attention, and monitor.go looks for problems while nobody asks. overdue.go notices that
+// scheduling has stopped.
 package status
 
 import (
@@ -163,7 +164,7 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 	addWorkers(&s, c.Members(), heard, withPods)
 	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
 	checks := []check{
-		addCatalog, addDropped, addUnreadable, addResources, addFills, r.addOutbox, addNext,
+		addCatalog, addDropped, addUnreadable, addResources, addFills, r.addOutbox, r.addNext,
 		addOpen, addOrphans, addEarly, addBothSides, r.addScopes, addDisplaced,
 	}
 	for _, add := range append(checks, more...) {
