@@ -253,7 +253,7 @@ var Probes = orrery.Probes{
 	{
 		Name:      string(ProbeLeaderCutOff),
 		Component: "Dispatcher",
-		Marks:     "the leader hands over because it cannot talk to most of the workers that are alive",
+		Marks:     "the leader hands over because it cannot talk to workers that are alive",
 	},
 	{
 		Name:      string(ProbeOfferUnanswered),
