@@ -57,6 +57,7 @@ var (
 	drainedMember = declare(topic{name: "drained"})
 	nonVoter      = declare(topic{name: "non-voter"})
 	laggingServer = declare(topic{name: "behind"})
+	brokenLink    = declare(topic{name: "links"})
 	wrongClock    = declare(topic{name: "clock"})
 	wrongClocks   = declare(topic{name: "clocks"})
 
