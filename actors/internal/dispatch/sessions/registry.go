@@ -16,6 +16,8 @@ type History struct {
 	lastSession uint64 // the id of the latest session; ids are not reused
 	lastCheck   uint64 // the number of the latest quorum check; numbers are not reused
 
+	serversMayJoin bool // as last emitted; see long_lease.go
+
 	// heardEarly has the members whose heartbeats for earlyTerm arrived before this server knew that it leads in that
 	// term.
 	heardEarly map[string]bool
@@ -172,8 +174,12 @@ func (r *Registry) isDeaf(m *members.Member) bool {
 }
 
 // Expire closes the session of a member whose deadline has passed, and declares its attempts lost. By its own clock,
-// the member has already stopped everything that must not run twice.
+// the member has already stopped everything that must not run twice. The only server's own member is exempt, because
+// its lease outlasts the deadline.
 func (r *Registry) Expire(m *members.Member, now actor.Uptime) {
+	if r.members.IsOnlyVoter(m) {
+		return
+	}
 	heard := now.Sub(m.Session.HeardAt) < r.lead.LostAfter()
 	r.close(m)
 	r.attempts.Losses.DeclareSilent(m, heard)
