@@ -150,6 +150,7 @@ func Kinds() []any {
 		ScheduleUnreadable{},
 		PauseUnreadable{},
 		DecisionIgnored{},
+		message.ServersMayJoin{},
 		SessionOpened{},
 		SessionClosed{},
 		ClockCompared{},

@@ -96,7 +96,8 @@ var mayImport = map[string][]string{
 	"actors/internal/dispatch/attempts":   append(forDispatch("leadership", "members", "clocks"), "internal/codec"),
 	"actors/internal/dispatch/placing":    forDispatch("leadership", "members", "clocks", "attempts"),
 	"actors/internal/dispatch/duties":     forDispatch("leadership", "members", "clocks", "attempts"),
-	"actors/internal/dispatch/sessions":   forDispatch("leadership", "members", "clocks", "attempts", "duties"),
+	"actors/internal/dispatch/sessions": append(
+		forDispatch("leadership", "members", "clocks", "attempts", "duties"), "internal/message"),
 	"actors/internal/dispatch": append(
 		forDispatch("leadership", "members", "clocks", "succession", "attempts", "placing", "duties", "sessions"),
 		"internal/message"),
