@@ -42,6 +42,7 @@ type Leases struct {
 	history  *History
 
 	waiting      members.Map[renewals]
+	granted      members.Map[lastGrants]
 	checking     bool // the latest quorum check awaits its answer
 	checkBeganAt actor.Uptime
 	timerSet     bool // a RenewalTimer is set
@@ -149,6 +150,7 @@ func (l *Leases) grant(m *members.Member, r renewal) {
 	}
 	m.Session.Deadline = max(m.Session.Deadline, r.received.Add(l.lead.LostAfter())) // lost_after may have been raised
 	length := l.chooseLength(m, r)
+	l.noteGranted(m, lease{m.Session.Incarnation, r.sentNs, int64(length)})
 	l.members.NoteGrant(m, r.sentNs, r.received)
 	l.members.Send(m, &orrerypb.HeartbeatGranted{
 		Term:             l.lead.Term,

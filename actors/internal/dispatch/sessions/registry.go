@@ -188,6 +188,7 @@ func (r *Registry) Expire(m *members.Member, now actor.Uptime) {
 // Reset closes the session of a member whose name passes to or from a remote worker, and forgets the previous machine's
 // incarnation and link. That machine's attempts become orphans, or are lost when its deadline passes.
 func (r *Registry) Reset(m *members.Member) {
+	r.leases.noteDisplaced(m)
 	r.close(m)
 	m.Session.Incarnation = 0
 	m.ResetLink()
@@ -206,4 +207,7 @@ func (r *Registry) close(m *members.Member) {
 }
 
 // Forget discards what is known about a member that has no session.
-func (r *Registry) Forget(m *members.Member) { delete(r.lastSeq, m) }
+func (r *Registry) Forget(m *members.Member) {
+	delete(r.lastSeq, m)
+	delete(r.leases.granted, m)
+}
