@@ -108,6 +108,9 @@ const (
 // member reports. Unless the verdict is Deaf, the caller must then call [Leases.Renew].
 func (r *Registry) Heartbeat(m *members.Member, h *orrerypb.Heartbeat) Verdict {
 	s, now := &m.Session, r.lead.Uptime()
+	if s.Confirmed && !r.members.InTouch(m) {
+		s.ResumedAt = now
+	}
 	s.HeardAt = now
 	if h.GetSession() == 0 {
 		r.open(m, h)
