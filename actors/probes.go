@@ -310,6 +310,11 @@ var Probes = orrery.Probes{
 		Component: "Dispatcher",
 		Marks:     "a quorum check failed, and leases are not renewed",
 	},
+	{
+		Name:      string(actor.ProbeStragglerAwaited),
+		Component: "Dispatcher",
+		Marks:     "a run on several members waits for those that are not back yet",
+	},
 	{Name: string(ProbeTickLate), Component: "Dispatcher", Marks: "the tick came late: the leader was paused"},
 	{
 		Name:      string(ProbeClockOff),

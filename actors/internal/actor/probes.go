@@ -37,3 +37,6 @@ const (
 	ProbeClockOff         Probe = "dispatcher-clock-off"
 	ProbeRestartableAfter Probe = "dispatcher-restartable-edited"
 )
+
+// ProbeStragglerAwaited marks that a run on several members waits for those that are not back yet.
+const ProbeStragglerAwaited Probe = "dispatcher-straggler-awaited"

@@ -62,7 +62,6 @@ func (d *Dispatcher) tick() {
 	d.placing.Unplaced.Tick()
 	d.boots.Tick()
 	d.presence.Tick()
-	d.placing.Attendance.Tick()
 	d.placing.Resources.RereadGranted()
 	d.placing.Rounds.Tick()
 	d.placing.Resources.ExpireTestHolds()
