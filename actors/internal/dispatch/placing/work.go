@@ -31,6 +31,8 @@ type work struct {
 	read        *store.JobExecution // the slot's execution, as last read
 	previous    string              // the member of the slot's latest attempt, or the member that the slot is pinned to
 	absentSince actor.Uptime        // since when that member has been absent or unsuitable; 0 while it is available
+
+	reportedAway []string // the absent members with which the slot was last reported; see slots_turns.go
 }
 
 func (k *work) job() *orrery.Job { return &k.def.Job }
