@@ -315,6 +315,11 @@ var Probes = orrery.Probes{
 		Component: "Dispatcher",
 		Marks:     "a run on several members waits for those that are not back yet",
 	},
+	{
+		Name:      string(actor.ProbeTurnPassed),
+		Component: "Dispatcher",
+		Marks:     "an item whose member is away offers its turn to another item",
+	},
 	{Name: string(ProbeTickLate), Component: "Dispatcher", Marks: "the tick came late: the leader was paused"},
 	{
 		Name:      string(ProbeClockOff),

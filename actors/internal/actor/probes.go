@@ -40,3 +40,6 @@ const (
 
 // ProbeStragglerAwaited marks that a run on several members waits for those that are not back yet.
 const ProbeStragglerAwaited Probe = "dispatcher-straggler-awaited"
+
+// ProbeTurnPassed marks that an item whose member is away offers its turn to another item.
+const ProbeTurnPassed Probe = "dispatcher-turn-passed"
