@@ -22,6 +22,11 @@ type History struct {
 	// term.
 	heardEarly map[string]bool
 	earlyTerm  uint64
+
+	// leasesLeftNs says how long each member's lease could still last when this server stopped leading in endedTerm.
+	// See handover.go.
+	leasesLeftNs map[string]int64
+	endedTerm    uint64
 }
 
 // Registry opens, confirms and closes the sessions of one leadership.
@@ -35,6 +40,9 @@ type Registry struct {
 	history  *History
 
 	lastSeq map[*members.Member]uint64 // the sequence number of each member's latest heartbeat
+
+	listenedAt actor.Uptime // see [Registry.NoteListening]
+	inherited  bool         // the previous leader has answered; see [Registry.Inherit]
 }
 
 // New returns the sessions and leases of a new leadership. Both read and update history.
