@@ -137,6 +137,8 @@ func Kinds() []any {
 		(*orrerypb.OfferAccepted)(nil),
 		(*orrerypb.ExpectCalls)(nil),
 		(*orrerypb.CheckRoute)(nil),
+		(*orrerypb.AskLeases)(nil),
+		(*orrerypb.LeasesLeft)(nil),
 
 		// Emitted events.
 		(*orrerypb.Event)(nil),

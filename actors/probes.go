@@ -320,6 +320,11 @@ var Probes = orrery.Probes{
 		Component: "Dispatcher",
 		Marks:     "an item whose member is away offers its turn to another item",
 	},
+	{
+		Name:      string(actor.ProbeSilenceInherited),
+		Component: "Dispatcher",
+		Marks:     "a new leader continues its predecessor's wait for a silent member",
+	},
 	{Name: string(ProbeTickLate), Component: "Dispatcher", Marks: "the tick came late: the leader was paused"},
 	{
 		Name:      string(ProbeClockOff),
