@@ -77,8 +77,6 @@ func Kinds() []any {
 		readTurn{},
 		WorkersChanged{},
 		message.MemberForgotten{},
-		message.HealthObserved{},
-		message.HealthChanged{},
 		LinkChanged{},
 
 		// Of the Comparer.
@@ -137,8 +135,6 @@ func Kinds() []any {
 		(*orrerypb.OfferAccepted)(nil),
 		(*orrerypb.ExpectCalls)(nil),
 		(*orrerypb.CheckRoute)(nil),
-		(*orrerypb.AskLeases)(nil),
-		(*orrerypb.LeasesLeft)(nil),
 
 		// Emitted events.
 		(*orrerypb.Event)(nil),
@@ -152,7 +148,6 @@ func Kinds() []any {
 		ScheduleUnreadable{},
 		PauseUnreadable{},
 		DecisionIgnored{},
-		message.ServersMayJoin{},
 		SessionOpened{},
 		SessionClosed{},
 		ClockCompared{},

@@ -394,7 +394,6 @@ var tooRare = map[string]func(*testing.T){
 	probeSnapshotEndsTaking: TestInstallAbandonsOwnSnapshot,
 	probeVoteOlder:          TestRecover,
 	probeDiskSlow:           TestALeaderWithABadDiskHandsOver,
-	probeDiskHangs:          TestALeaderWhoseDiskHangsStepsDownIfThatHelps,
 	probeStuck:              TestALeaderThatIsStuckLetsOthersLead,
 }
 

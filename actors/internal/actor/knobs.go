@@ -17,7 +17,6 @@ const (
 	KnobKeepLostSlot         = "keep-lost-slot"
 	KnobHoldInBackoff        = "hold-in-backoff"
 	KnobPlaceOnPausedMember  = "place-on-paused-member"
-	KnobPlaceOnSickMember    = "place-on-sick-member"
 	KnobIgnoreScope          = "ignore-scope"
 	KnobTrustSuccessor       = "trust-successor"
 	KnobStepAtOnce           = "step-at-once"

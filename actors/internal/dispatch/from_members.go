@@ -35,7 +35,10 @@ func (d *Dispatcher) updateMember(update actor.Member) *members.Member {
 		d.boots.Reset(m)
 	}
 	d.presence.Track(m, update)
-	d.members.Update(m, update)
+	workerReturned := d.members.Update(m, update)
+	if workerReturned {
+		d.placing.Attendance.NoteWorkerReturned(m)
+	}
 	return m
 }
 

@@ -107,7 +107,8 @@ func (b backend) Ready() error {
 	case b.replica.hasDiverged():
 		return b.divergedError()
 	case !s.CaughtUp:
-		return orrery.Errorf(orrery.Unavailable, "%s", b.whyBehind())
+		return orrery.Errorf(orrery.Unavailable, "%s has just started and is still catching up with the cluster",
+			b.name)
 	}
 	return nil
 }
@@ -118,7 +119,7 @@ func (b backend) divergedError() error {
 
 func (b backend) Standing() gateway.Standing {
 	s := gateway.Standing{
-		CaughtUp:   b.raft == nil || (b.raft.CaughtUp() && !b.raft.LeftBehind() && !b.replica.hasDiverged()),
+		CaughtUp:   b.raft == nil || (b.raft.CaughtUp() && !b.replica.hasDiverged()),
 		ClockAhead: b.observer.ClockAhead(),
 		Comparison: b.replica.report(),
 	}
@@ -143,8 +144,10 @@ func (b backend) Standing() gateway.Standing {
 	if soon := b.expiringCertificates(); len(soon) > 0 {
 		s.Certificate = soon[0].String()
 	}
-	s.Health = b.currentHealth()
-	s.LogUnwritable = b.logUnwritable() != nil
+	if err := b.unwritable(); err != nil {
+		s.Unwritable = err.Error()
+		s.LogUnwritable = b.logUnwritable() != nil
+	}
 	return s
 }
 
@@ -202,7 +205,7 @@ func (b backend) TransferLeadership(ctx context.Context) error {
 	if b.raft == nil {
 		return errNoServer
 	}
-	return b.raft.HandOver(ctx)
+	return b.raft.Leave(ctx)
 }
 
 func (b backend) Backup(ctx context.Context, w io.Writer) error {

@@ -18,8 +18,6 @@ import (
 type memberFile struct {
 	path string // "": not persisted
 
-	writing sync.Mutex // held while the file is written; get does not wait for that
-
 	mu    sync.Mutex
 	state memberState
 }
@@ -77,16 +75,13 @@ func (m *memberFile) get() memberState {
 // until the agent stops.
 func (m *memberFile) update(change func(*memberState)) error {
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	before := m.state
 	change(&m.state)
-	unchanged := m.state == before
-	m.mu.Unlock()
-	if unchanged || m.path == "" {
+	if m.state == before || m.path == "" {
 		return nil
 	}
-	m.writing.Lock()
-	defer m.writing.Unlock()
-	data, err := json.Marshal(m.get())
+	data, err := json.Marshal(m.state)
 	if err == nil {
 		err = replaceFile(m.path, append(data, '\n'))
 	}

@@ -2,6 +2,8 @@
 
 package agent
 
-const probesDisk = false
+import "context"
 
 func diskSpace(string) (free, size uint64, ok bool) { return 0, 0, false }
+
+func (m *member) watchDisk(context.Context) {}

@@ -183,6 +183,8 @@ func (b workerBackend) Standing() gateway.Standing {
 	s := gateway.Standing{CaughtUp: true, ClockAhead: b.observer.ClockAhead(), Unsent: b.outputs.unsent()}
 	s.FlushOutput = b.outputs.flush
 	s.LinkWarning, s.LinkAtRisk = b.links.Warning()
-	s.Health = b.currentHealth()
+	if err := b.unwritable(); err != nil {
+		s.Unwritable = err.Error()
+	}
 	return s
 }

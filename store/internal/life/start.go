@@ -71,9 +71,6 @@ func Assign(tx *txn.Tx, x *txn.Execution, item *orrerypb.AssignItem) bool {
 	if attempts.AssignNext(tx, x, item.Slots) {
 		return true
 	}
-	if attempts.PassTurns(tx, x, item.Slots) {
-		return true
-	}
 	if attempts.GiveUpAbsent(tx, x, item.Slots) {
 		CloseIfDone(tx, x)
 		return true

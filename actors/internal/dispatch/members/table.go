@@ -71,14 +71,15 @@ func (t *Table) All() []*Member {
 	return t.sorted
 }
 
-// Update stores an update from the Roster. The Roster provides tags and reports who has left. Whether a member is alive
-// enough for work is decided by its session.
-func (t *Table) Update(m *Member, update actor.Member) {
+// Update stores an update from the Roster, and reports whether it shows that a remote worker has reconnected. The
+// Roster provides tags and reports who has left. Whether a member is alive enough for work is decided by its session.
+func (t *Table) Update(m *Member, update actor.Member) (workerReturned bool) {
 	if update.Incarnation != m.Roster.Incarnation {
 		m.AppearedAt = t.lead.Uptime()
 	}
 	sameWorker := m.IsRemote() && update.Remote.Admission == m.Admission()
-	if sameWorker && m.Roster.Status != actor.MemberAlive && update.Status == actor.MemberAlive {
+	workerReturned = sameWorker && m.Roster.Status != actor.MemberAlive && update.Status == actor.MemberAlive
+	if workerReturned {
 		m.ReturnedAt = t.lead.Uptime()
 	}
 	m.Listed = true
@@ -87,6 +88,7 @@ func (t *Table) Update(m *Member, update actor.Member) {
 		life.IgnoreDrain()
 	}
 	t.NoteFreedCapacity()
+	return workerReturned
 }
 
 // NoteRosterRead records that the table has received the Roster's full list of members.

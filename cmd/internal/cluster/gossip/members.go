@@ -213,11 +213,7 @@ func (g *Gossip) report() {
 	if !changed {
 		return
 	}
-	if g.cfg.AwaitWrite == nil {
-		g.savePeers(members)
-	} else {
-		g.cfg.AwaitWrite(func() { g.savePeers(members) })
-	}
+	g.savePeers(members)
 	if g.alone() {
 		g.retryJoin()
 	}

@@ -13,18 +13,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// readNext returns the jobs that are due next, the number of all jobs, and the catalog with their pauses.
-func readNext(c *gateway.Client) (next []*orrerypb.JobView, total int, k gateway.Catalog, err error) {
-	next, total, err = c.FirstJobs(maxItems, &orrerypb.ListJobsRequest{Sort: "next"})
-	if err == nil {
-		k, err = c.Catalog()
+// addNext adds the number of jobs and the next due times.
+func addNext(c *gateway.Client, s *api.Status) error {
+	next, total, err := c.FirstJobs(maxItems, &orrerypb.ListJobsRequest{Sort: "next"})
+	if err != nil {
+		return err
 	}
-	return next, total, k, err
-}
-
-// addNext adds the number of jobs and the next due times, and reports if those are overdue.
-func (r *Reporter) addNext(c *gateway.Client, s *api.Status) error {
-	next, total, k, err := readNext(c)
+	k, err := c.Catalog()
 	if err != nil {
 		return err
 	}
@@ -34,7 +29,7 @@ func (r *Reporter) addNext(c *gateway.Client, s *api.Status) error {
 			s.Next = append(s.Next, api.UpcomingStart{Job: j.Name, At: j.Next})
 		}
 	}
-	return r.addOverdue(c, s, next, k)
+	return nil
 }
 
 // firstWithStatus is [gateway.Client.FirstJobs] for a status that no job has in an older release.
