@@ -169,7 +169,7 @@ func TestAStreamSaysWhyItEnds(t *testing.T) {
 // optional matches what may differ between responses: child executions, the time, how far off the next due time is, and
 // when a problem was first seen, as each call has a new API.
 var optional = regexp.MustCompile(
-	`,"children":\[[^]]*\]|,"at":"[^"]*","disabled"|Z, in [0-9dhms]+\.|,"since":"[^"]*"\}`,
+	`,"children":\[[^]]*\]|,"at":"[^"]*","disabled"|, in [0-9dhms]+\.|,"since":"[^"]*"\}`,
 )
 
 // ofAnswer returns the headers that are specific to a response, with their values if these are constant.
