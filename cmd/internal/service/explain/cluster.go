@@ -15,7 +15,7 @@ func Of(c *gateway.Client, k gateway.Catalog, members []orrery.Candidate) Cluste
 		Now:          time.Now(),
 		Members:      members,
 		Disconnected: c.Disconnected(),
-		IsListed:     c.IsListed,
+		IsListed:     c.Listed(),
 		Config:       k.Config,
 		Pauses:       k.Pauses,
 		Paused:       k.SchedulePaused,

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -219,7 +220,15 @@ func AsOrdinary(members []orrery.Candidate) []orrery.Candidate {
 	return members
 }
 
-// IsListed reports whether a member is among [Client.Members], in any status.
-func (c *Client) IsListed(name string) bool {
-	return slices.ContainsFunc(c.Members(), func(m api.Member) bool { return m.Name == name })
+// Listed returns a function that reports whether a member is among [Client.Members], in any status. The members are
+// read once, at its first call.
+func (c *Client) Listed() func(name string) bool {
+	names := sync.OnceValue(func() map[string]bool {
+		listed := map[string]bool{}
+		for _, m := range c.Members() {
+			listed[m.Name] = true
+		}
+		return listed
+	})
+	return func(name string) bool { return names()[name] }
 }
