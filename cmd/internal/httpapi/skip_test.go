@@ -3,10 +3,13 @@ package httpapi_test
 import (
 	"encoding/json"
 	"fmt"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestASkipFollowsItsDueTime(t *testing.T) {
@@ -48,4 +51,32 @@ func TestASkipFollowsItsDueTime(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs", scheduled("a", "0 0 7 1 6 * 2100")).want(201, "")
 	w.a.ask("POST", "/v1/jobs/a/skip", "").want(200, "")
 	await("2100-06-01 07:00 CEST") // the due time in January is gone
+}
+
+func TestAFailedReadDoesNotMoveASkipBack(t *testing.T) {
+	w := newWorld(t)
+	skip := func() api.NamedView { return as[api.NamedView](w.a.ask("GET", "/v1/pauses/skip-a", "")) }
+	hasMoved := func() bool { return strings.Contains(skip().Text, "2100-01-04") }
+	w.a.ask("POST", "/v1/jobs", scheduled("a", "0 0 7 3 * * 2100")).want(201, "")
+	w.a.ask("POST", "/v1/jobs/a/skip", "").want(200, "2100-01-03")
+	exported, _ := json.Marshal(skip().Definition)
+	w.a.ask("POST", "/v1/jobs", scheduled("a", "0 0 7 4 * * 2100")).want(201, "")
+	eventually(t, "the skip has moved", hasMoved)
+
+	for unreadable, fails := range map[string]func(*orrerypb.Request) bool{
+		"the job":              func(r *orrerypb.Request) bool { return r.GetGetJob() != nil },
+		"the pause's versions": func(r *orrerypb.Request) bool { return r.GetListNamed().GetFormer() },
+	} {
+		for _, write := range []struct{ method, path, body string }{
+			{"PUT", "/v1/pauses/skip-a", string(exported)},
+			{"POST", "/v1/jobs:apply", "[" + string(exported) + "]"},
+		} {
+			response := httptest.NewRecorder()
+			request := httptest.NewRequest(write.method, "http://127.0.0.1"+write.path, strings.NewReader(write.body))
+			httpapi.New(unreadableJobs{w.a, fails}, httpapi.Options{}).ServeHTTP(response, request)
+			if response.Code != 503 || !hasMoved() {
+				t.Fatalf("%s without %s: %d %s; %s", write.path, unreadable, response.Code, response.Body, skip().Text)
+			}
+		}
+	}
 }

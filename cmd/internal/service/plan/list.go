@@ -58,7 +58,7 @@ type List struct {
 	invalid     []api.Mistake
 	dkron       string // the phrase for the last of those
 	decodeErr   error  // the first decoding error
-	readErr     error  // why a stored job could not be read; not an error in the submitted list
+	readErr     error  // why a stored definition could not be read; not an error in the submitted list
 }
 
 // ReadList reads a list, checks it against the existing jobs and orders its changes. It validates each job as it is
@@ -134,6 +134,10 @@ func (p *Planner) decodeList(l *List, t Text, scope string) (api.Declaration, er
 	l.client.Warn("", ignored(unknown)...)
 	if err != nil {
 		return declared, err
+	}
+	l.readErr = keepMovedSkips(l.client, l.catalog, l.definitions...)
+	if l.readErr != nil {
+		return declared, l.readErr
 	}
 	var invalid []api.Mistake
 	l.catalog, invalid = p.validateNamed(l.client, l.catalog, l.definitions, cmp.Or(declared.Scope, scope))

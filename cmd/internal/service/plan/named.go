@@ -44,6 +44,9 @@ func (p *Planner) ReadNamed(
 	if err != nil {
 		return none, err
 	}
+	if err := keepMovedSkips(c, k, read); err != nil {
+		return none, err
+	}
 	after, invalid := p.validateNamed(c, k, []*definition.Definition{read}, "")
 	if invalid != nil {
 		err = refuse(orrery.Invalid, invalid)
@@ -82,7 +85,6 @@ func (p *Planner) validateNamed(
 		kind := read.Named.Kind()
 		name := read.Name()
 		inheritHolds(c, k, read.Named)
-		keepMovedSkip(c, k, read.Named)
 		problems := read.Problems(cfg)
 		if isStoredCalendar(k, *read.Named) {
 			problems = nil

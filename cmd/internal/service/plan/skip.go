@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api/definition"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
@@ -56,38 +57,57 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 // movedEnd is the first or the last due time that `orrery job skip` has skipped, before and after an edit of the job.
 type movedEnd struct{ from, to time.Time }
 
-// keepMovedSkip prevents an outdated export from moving the pause of `orrery job skip` back. Suppose that the skipped
-// due time, and the pause with it, has moved from the 3rd to the 4th. If the submitted pause n still has the former
-// period on the 3rd, when the job is no longer due, keepMovedSkip gives n the stored period instead.
-func keepMovedSkip(c *gateway.Client, k gateway.Catalog, n *api.Named) {
+// keepMovedSkips prevents an outdated export from moving a pause of `orrery job skip` back: such a pause in submitted
+// gets the stored period. An error means that a job or a pause could not be read.
+func keepMovedSkips(c *gateway.Client, k gateway.Catalog, submitted ...*definition.Definition) error {
+	for _, read := range submitted {
+		n := read.Named
+		outdated, err := isOutdatedSkip(c, k, n)
+		if err != nil {
+			return err
+		}
+		if outdated {
+			current := api.FromNamed(k.Record(api.KindPause, n.Pause).GetNamed())
+			n.From = current.From
+			n.Until = current.Until
+			n.Timezone = current.Timezone
+		}
+	}
+	return nil
+}
+
+// isOutdatedSkip reports whether n is the pause of `orrery job skip` as it was before its due time moved. For example,
+// the stored pause has followed the due time from the 3rd to the 4th, and n still has the period on the 3rd.
+func isOutdatedSkip(c *gateway.Client, k gateway.Catalog, n *api.Named) (bool, error) {
 	stored := k.Pause(n.Pause)
-	sent, _ := n.ToPause(k.Config) // the caller validates n, and reports any error
+	sent, _ := n.ToPause(k.Config) // validateNamed reports any error
 	if stored == nil || !pause.IsSkip(&stored.Pause) || !pause.IsSkip(&sent) {
-		return
+		return false, nil
 	}
 	view, err := c.PeekJob(sent.Jobs[0])
 	if err != nil {
-		return
+		return false, readFailure(err)
 	}
 	_, times, err := k.Schedule(view)
 	if err != nil {
-		return
+		return false, nil // without a valid schedule, the job has no due time to skip
 	}
 	endsAtDueTime := func(p *orrery.Pause) bool { return schedule.IsDueTime(times, pause.LastSkipped(p)) }
-	if endsAtDueTime(&stored.Pause) && !endsAtDueTime(&sent) && hadWindow(c, sent) {
-		current := api.FromNamed(k.Record(api.KindPause, n.Pause).GetNamed())
-		n.From = current.From
-		n.Until = current.Until
-		n.Timezone = current.Timezone
+	if !endsAtDueTime(&stored.Pause) || endsAtDueTime(&sent) {
+		return false, nil
 	}
+	return hadWindow(c, sent)
 }
 
 // hadWindow reports whether any stored version of the pause p has the same From and Until as p. If no version has, the
 // period in p is a deliberate edit, and does not come from an old export.
-func hadWindow(c *gateway.Client, p orrery.Pause) bool {
-	versions, _ := c.Named(api.KindPause, p.Name, true) // a deleted pause has no versions
+func hadWindow(c *gateway.Client, p orrery.Pause) (bool, error) {
+	versions, err := c.Named(api.KindPause, p.Name, true)
+	if err != nil {
+		return false, readFailure(err)
+	}
 	return slices.ContainsFunc(versions, func(v api.NamedView) bool {
 		former, _ := v.Definition.ToPause(orrery.ClusterConfig{})
 		return former.From.Equal(p.From) && former.Until.Equal(p.Until)
-	})
+	}), nil
 }

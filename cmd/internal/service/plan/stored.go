@@ -45,12 +45,18 @@ func (e *existingJob) stored(c *gateway.Client) *storedJob {
 
 // found passes on the job that a read has returned, and records the first unexpected read error in s.err.
 func (s *storedJob) found(view *orrerypb.JobView, err error) *orrerypb.JobView {
+	s.err = cmp.Or(s.err, readFailure(err))
+	return view
+}
+
+// readFailure returns err if it leaves open whether a definition exists, as during an election. Otherwise it returns
+// nil, and the caller may treat the definition as missing.
+func readFailure(err error) error {
 	switch orrery.CodeOf(err) {
 	case orrery.NotFound, orrery.Invalid, orrery.Forbidden: // the write reports a bad name or missing rights
-	default:
-		s.err = cmp.Or(s.err, err)
+		return nil
 	}
-	return view
+	return err
 }
 
 // versions yields the versions of the job, latest first. It reads the former versions only when they are asked for.
