@@ -7,6 +7,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -142,6 +144,8 @@ type Executor struct {
 	watching uint64            // hash of the watches
 	problems map[string]string // of the Watcher
 	lag      lagMeter
+	meter    health.Meter
+	health   health.State // as last emitted
 
 	draining bool
 	drainSeq uint64 // seq of the first heartbeat that reported the drain; 0: none, or it was granted
@@ -225,6 +229,9 @@ func (x *Executor) Receive(msg any) {
 			x.env.Send(Address{Actor: WatcherName}, WatchesHeard{m.GetWatches()})
 		}
 		x.watching = m.GetHash()
+	case message.HealthObserved:
+		x.meter.Observe(m.Source, m.State)
+		x.reportHealth()
 	case WatchProblems:
 		x.problems = m.ByJob
 	case *orrerypb.OfferAttempts:
@@ -247,6 +254,7 @@ func (x *Executor) Receive(msg any) {
 	case *orrerypb.AttemptDoneAck:
 		x.acknowledged(orrery.Fence(m.GetFence()))
 	case ProcessStarted:
+		x.meter.Started()
 		x.processStarted(m.Fence)
 	case ProcessEnded:
 		x.processEnded(m)
@@ -323,6 +331,7 @@ const manyHeld = 128
 // beat sends a heartbeat, and repeats the results that were not acknowledged.
 func (x *Executor) beat() {
 	x.beatIn(x.every)
+	x.updateHealth()
 	if x.env.Knob(KnobLeaseByWallClock) {
 		x.updateLease()
 	}
@@ -375,6 +384,7 @@ func (x *Executor) heartbeat() {
 		AcceptsOffers: !x.boot.NoOffers,
 		KnowsItems:    !x.boot.NoOffers,
 		Lags:          x.lag.lags,
+		Trouble:       string(x.health.Trouble),
 		PreparesCalls: x.boot.PreparesCalls,
 		DenseCalls:    x.boot.DenseCalls,
 	}

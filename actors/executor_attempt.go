@@ -203,6 +203,11 @@ func (x *Executor) processEnded(m ProcessEnded) {
 	h.result = m.Result
 	x.busy -= x.costOf(h)
 	x.env.Emit(AttemptEnded{id, m.Fence, h.run.GetJob(), m.Result})
+	// The leader must learn of the sickness before it places the attempt again. After End, the reason refused may be
+	// the leader's own, such as for a member in a pause, and says nothing about the machine.
+	if isRefusal(m.Result) && !h.ending {
+		x.noteRefusal(m.Result)
+	}
 	x.reportDone(h)
 	if x.leader != x.env.Self() {
 		x.resends.Begin(x.env, m.Fence)
@@ -238,11 +243,16 @@ func (x *Executor) reportDone(h *held) {
 		x.env.Emit(ProbeResultRepeated)
 	}
 	h.reported = true
+	result, refused := h.result, isRefusal(h.result)
+	if refused {
+		result = x.asFailedStart(result)
+	}
 	x.send(&orrerypb.AttemptDone{
 		Member:      x.env.Self(),
 		Incarnation: x.env.Incarnation(),
 		Attempt:     h.run.GetAttempt(),
-		Result:      wire.FromResult(h.result),
+		Result:      wire.FromResult(result),
+		Refused:     refused,
 	})
 	if x.env.Knob(KnobDropResult) {
 		x.forget(orrery.Fence(h.run.GetAttempt().GetFence()))

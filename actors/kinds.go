@@ -77,6 +77,8 @@ func Kinds() []any {
 		readTurn{},
 		WorkersChanged{},
 		message.MemberForgotten{},
+		message.HealthObserved{},
+		message.HealthChanged{},
 		LinkChanged{},
 
 		// Of the Comparer.
@@ -135,6 +137,8 @@ func Kinds() []any {
 		(*orrerypb.OfferAccepted)(nil),
 		(*orrerypb.ExpectCalls)(nil),
 		(*orrerypb.CheckRoute)(nil),
+		(*orrerypb.AskLeases)(nil),
+		(*orrerypb.LeasesLeft)(nil),
 
 		// Emitted events.
 		(*orrerypb.Event)(nil),
@@ -148,6 +152,7 @@ func Kinds() []any {
 		ScheduleUnreadable{},
 		PauseUnreadable{},
 		DecisionIgnored{},
+		message.ServersMayJoin{},
 		SessionOpened{},
 		SessionClosed{},
 		ClockCompared{},

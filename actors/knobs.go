@@ -304,6 +304,7 @@ var Knobs = append(orrery.Knobs{
 		Component: "Scheduler",
 		Breaks:    "a new leader starts one due time too early and fires again what its predecessor had fired",
 	},
+	{Name: actor.KnobPlaceOnSickMember, Component: "Dispatcher", Breaks: "a sick member gets work like a healthy one"},
 	{
 		Name:      KnobDkron998,
 		Component: "Scheduler",

@@ -46,6 +46,7 @@ func TestTheLinkFilterHasARuleForEveryMessage(t *testing.T) {
 		"AttemptDoneAck": "out", "ClientReply": "out", "RunAttempt": "addressed",
 		"Watches": "addressed", "ExpectCalls": "addressed",
 		"AskHash": "neither", "HashKnown": "neither", "CheckRoute": "neither",
+		"AskLeases": "neither", "LeasesLeft": "neither",
 	}
 	namesake, other := Link{"w1", 0, 3}, Link{"s1", 7, 3}
 	protoregistry.GlobalTypes.RangeMessages(func(kind protoreflect.MessageType) bool {

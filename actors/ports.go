@@ -24,6 +24,7 @@ type Membership interface {
 //
 // It may:
 //   - take any time, fail to start a process, or end one at any moment;
+//   - hang, or refuse every start, and report that and its recovery with message.HealthObserved;
 //   - find that a process ignores TERM;
 //   - not report a Start before the agent crashes, and still know the process afterwards;
 //   - lose calls together with the agent that made them;
@@ -66,6 +67,10 @@ type StartProcess struct {
 // ProcessStarted and ProcessEnded are the Supervisor's answers. Result.Reason says what ended
 // it: exit, timeout, cut_off, the reason given to End, or start_failed, with the exit code 127
 // of a shell. Result.Output is the tail of its output.
+//
+// If the machine is why an attempt has not begun and never will, the reason is refused, Result.Started is zero, and
+// Result.Output is the cause, such as "too many open files". Such an attempt is placed again. A job's own mistake, such
+// as a missing program, is start_failed.
 type ProcessStarted struct{ Fence orrery.Fence }
 
 type ProcessEnded struct {

@@ -107,6 +107,8 @@ const (
 	ProbeProcessFound       Probe = "executor-process-found"
 	ProbeResultRepeated     Probe = "executor-result-repeated"
 	ProbeToldToRunAgain     Probe = "executor-told-again"
+	probeSick               Probe = "executor-sick"
+	probeStartRefused       Probe = "executor-start-refused"
 	ProbeFenceOver          Probe = "executor-fence-over"
 	ProbeGrantOvertaken     Probe = "executor-grant-overtaken"
 
@@ -251,7 +253,7 @@ var Probes = orrery.Probes{
 	{
 		Name:      string(ProbeLeaderCutOff),
 		Component: "Dispatcher",
-		Marks:     "the leader hands over because it cannot talk to most of the workers that are alive",
+		Marks:     "the leader hands over because it cannot talk to workers that are alive",
 	},
 	{
 		Name:      string(ProbeOfferUnanswered),
@@ -307,6 +309,21 @@ var Probes = orrery.Probes{
 		Name:      string(ProbeCheckFailed),
 		Component: "Dispatcher",
 		Marks:     "a quorum check failed, and leases are not renewed",
+	},
+	{
+		Name:      string(actor.ProbeStragglerAwaited),
+		Component: "Dispatcher",
+		Marks:     "a run on several members waits for those that are not back yet",
+	},
+	{
+		Name:      string(actor.ProbeTurnPassed),
+		Component: "Dispatcher",
+		Marks:     "an item whose member is away offers its turn to another item",
+	},
+	{
+		Name:      string(actor.ProbeSilenceInherited),
+		Component: "Dispatcher",
+		Marks:     "a new leader continues its predecessor's wait for a silent member",
 	},
 	{Name: string(ProbeTickLate), Component: "Dispatcher", Marks: "the tick came late: the leader was paused"},
 	{
@@ -457,6 +474,8 @@ var Probes = orrery.Probes{
 		Marks:     "an attempt arrives that was assigned to the previous agent",
 	},
 	{Name: string(ProbeProcessFound), Component: "Executor", Marks: "a process outlived its agent"},
+	{Name: string(probeSick), Component: "Executor", Marks: "a member becomes sick"},
+	{Name: string(probeStartRefused), Component: "Executor", Marks: "the machine cannot start an attempt"},
 	{
 		Name:      string(ProbeResultRepeated),
 		Component: "Executor",

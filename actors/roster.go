@@ -228,7 +228,7 @@ func (r *Roster) answerAskLeader(m *orrerypb.AskLeader) {
 func (r *Roster) forwardCheck(m *orrerypb.CheckRoute) {
 	switch {
 	case m.GetAnswered():
-		r.env.Send(Address{Member: m.GetLeader(), Actor: DispatcherName}, m)
+		r.env.Send(actor.AddressOn(r.env, m.GetLeader(), DispatcherName), m)
 	case m.GetWorker() == r.self.Name:
 		answer := proto.CloneOf(m)
 		answer.Answered = true

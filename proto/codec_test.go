@@ -138,7 +138,7 @@ func TestKindNumbersNeverChange(t *testing.T) {
 	const want = "1 Heartbeat, 2 HeartbeatGranted, 3 NotLeader, 4 LeaderKnown, 5 AskLeader, 6 RunAttempt, " +
 		"7 AttemptStarted, 8 AttemptRefused, 9 CancelAttempt, 10 UpdateAttempt, 11 AttemptDone, 12 AttemptDoneAck, " +
 		"13 ClientRequest, 14 ClientReply, 15 Watches, 16 AskHash, 17 HashKnown, 18 OfferAttempts, 19 OfferAccepted, " +
-		"20 ExpectCalls, 21 CheckRoute"
+		"20 ExpectCalls, 21 CheckRoute, 22 AskLeases, 23 LeasesLeft"
 	var got []string
 	for _, k := range kinds {
 		got = append(got, fmt.Sprint(k.number, " ", k.name))
@@ -201,13 +201,13 @@ func TestDecodeEnvelopeRefuses(t *testing.T) {
 		bytes []byte
 		want  string
 	}{
-		"nothing": {nil, `decode envelope from "": unknown kind 0, want 1 to 21`},
+		"nothing": {nil, `decode envelope from "": unknown kind 0, want 1 to 23`},
 		"garbage": {[]byte("GET / HTTP/1.1\r\n"), "decode envelope: "},
 		"more than it takes": {
 			make([]byte, MaxMessage+1), "decode envelope: 4194305 bytes, at most 4194304 are accepted",
 		},
 		"a kind of the future": {envelope(func(e *orrerypb.Envelope) { e.Kind = 99 }),
-			`decode envelope from "server-1": unknown kind 99, want 1 to 21`},
+			`decode envelope from "server-1": unknown kind 99, want 1 to 23`},
 		"another kind's receiver": {envelope(func(e *orrerypb.Envelope) { e.ToActor = "executor" }),
 			`decode envelope from "server-1": Heartbeat goes to dispatcher, not to actor "executor"`},
 		"an actor inside the member": {

@@ -10,6 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -43,6 +45,7 @@ type modelAgent struct {
 	stalled     map[string]*lane  // see streamStalled
 	strayAt     uint64            // the entry that has made its state diverge; 0: none
 	chosen      bool              // by the operator, and not all servers have had its state since
+	stopProbe   func()            // cancels the report that the disk hangs; nil while the disk works
 }
 
 func newModelAgent(m *member, d *disk.Disk, p *Process, release uint32, incarnation uint64) *modelAgent {
@@ -278,6 +281,25 @@ func (l *modelAgent) HandOver() { l.raft.TransferLeadership() }
 
 func (l *modelAgent) Supervised(msg any) {
 	l.lane.run(func() { l.host.post(actors.ExecutorName, msg) })
+}
+
+// probeEvery is how often a real agent makes a test write, and so the longest time until a write meets a hanging disk.
+const probeEvery = time.Second
+
+// watchDisk reports to the Executor when the disk has hung for too long, and when it has recovered.
+func (l *modelAgent) watchDisk(hangs bool) {
+	report := func(trouble health.Trouble) {
+		observed := message.HealthObserved{Source: health.Disk, State: health.State{Trouble: trouble}}
+		l.host.post(actors.ExecutorName, observed)
+	}
+	switch {
+	case hangs && l.stopProbe == nil:
+		l.stopProbe = l.lane.after(probeEvery+health.Stall, func() { report(health.DiskHangs) })
+	case !hangs && l.stopProbe != nil:
+		l.stopProbe()
+		l.stopProbe = nil
+		l.lane.run(func() { report("") })
+	}
 }
 
 // Awake queues the mailboxes again.

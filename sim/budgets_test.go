@@ -189,7 +189,7 @@ func TestEveryFaultHasABudget_golden(t *testing.T) {
 			covered[f.Verb] = true
 		}
 	}
-	for _, verb := range scenario.FaultVerbs() {
+	for _, verb := range append(scenario.FaultVerbs(), scenario.DiskHang, scenario.StartsHang, scenario.StartsFail) {
 		if !covered[verb] {
 			t.Errorf("no scenario in scenarios/budgets has the fault %s", verb)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/netsim"
+	"github.com/orrery-scheduler/orrery/sim/process"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
@@ -61,6 +62,8 @@ func (m *member) applyDegradations() {
 			m.slow.Hi = m.slow.Hi + f.Amount.Hi
 		case scenario.DiskFull:
 			config.Full = true
+		case scenario.DiskHang:
+			config.Hangs = true
 		case scenario.DiskSlow:
 			syncs.Lo = syncs.Lo + f.Amount.Lo
 			syncs.Hi = syncs.Hi + f.Amount.Hi
@@ -77,11 +80,22 @@ func (m *member) applyDegradations() {
 	}
 	config.Sync = netsim.Range{Lo: config.Sync.Lo + syncs.Lo, Hi: config.Sync.Hi + syncs.Hi}
 	m.supervisor.Drag(slowdown)
+	m.supervisor.SetFaults(m.supervisorFaults())
 	m.machine.Configure(config)
 	if m.lane != nil {
 		m.lane.slow = m.slow
 	}
 	m.setClock(ahead, drift)
+}
+
+// supervisorFaults returns the current faults that keep the member's supervisor from starting processes.
+func (m *member) supervisorFaults() process.Faults {
+	has := func(v scenario.Verb) bool {
+		return slices.ContainsFunc(m.degradations, func(f *scenario.Fault) bool { return f.Verb == v })
+	}
+	return process.Faults{
+		DiskHangs: has(scenario.DiskHang), StartsHang: has(scenario.StartsHang), StartsFail: has(scenario.StartsFail),
+	}
 }
 
 // An agent takes this long to handle a message. That only matters on a machine that runs at a fraction of its speed.

@@ -137,6 +137,7 @@ func (m *member) startSupervisor() {
 		m.processHost = &processHost{member: m}
 		m.supervisor = process.New(m.processHost, m.world.stream("process/"+m.name), m.world.processPlan)
 		m.supervisor.OnLease = func() { m.world.nemesis.trigger(scenario.Leasing, "", m.identity()) }
+		m.supervisor.SetFaults(m.supervisorFaults())
 	}
 }
 

@@ -179,7 +179,12 @@ func (m *modelMachine) refuse(client string, body []byte) {
 
 func (m *modelMachine) PowerLoss() { m.disk.PowerLoss() }
 
-func (m *modelMachine) Configure(c disk.Config) { m.disk.Configure(c) }
+func (m *modelMachine) Configure(c disk.Config) {
+	m.disk.Configure(c)
+	if m.agent != nil {
+		m.agent.watchDisk(c.Hangs)
+	}
+}
 
 func (m *modelMachine) DuringNextSync(f func()) { m.disk.DuringNextSync(f) }
 

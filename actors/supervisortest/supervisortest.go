@@ -14,6 +14,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -141,6 +142,7 @@ func (s *suite) hear(msg any) {
 			s.Fatalf("the end of %d is reported %d times, want at most %d", m.Fence, s.ended[m.Fence], s.asked[m.Fence])
 		}
 		s.end(m.Fence, m.Result)
+	case message.HealthObserved: // a supervisor may take any time to answer
 	default:
 		s.Fatalf("the Executor received the unexpected message %T%+v", msg, msg)
 	}

@@ -38,6 +38,7 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == "agent" {
 		// Catch SIGHUP at once: a reload that is requested during startup must not kill the agent.
 		agentcmd.CatchHangups(context.Background())
+		agentcmd.SurviveBrokenPipes()
 	} else { // an agent writes these warnings to its log instead
 		for _, line := range proxy.Warnings(os.Getenv) {
 			fmt.Fprintln(os.Stderr, "warning:", line)

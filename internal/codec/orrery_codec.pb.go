@@ -3048,6 +3048,9 @@ func sizeFinishItem(m *orrerypb.FinishItem) int {
 	if m.Admission != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Admission))
 	}
+	if m.Refused {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Refused))
+	}
 	return n
 }
 
@@ -3057,6 +3060,9 @@ func putFinishItem(w field.Writer, m *orrerypb.FinishItem) field.Writer {
 	}
 	if b := *unknownFinishItem.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Refused {
+		w = w.Varint(3200, protowire.EncodeBool(m.Refused))
 	}
 	if m.Admission != 0 {
 		w = w.Varint(2080, uint64(m.Admission))
@@ -3092,6 +3098,8 @@ func mergeFinishItem(m *orrerypb.FinishItem, b []byte, depth int) bool {
 			m.Member = r.Text()
 		case 2080:
 			m.Admission = uint64(r.Varint())
+		case 3200:
+			m.Refused = r.Varint() != 0
 		default:
 			return false
 		}
@@ -3112,6 +3120,7 @@ func cloneFinishItem(m *orrerypb.FinishItem) *orrerypb.FinishItem {
 	}
 	c.Member = m.Member
 	c.Admission = m.Admission
+	c.Refused = m.Refused
 	if b := *unknownFinishItem.In(m); len(b) > 0 {
 		*unknownFinishItem.In(c) = append([]byte{}, b...)
 	}
@@ -6880,6 +6889,9 @@ func sizeExecutionRecord(m *orrerypb.ExecutionRecord) int {
 	if m.Overtaken {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Overtaken))
 	}
+	if m.Refusals != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.Refusals))
+	}
 	if m.FirstCreatedNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.FirstCreatedNs))
 	}
@@ -6911,6 +6923,9 @@ func putExecutionRecord(w field.Writer, m *orrerypb.ExecutionRecord) field.Write
 	}
 	if m.FirstCreatedNs != 0 {
 		w = w.Varint(3264, uint64(m.FirstCreatedNs))
+	}
+	if m.Refusals != 0 {
+		w = w.Varint(3200, uint64(m.Refusals))
 	}
 	if m.Overtaken {
 		w = w.Varint(3120, protowire.EncodeBool(m.Overtaken))
@@ -7514,6 +7529,8 @@ func mergeExecutionRecord(m *orrerypb.ExecutionRecord, b []byte, depth int) bool
 			r.Require(mergeValues(m.SharedGiven, r.Bytes(), depth-1))
 		case 2944:
 			m.PartOfList = r.Varint() != 0
+		case 3200:
+			m.Refusals = uint32(r.Varint())
 		default:
 			return false
 		}
@@ -7694,6 +7711,7 @@ func cloneExecutionRecord(m *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord
 	}
 	c.PartOfList = m.PartOfList
 	c.Overtaken = m.Overtaken
+	c.Refusals = m.Refusals
 	c.FirstCreatedNs = m.FirstCreatedNs
 	if len(m.Absent) > 0 {
 		c.Absent = append(c.Absent, m.Absent...)
@@ -7776,6 +7794,9 @@ func sizeSlotRecord(m *orrerypb.SlotRecord) int {
 	if m.Cancelling {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Cancelling))
 	}
+	if m.Refusals != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.Refusals))
+	}
 	if m.Cost != nil {
 		n += 2 + protowire.SizeBytes(sizeCost(m.Cost))
 	}
@@ -7791,6 +7812,9 @@ func putSlotRecord(w field.Writer, m *orrerypb.SlotRecord) field.Writer {
 	}
 	if m.Cost != nil {
 		w = putCost(w, m.Cost).Wrap(3442, w.Free())
+	}
+	if m.Refusals != 0 {
+		w = w.Varint(3200, uint64(m.Refusals))
 	}
 	if m.Cancelling {
 		w = w.Varint(2880, protowire.EncodeBool(m.Cancelling))
@@ -7895,6 +7919,8 @@ func mergeSlotRecord(m *orrerypb.SlotRecord, b []byte, depth int) bool {
 				m.Cost = new(orrerypb.Cost)
 			}
 			r.Require(mergeCost(m.Cost, r.Bytes(), depth-1))
+		case 3200:
+			m.Refusals = uint32(r.Varint())
 		default:
 			return false
 		}
@@ -7932,6 +7958,7 @@ func cloneSlotRecord(m *orrerypb.SlotRecord) *orrerypb.SlotRecord {
 	}
 	c.ResultsCut = m.ResultsCut
 	c.Cancelling = m.Cancelling
+	c.Refusals = m.Refusals
 	if m.Cost != nil {
 		c.Cost = field.OrNew(cloneCost(m.Cost))
 	}
@@ -10417,6 +10444,9 @@ func sizeHeartbeat(m *orrerypb.Heartbeat) int {
 	if m.Features != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Features))
 	}
+	if len(m.Trouble) > 0 {
+		n += 2 + protowire.SizeBytes(len(m.Trouble))
+	}
 	return n
 }
 
@@ -10426,6 +10456,9 @@ func putHeartbeat(w field.Writer, m *orrerypb.Heartbeat) field.Writer {
 	}
 	if b := *unknownHeartbeat.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.Trouble) > 0 {
+		w = w.Text(3202, m.Trouble)
 	}
 	if m.Features != 0 {
 		w = w.Varint(2400, uint64(m.Features))
@@ -10635,6 +10668,8 @@ func mergeHeartbeat(m *orrerypb.Heartbeat, b []byte, depth int) bool {
 			m.Admission = uint64(r.Varint())
 		case 2400:
 			m.Features = uint64(r.Varint())
+		case 3202:
+			m.Trouble = r.Text()
 		default:
 			return false
 		}
@@ -10697,6 +10732,7 @@ func cloneHeartbeat(m *orrerypb.Heartbeat) *orrerypb.Heartbeat {
 	c.DenseCalls = m.DenseCalls
 	c.Admission = m.Admission
 	c.Features = m.Features
+	c.Trouble = m.Trouble
 	if b := *unknownHeartbeat.In(m); len(b) > 0 {
 		*unknownHeartbeat.In(c) = append([]byte{}, b...)
 	}
@@ -11720,6 +11756,9 @@ func sizeAttemptDone(m *orrerypb.AttemptDone) int {
 	if m.Admission != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Admission))
 	}
+	if m.Refused {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Refused))
+	}
 	return n
 }
 
@@ -11729,6 +11768,9 @@ func putAttemptDone(w field.Writer, m *orrerypb.AttemptDone) field.Writer {
 	}
 	if b := *unknownAttemptDone.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Refused {
+		w = w.Varint(3200, protowire.EncodeBool(m.Refused))
 	}
 	if m.Admission != 0 {
 		w = w.Varint(2080, uint64(m.Admission))
@@ -11769,6 +11811,8 @@ func mergeAttemptDone(m *orrerypb.AttemptDone, b []byte, depth int) bool {
 			r.Require(mergeResult(m.Result, r.Bytes(), depth-1))
 		case 2080:
 			m.Admission = uint64(r.Varint())
+		case 3200:
+			m.Refused = r.Varint() != 0
 		default:
 			return false
 		}
@@ -11790,6 +11834,7 @@ func cloneAttemptDone(m *orrerypb.AttemptDone) *orrerypb.AttemptDone {
 		c.Result = field.OrNew(cloneResult(m.Result))
 	}
 	c.Admission = m.Admission
+	c.Refused = m.Refused
 	if b := *unknownAttemptDone.In(m); len(b) > 0 {
 		*unknownAttemptDone.In(c) = append([]byte{}, b...)
 	}

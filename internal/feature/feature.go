@@ -175,4 +175,6 @@ const (
 	MovedSkips  // when an edit moves a due time that `orrery job skip` has skipped, it stays skipped
 	KeptHolds   // a pause from release 1.0.0 keeps that release's semantics when it is edited
 	ShortOutput // before rules 8, output that is too long for a parameter is cut instead of failing the run
+	Refusals    // an attempt that its machine could not start is placed again, a bounded number of times
+	PassedTurns // with member_of, an item whose member is away passes its turn to an item of another member
 )

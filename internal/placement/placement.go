@@ -49,6 +49,7 @@ type Candidate struct {
 	Executors []string // that it offers; nil: all
 	Drains    bool     // it is draining and gets no new work
 	Lags      bool     // it is overloaded, and is chosen after all others with a free slot
+	Sick      bool     // its writes or starts hang or fail, so it is chosen only if too few healthy members match
 
 	Has, Used map[string]int64 // its resources other than slots
 	Missing   Features         // what its release cannot run, besides the following two
@@ -111,6 +112,8 @@ func (p Placement) Suits(c Candidate) bool {
 // lag and lack no feature that the work prefers, then those with the fewest running attempts, with ties broken by key.
 // All must have a free slot: an execution waits for a busy cluster, and never runs on fewer members because of load.
 // Members to avoid are chosen only if no other matches, busy or not.
+// Of the rest, sick members are chosen only if too few healthy ones match, busy or not. A member that cannot start
+// anything always has a free slot, and would otherwise get all the work that waits.
 //
 // The result depends only on the arguments, not on the order of the candidates. Over many keys,
 // the choices are evenly distributed.
@@ -133,6 +136,7 @@ func (p Placement) Choose(candidates []Candidate, key uint64, avoid ...string) [
 		asked = minCount(asked, r.asked)
 	}
 	wanted := min(max(asked, 1), len(matching))
+	matching = withoutSpareSick(matching, wanted)
 	free := slices.DeleteFunc(matching, func(r ranked) bool { return r.full })
 	if wanted > len(free) {
 		return nil
@@ -144,8 +148,23 @@ func (p Placement) Choose(candidates []Candidate, key uint64, avoid ...string) [
 	return membersOf(free[:wanted])
 }
 
+// withoutSpareSick removes the sick members that are not needed to have wanted members. It keeps the best of those with
+// a free slot, and reuses the slice.
+func withoutSpareSick(matching []ranked, wanted int) []ranked {
+	var sick []ranked
+	for _, r := range matching {
+		if r.sick && !r.full {
+			sick = append(sick, r)
+		}
+	}
+	slices.SortFunc(sick, ranked.compare)
+	healthy := slices.DeleteFunc(matching, func(r ranked) bool { return r.sick })
+	needed := max(wanted-len(healthy), 0)
+	return append(healthy, sick[:min(needed, len(sick))]...)
+}
+
 // chooseOne is the fast path of Choose for an execution on one member. It builds no list of
-// candidates. alone is false if a tag asks for several members.
+// candidates. alone is false if a tag asks for several members, or a matching member is sick.
 func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []string, alone bool) {
 	var best ranked
 	required := p.required()
@@ -155,7 +174,7 @@ func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []strin
 		switch {
 		case !has || c.Drains || !p.able(c):
 			continue
-		case asked > 1:
+		case asked > 1, c.Sick:
 			return nil, false
 		case p.full(c) || (chosen != nil && c.Running > best.running && !best.lags):
 			continue
@@ -176,6 +195,7 @@ func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []strin
 type ranked struct {
 	member  string
 	lags    bool
+	sick    bool
 	running int
 	draw    uint64
 	full    bool
@@ -194,6 +214,7 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 		matching = append(matching, ranked{
 			member:  c.Member,
 			lags:    p.comesLast(&c),
+			sick:    c.Sick,
 			running: c.Running,
 			draw:    execution.MixText(key, c.Member),
 			full:    p.full(&c),

@@ -33,7 +33,8 @@ var mayImport = map[string][]string{
 	"internal/heavytest":    {},
 	"internal/lineage":      {},
 	"internal/attention":    {"internal/access", "internal/check", "proto/orrerypb"},
-	"internal/message":      {"proto/orrerypb"},
+	"internal/health":       {},
+	"internal/message":      {"internal/health", "proto/orrerypb"},
 	"internal/gate":         {"internal/access", "internal/check", "internal/execution", "proto/orrerypb"},
 	"internal/snapshotfile": {"internal/check", "proto/orrerypb"},
 	"internal/execution":    {"internal/check"},
@@ -95,18 +96,19 @@ var mayImport = map[string][]string{
 	"actors/internal/dispatch/attempts":   append(forDispatch("leadership", "members", "clocks"), "internal/codec"),
 	"actors/internal/dispatch/placing":    forDispatch("leadership", "members", "clocks", "attempts"),
 	"actors/internal/dispatch/duties":     forDispatch("leadership", "members", "clocks", "attempts"),
-	"actors/internal/dispatch/sessions":   forDispatch("leadership", "members", "clocks", "attempts", "duties"),
+	"actors/internal/dispatch/sessions": append(
+		forDispatch("leadership", "members", "clocks", "attempts", "duties"), "internal/message"),
 	"actors/internal/dispatch": append(
 		forDispatch("leadership", "members", "clocks", "succession", "attempts", "placing", "duties", "sessions"),
 		"internal/message"),
 	"actors": {
-		"actors/internal/actor", "actors/internal/dispatch",
+		"actors/internal/actor", "actors/internal/dispatch", "internal/health",
 		"internal/codec", "internal/execution", "internal/gate",
 		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
 		"internal/queue", "internal/schedule", "proto", "proto/orrerypb", "store",
 	},
 	"actors/envtest":         {"proto/orrerypb", "actors"},
-	"actors/supervisortest":  {".", "proto/orrerypb", "actors"},
+	"actors/supervisortest":  {".", "internal/message", "proto/orrerypb", "actors"},
 	"scenarios":              {},
 	"docs":                   {},
 	"netsim":                 {},
@@ -125,12 +127,13 @@ var mayImport = map[string][]string{
 	},
 	"sim/disk":    {"netsim"},
 	"sim/files":   {"netsim", "sim/disk"},
-	"sim/process": {".", "proto", "proto/orrerypb", "store", "actors", "netsim"},
+	"sim/process": {".", "internal/health", "internal/message", "proto", "proto/orrerypb", "store", "actors", "netsim"},
 	"sim/gossip":  {"actors", "netsim"},
-	"sim/raft":    {".", "proto", "proto/orrerypb", "store", "actors", "netsim", "sim/disk"},
+	"sim/raft":    {".", "internal/health", "proto", "proto/orrerypb", "store", "actors", "netsim", "sim/disk"},
 	"sim": {
 		".",
 		"internal/feature",
+		"internal/health",
 		"internal/instrument",
 		"internal/lineage",
 		"internal/message",
@@ -173,7 +176,7 @@ func init() {
 		),
 		"internal/attention", "internal/clusterid", "internal/execution", "internal/gate", "internal/items",
 		"internal/job", "internal/pause", "internal/placement", "internal/receiver", "internal/restore",
-		"internal/schedule", "internal/snapshotfile",
+		"internal/health", "internal/schedule", "internal/snapshotfile",
 	)
 	for _, name := range storeLevels {
 		mayImport["store/internal/"+name] = slices.Clone(below)

@@ -4523,11 +4523,13 @@ func (x *FireItem) GetBookings() uint32 {
 
 // Place is where an attempt runs: a member under one incarnation.
 type Place struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
-	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // version 7: of a remote worker
-	Away          []string               `protobuf:"bytes,360,rep,name=away,proto3" json:"away,omitempty"`            // version 8, in the first place of a roll: the matching members that get no slot
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Member      string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	Incarnation uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Admission   uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // version 7: of a remote worker
+	// Version 8, in the first place of a roll: the matching members that get no slot. Version 9, in a place without a
+	// member: the absent members, whose items cannot take the turn that an item passes on.
+	Away          []string `protobuf:"bytes,360,rep,name=away,proto3" json:"away,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5750,6 +5752,7 @@ type FinishItem struct {
 	Result        *Result                `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
 	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"` // version 7, as is the following: that sent it; "": an older leader has not checked
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`
+	Refused       bool                   `protobuf:"varint,400,opt,name=refused,proto3" json:"refused,omitempty"` // version 9: see AttemptDone
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5810,6 +5813,13 @@ func (x *FinishItem) GetAdmission() uint64 {
 		return x.Admission
 	}
 	return 0
+}
+
+func (x *FinishItem) GetRefused() bool {
+	if x != nil {
+		return x.Refused
+	}
+	return false
 }
 
 type Lost struct {
@@ -10891,6 +10901,7 @@ type ExecutionRecord struct {
 	OfMembers     bool              `protobuf:"varint,366,opt,name=of_members,json=ofMembers,proto3" json:"of_members,omitempty"`                                                     // its others are members, not items
 	SharedGiven   *Values           `protobuf:"bytes,367,opt,name=shared_given,json=sharedGiven,proto3" json:"shared_given,omitempty"`                                                // what later repairs are given, if its own values were only for its chosen items
 	PartOfList    bool              `protobuf:"varint,368,opt,name=part_of_list,json=partOfList,proto3" json:"part_of_list,omitempty"`                                                // its root was started for chosen items, so its end is not that of its date
+	Refusals      uint32            `protobuf:"varint,400,opt,name=refusals,proto3" json:"refusals,omitempty"`                                                                        // version 9: while it has no slots, the refusals that its next slots begin with
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11595,6 +11606,13 @@ func (x *ExecutionRecord) GetPartOfList() bool {
 		return x.PartOfList
 	}
 	return false
+}
+
+func (x *ExecutionRecord) GetRefusals() uint32 {
+	if x != nil {
+		return x.Refusals
+	}
+	return 0
 }
 
 // Waiver is what a person has released a run from. A pause or a disabled job leaves it when it ends.
@@ -12631,10 +12649,11 @@ type SlotRecord struct {
 	// Version 7: set in an execution with Progress, and in a repair on several members. With n = 0 the slot has not started:
 	// in StateBackoff it is due, and in StateClosed the outcome is skipped (stop_after), lost (its member was absent),
 	// cancelled or failed (the deadline).
-	Item          *Item `protobuf:"bytes,220,opt,name=item,proto3" json:"item,omitempty"`
-	ResultsCut    bool  `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // version 7: its results were dropped, as those of all slots together are too long
-	Cancelling    bool  `protobuf:"varint,360,opt,name=cancelling,proto3" json:"cancelling,omitempty"`                   // version 8: a person has cancelled this slot alone
-	Cost          *Cost `protobuf:"bytes,430,opt,name=cost,proto3" json:"cost,omitempty"`                                // version 8: of all its attempts; absent: none was measured
+	Item          *Item  `protobuf:"bytes,220,opt,name=item,proto3" json:"item,omitempty"`
+	ResultsCut    bool   `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // version 7: its results were dropped, as those of all slots together are too long
+	Cancelling    bool   `protobuf:"varint,360,opt,name=cancelling,proto3" json:"cancelling,omitempty"`                   // version 8: a person has cancelled this slot alone
+	Cost          *Cost  `protobuf:"bytes,430,opt,name=cost,proto3" json:"cost,omitempty"`                                // version 8: of all its attempts; absent: none was measured
+	Refusals      uint32 `protobuf:"varint,400,opt,name=refusals,proto3" json:"refusals,omitempty"`                       // version 9: how often machines have refused to start its current attempt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12786,6 +12805,13 @@ func (x *SlotRecord) GetCost() *Cost {
 		return x.Cost
 	}
 	return nil
+}
+
+func (x *SlotRecord) GetRefusals() uint32 {
+	if x != nil {
+		return x.Refusals
+	}
+	return 0
 }
 
 type AttemptRecord struct {
@@ -14932,6 +14958,7 @@ type Heartbeat struct {
 	KnowsItems    bool                   `protobuf:"varint,220,opt,name=knows_items,json=knowsItems,proto3" json:"knows_items,omitempty"`                                                                                  // it passes index and total to attempts
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`                                                                                                      // of a remote worker; set at the server's end of its link
 	Features      uint64                 `protobuf:"varint,300,opt,name=features,proto3" json:"features,omitempty"`                                                                                                        // what it can run, as bits of orrery.Features; 0: a release up to 1.1.0, which other fields identify
+	Trouble       string                 `protobuf:"bytes,400,opt,name=trouble,proto3" json:"trouble,omitempty"`                                                                                                           // how its machine is sick, as a health.Trouble; "": healthy, or not reported
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15181,6 +15208,13 @@ func (x *Heartbeat) GetFeatures() uint64 {
 		return x.Features
 	}
 	return 0
+}
+
+func (x *Heartbeat) GetTrouble() string {
+	if x != nil {
+		return x.Trouble
+	}
+	return ""
 }
 
 // HeldAttempt is an attempt that a member knows of: running, or ended and not yet
@@ -16038,6 +16072,115 @@ func (x *CheckRoute) GetAnswered() bool {
 	return false
 }
 
+// AskLeases: a new leader's Dispatcher to that of the previous leader, while a member with attempts has not been heard.
+// Lost: the next tick repeats it. Releases up to 1.2.0 drop it.
+type AskLeases struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`    // in which the sender leads
+	Leader        string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"` // the sender
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AskLeases) Reset() {
+	*x = AskLeases{}
+	mi := &file_orrery_proto_msgTypes[152]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AskLeases) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AskLeases) ProtoMessage() {}
+
+func (x *AskLeases) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[152]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AskLeases.ProtoReflect.Descriptor instead.
+func (*AskLeases) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{152}
+}
+
+func (x *AskLeases) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *AskLeases) GetLeader() string {
+	if x != nil {
+		return x.Leader
+	}
+	return ""
+}
+
+// LeasesLeft answers AskLeases. Late or duplicated: harmless, since the times count from its arrival.
+type LeasesLeft struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Term  uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"` // as asked
+	// For members with attempts, a time after which their leases from all earlier terms have run out. It is empty unless
+	// the sender has led in the term just before.
+	LeftNs        map[string]int64 `protobuf:"bytes,2,rep,name=left_ns,json=leftNs,proto3" json:"left_ns,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeasesLeft) Reset() {
+	*x = LeasesLeft{}
+	mi := &file_orrery_proto_msgTypes[153]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeasesLeft) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeasesLeft) ProtoMessage() {}
+
+func (x *LeasesLeft) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[153]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeasesLeft.ProtoReflect.Descriptor instead.
+func (*LeasesLeft) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{153}
+}
+
+func (x *LeasesLeft) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *LeasesLeft) GetLeftNs() map[string]int64 {
+	if x != nil {
+		return x.LeftNs
+	}
+	return nil
+}
+
 // OfferAttempts: Dispatcher to Executor, while the assignment of attempts to it is being committed. Repeated
 // until OfferAccepted. It commits neither side to anything.
 type OfferAttempts struct {
@@ -16051,7 +16194,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16063,7 +16206,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16076,7 +16219,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -16115,7 +16258,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16127,7 +16270,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16140,7 +16283,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -16221,7 +16364,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16233,7 +16376,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16246,7 +16389,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -16482,7 +16625,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16494,7 +16637,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16507,7 +16650,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -16558,7 +16701,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16570,7 +16713,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16583,7 +16726,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -16626,7 +16769,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16638,7 +16781,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16651,7 +16794,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *Confinement) GetScope() string {
@@ -16689,7 +16832,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16701,7 +16844,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16714,7 +16857,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -16768,7 +16911,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16780,7 +16923,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16793,7 +16936,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -16851,7 +16994,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16863,7 +17006,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16876,7 +17019,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -16920,7 +17063,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16932,7 +17075,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16945,7 +17088,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -16977,13 +17120,14 @@ type AttemptDone struct {
 	Attempt       *AttemptRef            `protobuf:"bytes,3,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Result        *Result                `protobuf:"bytes,4,opt,name=result,proto3" json:"result,omitempty"`
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"` // of a remote worker; set at the server's end of its link
+	Refused       bool                   `protobuf:"varint,400,opt,name=refused,proto3" json:"refused,omitempty"`     // the result is start_failed through the fault of the machine, not of the job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16995,7 +17139,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17008,7 +17152,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -17046,6 +17190,13 @@ func (x *AttemptDone) GetAdmission() uint64 {
 	return 0
 }
 
+func (x *AttemptDone) GetRefused() bool {
+	if x != nil {
+		return x.Refused
+	}
+	return false
+}
+
 // AttemptDoneAck: Dispatcher to Executor, only from a committed Finish.
 type AttemptDoneAck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -17056,7 +17207,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17068,7 +17219,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17081,7 +17232,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -17109,7 +17260,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17121,7 +17272,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17134,7 +17285,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -17197,7 +17348,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17209,7 +17360,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17222,7 +17373,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -17328,7 +17479,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17340,7 +17491,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17353,7 +17504,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *Request) GetRequestId() string {
@@ -18390,7 +18541,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18402,7 +18553,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18415,7 +18566,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -18444,7 +18595,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18456,7 +18607,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18469,7 +18620,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -18502,7 +18653,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18514,7 +18665,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18527,7 +18678,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -18592,7 +18743,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18604,7 +18755,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18617,7 +18768,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *Objection) GetKind() string {
@@ -18659,7 +18810,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18671,7 +18822,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18684,7 +18835,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *Detach) GetJob() string {
@@ -18718,7 +18869,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18730,7 +18881,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18743,7 +18894,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -18813,7 +18964,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18825,7 +18976,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18838,7 +18989,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -18876,7 +19027,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18888,7 +19039,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18901,7 +19052,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *Pipeline) GetName() string {
@@ -18951,7 +19102,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18963,7 +19114,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18976,7 +19127,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -19012,7 +19163,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19024,7 +19175,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19037,7 +19188,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -19067,7 +19218,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19079,7 +19230,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19092,7 +19243,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -19140,7 +19291,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19152,7 +19303,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19165,7 +19316,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *JobRequest) GetName() string {
@@ -19196,7 +19347,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19208,7 +19359,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19221,7 +19372,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -19264,7 +19415,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19276,7 +19427,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19289,7 +19440,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *RunRequest) GetName() string {
@@ -19329,7 +19480,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19341,7 +19492,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19354,7 +19505,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -19375,7 +19526,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19387,7 +19538,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19400,7 +19551,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -19442,7 +19593,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19454,7 +19605,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19467,7 +19618,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -19545,7 +19696,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19557,7 +19708,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19570,7 +19721,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -19607,7 +19758,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19619,7 +19770,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19632,7 +19783,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -19666,7 +19817,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19678,7 +19829,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19691,7 +19842,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -19719,7 +19870,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19731,7 +19882,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19744,7 +19895,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -19772,7 +19923,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19784,7 +19935,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19797,7 +19948,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -19833,7 +19984,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19845,7 +19996,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19858,7 +20009,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -19900,7 +20051,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19912,7 +20063,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19925,7 +20076,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -19971,7 +20122,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19983,7 +20134,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19996,7 +20147,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -20152,7 +20303,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20164,7 +20315,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20177,7 +20328,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -20211,7 +20362,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20223,7 +20374,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20236,7 +20387,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -20266,7 +20417,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20278,7 +20429,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20291,7 +20442,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -20337,7 +20488,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20349,7 +20500,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20362,7 +20513,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -20419,7 +20570,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20431,7 +20582,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20444,7 +20595,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -20488,7 +20639,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20500,7 +20651,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20513,7 +20664,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -20548,7 +20699,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20560,7 +20711,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20573,7 +20724,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -20602,7 +20753,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20614,7 +20765,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20627,7 +20778,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -20663,7 +20814,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20675,7 +20826,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20688,7 +20839,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -20743,7 +20894,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20755,7 +20906,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20768,7 +20919,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -20945,7 +21096,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20957,7 +21108,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20970,7 +21121,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -21022,7 +21173,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21034,7 +21185,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21047,7 +21198,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -21111,7 +21262,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21123,7 +21274,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21136,7 +21287,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *BookRequest) GetName() string {
@@ -21265,7 +21416,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21277,7 +21428,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21290,7 +21441,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *PingRequest) GetName() string {
@@ -21411,7 +21562,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21423,7 +21574,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21436,7 +21587,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -21529,7 +21680,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21541,7 +21692,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21554,7 +21705,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -21604,7 +21755,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21616,7 +21767,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21629,7 +21780,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -21712,7 +21863,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21724,7 +21875,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21737,7 +21888,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -21806,7 +21957,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21818,7 +21969,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21831,7 +21982,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -22159,7 +22310,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22171,7 +22322,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22184,7 +22335,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -22255,7 +22406,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22267,7 +22418,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22280,7 +22431,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -22320,7 +22471,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22332,7 +22483,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22345,7 +22496,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *Run) GetId() uint64 {
@@ -22422,7 +22573,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22434,7 +22585,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22447,7 +22598,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -22580,7 +22731,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22592,7 +22743,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22605,7 +22756,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -22640,7 +22791,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22652,7 +22803,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22665,7 +22816,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *SecretView) GetName() string {
@@ -22749,7 +22900,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22761,7 +22912,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22774,7 +22925,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -22855,7 +23006,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22867,7 +23018,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22880,7 +23031,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *Fill) GetOf() string {
@@ -22938,7 +23089,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22950,7 +23101,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22963,7 +23114,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -23017,7 +23168,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23029,7 +23180,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23042,7 +23193,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *TestHold) GetId() string {
@@ -23110,7 +23261,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23122,7 +23273,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23135,7 +23286,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{221}
+	return file_orrery_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -23223,7 +23374,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23235,7 +23386,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23248,7 +23399,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{222}
+	return file_orrery_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -23298,7 +23449,7 @@ type ArchiveIdentity struct {
 
 func (x *ArchiveIdentity) Reset() {
 	*x = ArchiveIdentity{}
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23310,7 +23461,7 @@ func (x *ArchiveIdentity) String() string {
 func (*ArchiveIdentity) ProtoMessage() {}
 
 func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23323,7 +23474,7 @@ func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveIdentity.ProtoReflect.Descriptor instead.
 func (*ArchiveIdentity) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{223}
+	return file_orrery_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ArchiveIdentity) GetId() string {
@@ -23383,7 +23534,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23395,7 +23546,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23408,7 +23559,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{224}
+	return file_orrery_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -23613,7 +23764,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23625,7 +23776,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23638,7 +23789,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{225}
+	return file_orrery_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -23682,7 +23833,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23694,7 +23845,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23707,7 +23858,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{226}
+	return file_orrery_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -23805,7 +23956,7 @@ type ArchiveLink struct {
 
 func (x *ArchiveLink) Reset() {
 	*x = ArchiveLink{}
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23817,7 +23968,7 @@ func (x *ArchiveLink) String() string {
 func (*ArchiveLink) ProtoMessage() {}
 
 func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23830,7 +23981,7 @@ func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLink.ProtoReflect.Descriptor instead.
 func (*ArchiveLink) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{227}
+	return file_orrery_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ArchiveLink) GetPrevious() string {
@@ -23865,7 +24016,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23877,7 +24028,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23890,7 +24041,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{228}
+	return file_orrery_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -23969,7 +24120,7 @@ type FormerScope struct {
 
 func (x *FormerScope) Reset() {
 	*x = FormerScope{}
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23981,7 +24132,7 @@ func (x *FormerScope) String() string {
 func (*FormerScope) ProtoMessage() {}
 
 func (x *FormerScope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23994,7 +24145,7 @@ func (x *FormerScope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerScope.ProtoReflect.Descriptor instead.
 func (*FormerScope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{229}
+	return file_orrery_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *FormerScope) GetName() string {
@@ -24039,7 +24190,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24051,7 +24202,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24064,7 +24215,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{230}
+	return file_orrery_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -24104,7 +24255,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24116,7 +24267,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24129,7 +24280,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{231}
+	return file_orrery_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -24190,7 +24341,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24202,7 +24353,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24215,7 +24366,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{232}
+	return file_orrery_proto_rawDescGZIP(), []int{234}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -24227,7 +24378,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24239,7 +24390,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24252,7 +24403,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{233}
+	return file_orrery_proto_rawDescGZIP(), []int{235}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -24264,7 +24415,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24276,7 +24427,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24289,7 +24440,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{234}
+	return file_orrery_proto_rawDescGZIP(), []int{236}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -24305,7 +24456,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24317,7 +24468,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24330,7 +24481,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{235}
+	return file_orrery_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *Archived) GetName() string {
@@ -24379,7 +24530,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24391,7 +24542,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24404,7 +24555,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{236}
+	return file_orrery_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -24484,7 +24635,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24496,7 +24647,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24509,7 +24660,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{237}
+	return file_orrery_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -24561,7 +24712,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24573,7 +24724,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24586,7 +24737,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{238}
+	return file_orrery_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -24636,7 +24787,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24648,7 +24799,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24661,7 +24812,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{239}
+	return file_orrery_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -24704,7 +24855,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24716,7 +24867,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24729,7 +24880,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{240}
+	return file_orrery_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -24865,7 +25016,7 @@ type WorkerCopy struct {
 
 func (x *WorkerCopy) Reset() {
 	*x = WorkerCopy{}
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24877,7 +25028,7 @@ func (x *WorkerCopy) String() string {
 func (*WorkerCopy) ProtoMessage() {}
 
 func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24890,7 +25041,7 @@ func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
 func (*WorkerCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{241}
+	return file_orrery_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *WorkerCopy) GetName() string {
@@ -24945,7 +25096,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24957,7 +25108,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24970,7 +25121,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{242}
+	return file_orrery_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -25084,7 +25235,7 @@ type WorkerRef struct {
 
 func (x *WorkerRef) Reset() {
 	*x = WorkerRef{}
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25096,7 +25247,7 @@ func (x *WorkerRef) String() string {
 func (*WorkerRef) ProtoMessage() {}
 
 func (x *WorkerRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25109,7 +25260,7 @@ func (x *WorkerRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRef.ProtoReflect.Descriptor instead.
 func (*WorkerRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{243}
+	return file_orrery_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *WorkerRef) GetName() string {
@@ -25136,7 +25287,7 @@ type SeenWorkers struct {
 
 func (x *SeenWorkers) Reset() {
 	*x = SeenWorkers{}
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25148,7 +25299,7 @@ func (x *SeenWorkers) String() string {
 func (*SeenWorkers) ProtoMessage() {}
 
 func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25161,7 +25312,7 @@ func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorkers.ProtoReflect.Descriptor instead.
 func (*SeenWorkers) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{244}
+	return file_orrery_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *SeenWorkers) GetWorkers() []*SeenWorker {
@@ -25185,7 +25336,7 @@ type SeenWorker struct {
 
 func (x *SeenWorker) Reset() {
 	*x = SeenWorker{}
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25197,7 +25348,7 @@ func (x *SeenWorker) String() string {
 func (*SeenWorker) ProtoMessage() {}
 
 func (x *SeenWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25210,7 +25361,7 @@ func (x *SeenWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorker.ProtoReflect.Descriptor instead.
 func (*SeenWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{245}
+	return file_orrery_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *SeenWorker) GetName() string {
@@ -25267,7 +25418,7 @@ type ChangeWorker struct {
 
 func (x *ChangeWorker) Reset() {
 	*x = ChangeWorker{}
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25279,7 +25430,7 @@ func (x *ChangeWorker) String() string {
 func (*ChangeWorker) ProtoMessage() {}
 
 func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25292,7 +25443,7 @@ func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeWorker.ProtoReflect.Descriptor instead.
 func (*ChangeWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{246}
+	return file_orrery_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *ChangeWorker) GetName() string {
@@ -25327,7 +25478,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25339,7 +25490,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25352,7 +25503,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{247}
+	return file_orrery_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -25386,7 +25537,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[248]
+	mi := &file_orrery_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25398,7 +25549,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[248]
+	mi := &file_orrery_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25411,7 +25562,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{248}
+	return file_orrery_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -25984,13 +26135,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\x01n\x18\x02 \x01(\rR\x01n\x12&\n" +
 	"\x05place\x18\x03 \x01(\v2\x10.orrery.v1.PlaceR\x05place\"5\n" +
 	"\x06Finish\x12+\n" +
-	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.FinishItemR\x05items\"\x9f\x01\n" +
+	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.FinishItemR\x05items\"\xba\x01\n" +
 	"\n" +
 	"FinishItem\x12/\n" +
 	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12)\n" +
 	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"1\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x19\n" +
+	"\arefused\x18\x90\x03 \x01(\bR\arefused\"1\n" +
 	"\x04Lost\x12)\n" +
 	"\x05items\x18\x01 \x03(\v2\x13.orrery.v1.LostItemR\x05items\"q\n" +
 	"\bLostItem\x12/\n" +
@@ -26478,7 +26630,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xa1\x1a\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xbe\x1a\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -26588,7 +26740,8 @@ const file_orrery_proto_rawDesc = "" +
 	"of_members\x18\xee\x02 \x01(\bR\tofMembers\x125\n" +
 	"\fshared_given\x18\xef\x02 \x01(\v2\x11.orrery.v1.ValuesR\vsharedGiven\x12!\n" +
 	"\fpart_of_list\x18\xf0\x02 \x01(\bR\n" +
-	"partOfList\x1aM\n" +
+	"partOfList\x12\x1b\n" +
+	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -26710,7 +26863,7 @@ const file_orrery_proto_rawDesc = "" +
 	"mayShorten\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xab\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x04\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -26733,7 +26886,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"cancelling\x18\xe8\x02 \x01(\bR\n" +
 	"cancelling\x12$\n" +
-	"\x04cost\x18\xae\x03 \x01(\v2\x0f.orrery.v1.CostR\x04cost\"\xb1\x02\n" +
+	"\x04cost\x18\xae\x03 \x01(\v2\x0f.orrery.v1.CostR\x04cost\x12\x1b\n" +
+	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\"\xb1\x02\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -26950,7 +27104,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\xe5\b\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\x80\t\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -26986,7 +27140,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\vknows_items\x18\xdc\x01 \x01(\bR\n" +
 	"knowsItems\x12\x1d\n" +
 	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x1b\n" +
-	"\bfeatures\x18\xac\x02 \x01(\x04R\bfeatures\x1a<\n" +
+	"\bfeatures\x18\xac\x02 \x01(\x04R\bfeatures\x12\x19\n" +
+	"\atrouble\x18\x90\x03 \x01(\tR\atrouble\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\x1a@\n" +
@@ -27070,7 +27225,17 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x16\n" +
 	"\x06server\x18\x03 \x01(\tR\x06server\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12\x1a\n" +
-	"\banswered\x18\x05 \x01(\bR\banswered\"V\n" +
+	"\banswered\x18\x05 \x01(\bR\banswered\"7\n" +
+	"\tAskLeases\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\"\x97\x01\n" +
+	"\n" +
+	"LeasesLeft\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12:\n" +
+	"\aleft_ns\x18\x02 \x03(\v2!.orrery.v1.LeasesLeft.LeftNsEntryR\x06leftNs\x1a9\n" +
+	"\vLeftNsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"V\n" +
 	"\rOfferAttempts\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x17\n" +
@@ -27170,13 +27335,14 @@ const file_orrery_proto_rawDesc = "" +
 	"\rUpdateAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12/\n" +
 	"\aattempt\x18\x02 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12 \n" +
-	"\vrestartable\x18\x03 \x01(\bR\vrestartable\"\xc2\x01\n" +
+	"\vrestartable\x18\x03 \x01(\bR\vrestartable\"\xdd\x01\n" +
 	"\vAttemptDone\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
 	"\aattempt\x18\x03 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12)\n" +
 	"\x06result\x18\x04 \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"&\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x19\n" +
+	"\arefused\x18\x90\x03 \x01(\bR\arefused\"&\n" +
 	"\x0eAttemptDoneAck\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\xd3\x01\n" +
 	"\rClientRequest\x12\x0e\n" +
@@ -27982,7 +28148,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 291)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 294)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
@@ -28136,184 +28302,187 @@ var file_orrery_proto_goTypes = []any{
 	(*LeaderKnown)(nil),            // 149: orrery.v1.LeaderKnown
 	(*AskLeader)(nil),              // 150: orrery.v1.AskLeader
 	(*CheckRoute)(nil),             // 151: orrery.v1.CheckRoute
-	(*OfferAttempts)(nil),          // 152: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 153: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 154: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 155: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 156: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 157: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 158: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 159: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 160: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 161: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 162: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 163: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 164: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 165: orrery.v1.ClientReply
-	(*Request)(nil),                // 166: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 167: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 168: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 169: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 170: orrery.v1.Objection
-	(*Detach)(nil),                 // 171: orrery.v1.Detach
-	(*RenameJob)(nil),              // 172: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 173: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 174: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 175: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 176: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 177: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 178: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 179: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 180: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 181: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 182: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 183: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 184: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 185: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 186: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 187: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 188: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 189: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 190: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 191: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 192: orrery.v1.ListPart
-	(*ListRest)(nil),               // 193: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 194: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 195: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 196: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 197: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 198: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 199: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 200: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 201: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 202: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 203: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 204: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 205: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 206: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 207: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 208: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 209: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 210: orrery.v1.Response
-	(*JobRuns)(nil),                // 211: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 212: orrery.v1.Streak
-	(*Run)(nil),                    // 213: orrery.v1.Run
-	(*Count)(nil),                  // 214: orrery.v1.Count
-	(*ReadyJob)(nil),               // 215: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 216: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 217: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 218: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 219: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 220: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 221: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 222: orrery.v1.ArchiveLocation
-	(*ArchiveIdentity)(nil),        // 223: orrery.v1.ArchiveIdentity
-	(*ArchiveState)(nil),           // 224: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 225: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 226: orrery.v1.ArchiveRow
-	(*ArchiveLink)(nil),            // 227: orrery.v1.ArchiveLink
-	(*ArchiveGap)(nil),             // 228: orrery.v1.ArchiveGap
-	(*FormerScope)(nil),            // 229: orrery.v1.FormerScope
-	(*ArchiveFile)(nil),            // 230: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 231: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 232: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 233: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 234: orrery.v1.Seal
-	(*Archived)(nil),               // 235: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 236: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 237: orrery.v1.NamedView
-	(*JobView)(nil),                // 238: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 239: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 240: orrery.v1.WorkerRecord
-	(*WorkerCopy)(nil),             // 241: orrery.v1.WorkerCopy
-	(*WriteWorker)(nil),            // 242: orrery.v1.WriteWorker
-	(*WorkerRef)(nil),              // 243: orrery.v1.WorkerRef
-	(*SeenWorkers)(nil),            // 244: orrery.v1.SeenWorkers
-	(*SeenWorker)(nil),             // 245: orrery.v1.SeenWorker
-	(*ChangeWorker)(nil),           // 246: orrery.v1.ChangeWorker
-	(*AdmitWorker)(nil),            // 247: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 248: orrery.v1.ListWorkersRequest
-	nil,                            // 249: orrery.v1.Job.TagsEntry
-	nil,                            // 250: orrery.v1.Job.MetadataEntry
-	nil,                            // 251: orrery.v1.Job.LabelsEntry
-	nil,                            // 252: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 253: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 254: orrery.v1.Job.ParamsEntry
-	nil,                            // 255: orrery.v1.Job.UsesEntry
-	nil,                            // 256: orrery.v1.Each.ParamsEntry
-	nil,                            // 257: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 258: orrery.v1.Values.PlainEntry
-	nil,                            // 259: orrery.v1.Values.SealedEntry
-	nil,                            // 260: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 261: orrery.v1.Processor.ConfigEntry
-	nil,                            // 262: orrery.v1.Scope.MembersEntry
-	nil,                            // 263: orrery.v1.Scope.QuotasEntry
-	nil,                            // 264: orrery.v1.Pause.MembersEntry
-	nil,                            // 265: orrery.v1.Result.ResultsEntry
-	nil,                            // 266: orrery.v1.Handed.SealedEntry
-	nil,                            // 267: orrery.v1.Repair.ResultsEntry
-	nil,                            // 268: orrery.v1.Repair.SealedEntry
-	nil,                            // 269: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 270: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 271: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 272: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 273: orrery.v1.Parent.ResultsEntry
-	nil,                            // 274: orrery.v1.Notification.SecretsEntry
-	nil,                            // 275: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 276: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 277: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 278: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 279: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 280: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 281: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 282: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 283: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 284: orrery.v1.Confinement.MembersEntry
-	nil,                            // 285: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 286: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 287: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 288: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 289: orrery.v1.TestHold.UsesEntry
-	nil,                            // 290: orrery.v1.WorkerRecord.TagsEntry
+	(*AskLeases)(nil),              // 152: orrery.v1.AskLeases
+	(*LeasesLeft)(nil),             // 153: orrery.v1.LeasesLeft
+	(*OfferAttempts)(nil),          // 154: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 155: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 156: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 157: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 158: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 159: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 160: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 161: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 162: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 163: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 164: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 165: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 166: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 167: orrery.v1.ClientReply
+	(*Request)(nil),                // 168: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 169: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 170: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 171: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 172: orrery.v1.Objection
+	(*Detach)(nil),                 // 173: orrery.v1.Detach
+	(*RenameJob)(nil),              // 174: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 175: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 176: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 177: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 178: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 179: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 180: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 181: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 182: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 183: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 184: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 185: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 186: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 187: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 188: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 189: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 190: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 191: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 192: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 193: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 194: orrery.v1.ListPart
+	(*ListRest)(nil),               // 195: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 196: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 197: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 198: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 199: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 200: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 201: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 202: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 203: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 204: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 205: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 206: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 207: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 208: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 209: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 210: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 211: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 212: orrery.v1.Response
+	(*JobRuns)(nil),                // 213: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 214: orrery.v1.Streak
+	(*Run)(nil),                    // 215: orrery.v1.Run
+	(*Count)(nil),                  // 216: orrery.v1.Count
+	(*ReadyJob)(nil),               // 217: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 218: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 219: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 220: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 221: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 222: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 223: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 224: orrery.v1.ArchiveLocation
+	(*ArchiveIdentity)(nil),        // 225: orrery.v1.ArchiveIdentity
+	(*ArchiveState)(nil),           // 226: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 227: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 228: orrery.v1.ArchiveRow
+	(*ArchiveLink)(nil),            // 229: orrery.v1.ArchiveLink
+	(*ArchiveGap)(nil),             // 230: orrery.v1.ArchiveGap
+	(*FormerScope)(nil),            // 231: orrery.v1.FormerScope
+	(*ArchiveFile)(nil),            // 232: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 233: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 234: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 235: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 236: orrery.v1.Seal
+	(*Archived)(nil),               // 237: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 238: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 239: orrery.v1.NamedView
+	(*JobView)(nil),                // 240: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 241: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 242: orrery.v1.WorkerRecord
+	(*WorkerCopy)(nil),             // 243: orrery.v1.WorkerCopy
+	(*WriteWorker)(nil),            // 244: orrery.v1.WriteWorker
+	(*WorkerRef)(nil),              // 245: orrery.v1.WorkerRef
+	(*SeenWorkers)(nil),            // 246: orrery.v1.SeenWorkers
+	(*SeenWorker)(nil),             // 247: orrery.v1.SeenWorker
+	(*ChangeWorker)(nil),           // 248: orrery.v1.ChangeWorker
+	(*AdmitWorker)(nil),            // 249: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 250: orrery.v1.ListWorkersRequest
+	nil,                            // 251: orrery.v1.Job.TagsEntry
+	nil,                            // 252: orrery.v1.Job.MetadataEntry
+	nil,                            // 253: orrery.v1.Job.LabelsEntry
+	nil,                            // 254: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 255: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 256: orrery.v1.Job.ParamsEntry
+	nil,                            // 257: orrery.v1.Job.UsesEntry
+	nil,                            // 258: orrery.v1.Each.ParamsEntry
+	nil,                            // 259: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 260: orrery.v1.Values.PlainEntry
+	nil,                            // 261: orrery.v1.Values.SealedEntry
+	nil,                            // 262: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 263: orrery.v1.Processor.ConfigEntry
+	nil,                            // 264: orrery.v1.Scope.MembersEntry
+	nil,                            // 265: orrery.v1.Scope.QuotasEntry
+	nil,                            // 266: orrery.v1.Pause.MembersEntry
+	nil,                            // 267: orrery.v1.Result.ResultsEntry
+	nil,                            // 268: orrery.v1.Handed.SealedEntry
+	nil,                            // 269: orrery.v1.Repair.ResultsEntry
+	nil,                            // 270: orrery.v1.Repair.SealedEntry
+	nil,                            // 271: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 272: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 273: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 274: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 275: orrery.v1.Parent.ResultsEntry
+	nil,                            // 276: orrery.v1.Notification.SecretsEntry
+	nil,                            // 277: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 278: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 279: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 280: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 281: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 282: orrery.v1.LeasesLeft.LeftNsEntry
+	nil,                            // 283: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 284: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 285: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 286: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 287: orrery.v1.Confinement.MembersEntry
+	nil,                            // 288: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 289: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 290: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 291: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 292: orrery.v1.TestHold.UsesEntry
+	nil,                            // 293: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	249, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	250, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	251, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	251, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	252, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	253, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	9,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	10,  // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	252, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	253, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	254, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	255, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	11,  // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	8,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	10,  // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	254, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	256, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	5,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	255, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	257, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	3,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
 	1,   // 14: orrery.v1.Job.canary:type_name -> orrery.v1.CanaryStep
 	2,   // 15: orrery.v1.Job.approval:type_name -> orrery.v1.ApprovalRule
-	256, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	257, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	258, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	259, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	258, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	259, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	260, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	261, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	12,  // 20: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	12,  // 21: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	260, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	261, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	262, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	263, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	17,  // 24: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	15,  // 25: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	262, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	264, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	16,  // 27: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	174, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	263, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	176, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	265, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	8,   // 30: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	264, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	266, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	20,  // 32: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	265, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	267, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	24,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
 	22,  // 35: orrery.v1.Result.cost:type_name -> orrery.v1.Cost
-	266, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	268, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	27,  // 37: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	28,  // 38: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	29,  // 39: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -28348,20 +28517,20 @@ var file_orrery_proto_depIdxs = []int32{
 	48,  // 68: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
 	91,  // 69: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	51,  // 70: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	171, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	172, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	173, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	174, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
 	62,  // 73: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
 	64,  // 74: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
 	76,  // 75: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
 	78,  // 76: orrery.v1.Command.release:type_name -> orrery.v1.Release
 	65,  // 77: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	231, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	232, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	233, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	234, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	235, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	242, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	221, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	233, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	234, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	235, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	236, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	237, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	244, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	223, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
 	53,  // 85: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
 	67,  // 86: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
 	68,  // 87: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
@@ -28396,15 +28565,15 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 116: orrery.v1.Manual.values:type_name -> orrery.v1.Values
 	6,   // 117: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
 	45,  // 118: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	183, // 119: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	267, // 120: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	185, // 119: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	269, // 120: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
 	6,   // 121: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	268, // 122: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	270, // 122: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
 	106, // 123: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
 	105, // 124: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	204, // 125: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	206, // 125: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
 	31,  // 126: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	205, // 127: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	207, // 127: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
 	31,  // 128: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
 	19,  // 129: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
 	56,  // 130: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
@@ -28422,7 +28591,7 @@ var file_orrery_proto_depIdxs = []int32{
 	46,  // 142: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
 	6,   // 143: orrery.v1.Undone.values:type_name -> orrery.v1.Values
 	73,  // 144: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	212, // 145: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	214, // 145: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
 	106, // 146: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
 	73,  // 147: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
 	66,  // 148: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
@@ -28439,10 +28608,10 @@ var file_orrery_proto_depIdxs = []int32{
 	94,  // 159: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
 	33,  // 160: orrery.v1.MovedDue.skip:type_name -> orrery.v1.MovedSkip
 	18,  // 161: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	224, // 162: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	200, // 163: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	200, // 164: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	220, // 165: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	226, // 162: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	202, // 163: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	202, // 164: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	222, // 165: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
 	99,  // 166: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
 	0,   // 167: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
 	29,  // 168: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
@@ -28455,13 +28624,13 @@ var file_orrery_proto_depIdxs = []int32{
 	104, // 175: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
 	104, // 176: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
 	73,  // 177: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	200, // 178: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	202, // 178: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
 	103, // 179: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
 	102, // 180: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
 	68,  // 181: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
 	70,  // 182: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
 	107, // 183: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	183, // 184: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	185, // 184: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
 	109, // 185: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
 	47,  // 186: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
 	29,  // 187: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
@@ -28471,15 +28640,15 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 191: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
 	6,   // 192: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
 	29,  // 193: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	269, // 194: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	270, // 195: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	271, // 194: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	272, // 195: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
 	23,  // 196: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	271, // 197: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	273, // 197: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
 	7,   // 198: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
 	117, // 199: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
 	113, // 200: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
 	112, // 201: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	272, // 202: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	274, // 202: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
 	114, // 203: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
 	116, // 204: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
 	6,   // 205: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
@@ -28490,7 +28659,7 @@ var file_orrery_proto_depIdxs = []int32{
 	29,  // 210: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
 	29,  // 211: orrery.v1.Approval.by:type_name -> orrery.v1.Author
 	22,  // 212: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
-	273, // 213: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	275, // 213: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
 	6,   // 214: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
 	115, // 215: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
 	121, // 216: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
@@ -28511,12 +28680,12 @@ var file_orrery_proto_depIdxs = []int32{
 	97,  // 231: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
 	12,  // 232: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
 	111, // 233: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	274, // 234: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	276, // 234: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
 	106, // 235: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
 	68,  // 236: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
 	29,  // 237: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
 	29,  // 238: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	275, // 239: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	277, // 239: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
 	6,   // 240: orrery.v1.Booking.values:type_name -> orrery.v1.Values
 	29,  // 241: orrery.v1.Booking.author:type_name -> orrery.v1.Author
 	131, // 242: orrery.v1.Booking.body:type_name -> orrery.v1.Body
@@ -28526,203 +28695,204 @@ var file_orrery_proto_depIdxs = []int32{
 	18,  // 246: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
 	29,  // 247: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
 	25,  // 248: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	220, // 249: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	222, // 249: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
 	141, // 250: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	276, // 251: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	277, // 252: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	278, // 251: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	279, // 252: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
 	25,  // 253: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
 	146, // 254: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
 	5,   // 255: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	278, // 256: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	279, // 257: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	280, // 256: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	281, // 257: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
 	147, // 258: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	157, // 259: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	159, // 259: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
 	5,   // 260: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	25,  // 261: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	280, // 262: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	281, // 263: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	119, // 264: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	282, // 265: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	6,   // 266: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	157, // 267: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	23,  // 268: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	156, // 269: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	283, // 270: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	157, // 271: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	284, // 272: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	25,  // 273: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 274: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 275: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 276: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 277: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 278: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	166, // 279: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	210, // 280: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	29,  // 281: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	177, // 282: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	178, // 283: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	179, // 284: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	180, // 285: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	186, // 286: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	187, // 287: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	84,  // 288: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	188, // 289: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	191, // 290: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	201, // 291: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	209, // 292: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	182, // 293: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	189, // 294: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	181, // 295: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	190, // 296: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	89,  // 297: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	90,  // 298: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	202, // 299: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	92,  // 300: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	208, // 301: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	191, // 302: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	197, // 303: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	198, // 304: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	199, // 305: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	175, // 306: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	176, // 307: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	34,  // 308: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	203, // 309: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	180, // 310: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	183, // 311: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	47,  // 312: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	184, // 313: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	185, // 314: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	204, // 315: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	52,  // 316: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	206, // 317: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	207, // 318: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	48,  // 319: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	91,  // 320: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	167, // 321: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	168, // 322: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	169, // 323: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	171, // 324: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	173, // 325: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	205, // 326: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	178, // 327: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	78,  // 328: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	74,  // 329: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	65,  // 330: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	231, // 331: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	232, // 332: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	236, // 333: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	195, // 334: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	242, // 335: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	248, // 336: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	221, // 337: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	53,  // 338: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	67,  // 339: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	68,  // 340: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	69,  // 341: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	71,  // 342: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	79,  // 343: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	180, // 344: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	186, // 345: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	48,  // 346: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	285, // 347: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 348: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	35,  // 349: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	31,  // 350: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 351: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	33,  // 352: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
-	286, // 353: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	177, // 354: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	178, // 355: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 356: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	36,  // 357: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 358: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 359: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	287, // 360: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	288, // 361: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	192, // 362: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	194, // 363: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	194, // 364: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	100, // 365: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	192, // 366: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 367: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	131, // 368: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	97,  // 369: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	238, // 370: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	111, // 371: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 372: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	127, // 373: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	216, // 374: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	134, // 375: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	211, // 376: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	214, // 377: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	237, // 378: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	108, // 379: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	106, // 380: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	130, // 381: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	217, // 382: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 383: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	129, // 384: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 385: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	170, // 386: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	87,  // 387: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	75,  // 388: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	193, // 389: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	196, // 390: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	218, // 391: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	218, // 392: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	224, // 393: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	226, // 394: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	240, // 395: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	72,  // 396: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	229, // 397: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	213, // 398: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	212, // 399: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	215, // 400: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	29,  // 401: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	219, // 402: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	219, // 403: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	289, // 404: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	220, // 405: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	220, // 406: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	223, // 407: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	222, // 408: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	230, // 409: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	228, // 410: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	225, // 411: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	223, // 412: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	228, // 413: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	111, // 414: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	134, // 415: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	228, // 416: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	227, // 417: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	222, // 418: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	222, // 419: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	132, // 420: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	132, // 421: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	100, // 422: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	101, // 423: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	100, // 424: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	154, // 425: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 426: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	290, // 427: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	241, // 428: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	247, // 429: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	244, // 430: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	243, // 431: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	246, // 432: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	241, // 433: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	245, // 434: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 435: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 436: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 437: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 438: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 439: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 440: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	441, // [441:441] is the sub-list for method output_type
-	441, // [441:441] is the sub-list for method input_type
-	441, // [441:441] is the sub-list for extension type_name
-	441, // [441:441] is the sub-list for extension extendee
-	0,   // [0:441] is the sub-list for field type_name
+	282, // 261: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
+	25,  // 262: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	283, // 263: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	284, // 264: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	119, // 265: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	285, // 266: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 267: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	159, // 268: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	23,  // 269: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	158, // 270: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	286, // 271: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	159, // 272: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	287, // 273: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	25,  // 274: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 275: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 276: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 277: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 278: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 279: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	168, // 280: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	212, // 281: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	29,  // 282: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	179, // 283: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	180, // 284: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	181, // 285: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	182, // 286: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	188, // 287: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	189, // 288: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	84,  // 289: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	190, // 290: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	193, // 291: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	203, // 292: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	211, // 293: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	184, // 294: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	191, // 295: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	183, // 296: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	192, // 297: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	89,  // 298: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	90,  // 299: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	204, // 300: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	92,  // 301: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	210, // 302: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	193, // 303: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	199, // 304: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	200, // 305: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	201, // 306: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	177, // 307: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	178, // 308: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	34,  // 309: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	205, // 310: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	182, // 311: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	185, // 312: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	47,  // 313: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	186, // 314: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	187, // 315: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	206, // 316: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	52,  // 317: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	208, // 318: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	209, // 319: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	48,  // 320: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	91,  // 321: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	169, // 322: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	170, // 323: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	171, // 324: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	173, // 325: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	175, // 326: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	207, // 327: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	180, // 328: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	78,  // 329: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	74,  // 330: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	65,  // 331: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	233, // 332: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	234, // 333: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	238, // 334: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	197, // 335: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	244, // 336: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	250, // 337: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	223, // 338: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	53,  // 339: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	67,  // 340: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	68,  // 341: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	69,  // 342: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	71,  // 343: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	79,  // 344: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	182, // 345: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	188, // 346: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	48,  // 347: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	288, // 348: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 349: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	35,  // 350: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	31,  // 351: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 352: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	33,  // 353: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
+	289, // 354: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	179, // 355: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	180, // 356: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 357: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	36,  // 358: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 359: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 360: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	290, // 361: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	291, // 362: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	194, // 363: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	196, // 364: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	196, // 365: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	100, // 366: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	194, // 367: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 368: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	131, // 369: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	97,  // 370: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	240, // 371: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	111, // 372: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 373: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	127, // 374: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	218, // 375: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	134, // 376: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	213, // 377: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	216, // 378: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	239, // 379: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	108, // 380: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	106, // 381: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	130, // 382: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	219, // 383: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 384: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	129, // 385: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 386: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	172, // 387: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	87,  // 388: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	75,  // 389: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	195, // 390: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	198, // 391: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	220, // 392: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	220, // 393: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	226, // 394: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	228, // 395: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	242, // 396: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	72,  // 397: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	231, // 398: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	215, // 399: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	214, // 400: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	217, // 401: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 402: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	221, // 403: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	221, // 404: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	292, // 405: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	222, // 406: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	222, // 407: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	225, // 408: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	224, // 409: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	232, // 410: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	230, // 411: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	227, // 412: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	225, // 413: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	230, // 414: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	111, // 415: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	134, // 416: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	230, // 417: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	229, // 418: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	224, // 419: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	224, // 420: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	132, // 421: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	132, // 422: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	100, // 423: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	101, // 424: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	100, // 425: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	156, // 426: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 427: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	293, // 428: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	243, // 429: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	249, // 430: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	246, // 431: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	245, // 432: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	248, // 433: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	243, // 434: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	247, // 435: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 436: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 437: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 438: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 439: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 440: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 441: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	442, // [442:442] is the sub-list for method output_type
+	442, // [442:442] is the sub-list for method input_type
+	442, // [442:442] is the sub-list for extension type_name
+	442, // [442:442] is the sub-list for extension extendee
+	0,   // [0:442] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -28798,7 +28968,7 @@ func file_orrery_proto_init() {
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[166].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[168].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -28865,23 +29035,23 @@ func file_orrery_proto_init() {
 		(*Request_CancelItems)(nil),
 		(*Request_RepairItems)(nil),
 	}
-	file_orrery_proto_msgTypes[205].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[207].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[221].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[223].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[226].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[228].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[242].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[244].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 		(*WriteWorker_Seen)(nil),
@@ -28889,14 +29059,14 @@ func file_orrery_proto_init() {
 		(*WriteWorker_Set)(nil),
 		(*WriteWorker_Copied)(nil),
 	}
-	file_orrery_proto_msgTypes[246].OneofWrappers = []any{}
+	file_orrery_proto_msgTypes[248].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   291,
+			NumMessages:   294,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -158,6 +158,9 @@ func (j *judge) decision(c *orrerypb.Command, a *orrerypb.Answer, e *effects) {
 			if part != nil && item.GetMember() != "" && item.GetMember() != part.Member {
 				continue // a member reports only on its own attempts
 			}
+			if item.GetRefused() {
+				j.refuse(item.GetAttempt().GetFence(), e)
+			}
 			if e.take("attempt_ended", withFence(item.GetAttempt().GetFence())) != nil {
 				j.finish(item.GetAttempt().GetFence(), item.GetResult())
 			}
@@ -414,7 +417,9 @@ func givesUp(slot *orrerypb.SlotAssignment, p *reference.Part) bool {
 // retry takes the next attempt of a part, which is the first if the part has waited for its turn.
 func (j *judge) retry(p *reference.Part, slot *orrerypb.SlotAssignment, e *effects) {
 	r := p.Run
-	if givesUp(slot, p) && r.FansOut() {
+	if away := slot.GetPlace().GetAway(); givesUp(slot, p) && len(away) > 0 {
+		j.check(j.ref.PassTurn(p, away), "item %d of %s passed its turn", p.Index, j.name(r))
+	} else if givesUp(slot, p) && r.FansOut() {
 		j.check(j.ref.GiveUp(p), "%s was given up on %s", j.name(r), p.Member)
 	} else if givesUp(slot, p) {
 		j.ref.Take(reference.Subject{Kind: reference.Strand, Job: r.Job, Run: r, Part: p})

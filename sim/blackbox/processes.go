@@ -186,6 +186,13 @@ func (j *judge) finish(fence uint64, w *orrerypb.Result) {
 	}
 }
 
+// refuse takes the withdrawal of an attempt that its machine could not start, if the cluster has withdrawn it.
+func (j *judge) refuse(fence uint64, e *effects) {
+	if event := e.take("attempt_withdrawn", withFence(fence)); event != nil {
+		j.lose(event)
+	}
+}
+
 // lose takes the loss or the withdrawal of an attempt. That never happens to one that a healthy member got.
 func (j *judge) lose(e *orrerypb.Event) {
 	fence := e.GetAttempt().GetFence()

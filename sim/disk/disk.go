@@ -45,6 +45,7 @@ type Config struct {
 	RotPPM   uint32 // probability in parts per million that a record is corrupt when it is read
 	FailNext bool   // the next sync fails, regardless of FailPPM
 	Full     bool   // every sync fails and leaves the old records
+	Hangs    bool   // no sync ends while this is set
 	Lies     bool   // records reported as durable are only in memory, which no real disk does
 }
 
@@ -89,6 +90,7 @@ type Disk struct {
 	syncing []write           // being synced together
 	waiting []write           // written during a sync
 	stop    func()            // cancels the running sync
+	stalled bool              // the running sync would have ended, but the disk hangs
 	during  func()            // called during the next sync; may be nil
 }
 
@@ -103,6 +105,10 @@ func New(host Host, chance *rand.Rand, config Config) *Disk {
 func (d *Disk) Configure(config Config) {
 	config.check()
 	d.config = config
+	if d.stalled && !config.Hangs {
+		d.stalled = false
+		d.stop = d.host.After(0, d.finish)
+	}
 }
 
 // Write writes records. When done("") is called, all of them are durable, in order. Any
@@ -142,6 +148,10 @@ func (d *Disk) DuringNextSync(f func()) { d.during = f }
 // finish ends a sync. It starts the next one before it calls any done, so that records
 // written by done have to wait.
 func (d *Disk) finish() {
+	if d.config.Hangs {
+		d.stalled = true
+		return
+	}
 	finished := d.syncing
 	d.syncing = nil
 	d.stop = nil
@@ -245,6 +255,7 @@ func (d *Disk) pending() []Record {
 // checksum detects that, and its key keeps the old value, because a store does not overwrite in place. Records
 // visible only in memory are gone. No done function is called.
 func (d *Disk) PowerLoss() {
+	d.stalled = false
 	pending := d.pending()
 	for _, r := range pending[:netsim.Below(d.chance, uint64(len(pending)+1))] {
 		put(d.synced, r)

@@ -75,6 +75,7 @@ type Disk struct {
 	inFlight []capture // the blocks that it writes
 	waiting  []request // requested during a sync
 	stop     func()    // cancels the running sync; nil if there is none
+	stalled  bool      // the running sync would have ended, but the disk hangs
 	during   func()    // called during the next sync; may be nil
 }
 
@@ -93,6 +94,10 @@ func New(host Host, chance *rand.Rand, config disk.Config) *Disk {
 func (d *Disk) Configure(config disk.Config) {
 	check(config)
 	d.config = config
+	if d.stalled && !config.Hangs {
+		d.stalled = false
+		d.stop = d.host.After(0, d.finish)
+	}
 }
 
 func check(c disk.Config) {

@@ -223,6 +223,10 @@ func (d *Disk) capture(n *node) {
 // finish ends a sync. It starts the next one before it reports this one, so that new
 // requests have to wait.
 func (d *Disk) finish() {
+	if d.config.Hangs {
+		d.stalled = true
+		return
+	}
 	finished := d.syncing
 	var failure error
 	switch broken := netsim.PPM(d.chance, d.config.FailPPM); {

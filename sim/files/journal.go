@@ -106,6 +106,7 @@ func (n *node) clip(number uint64) {
 // PowerLoss cuts the power, with the effects described in the package comment. Open files become invalid, and running
 // syncs never complete. The next boot can use the disk immediately.
 func (d *Disk) PowerLoss() {
+	d.stalled = false
 	if d.stop != nil {
 		d.stop()
 	}

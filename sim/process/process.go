@@ -19,6 +19,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/netsim"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -55,6 +56,8 @@ type Supervisor struct {
 	answers   []answer      // messages on their way to the agent, in order
 	stopSend  func()        // cancels the delivery of the first answer
 	slowdown  float64       // the factor for processes; 0 means 1
+	faults    Faults
+	silent    bool // the agent has noticed that starts hang
 }
 
 var _ actors.Supervisor = (*Supervisor)(nil)
@@ -103,6 +106,9 @@ func (s *Supervisor) begin(p *Process) {
 		return
 	case s.late(p):
 		s.end(p, orrery.ReasonStartDeadline, 0)
+		return
+	case s.faults != (Faults{}):
+		s.obstruct(p)
 		return
 	case p.plan.StartFails:
 		s.end(p, orrery.ReasonStartFailed, exitNotStarted)
@@ -275,7 +281,11 @@ func (s *Supervisor) end(p *Process, reason orrery.Reason, code int) {
 		p.Result.Results = p.plan.Results
 		s.host.Ended(p)
 	}
-	p.at(s.host, s.draw(recordLatency), func() {
+	took := s.draw(recordLatency)
+	if s.faults.DiskHangs && p.ran {
+		took = health.Stall // the real supervisor then reports an end without waiting longer for its journal
+	}
+	p.at(s.host, took, func() {
 		p.step = ended
 		p.endedAt = s.host.Boot()
 		s.answer(p)
@@ -339,6 +349,7 @@ func (s *Supervisor) Forget(fence orrery.Fence) {
 // an end again.
 func (s *Supervisor) Found() []actors.ProcessFound {
 	s.dropAnswers()
+	s.silent = false // the new agent must notice that for itself
 	var found []actors.ProcessFound
 	for _, p := range s.sorted() {
 		f := actors.ProcessFound{Run: p.Run}
@@ -460,6 +471,7 @@ type Process struct {
 	plan      Plan
 	step      step
 	startedAt time.Duration // by Boot
+	stuckFor  time.Duration // how long faults have held up its start
 	ran       bool
 	leased    bool
 	grace     time.Duration

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -100,6 +101,13 @@ func (n *Node) beat(now time.Duration) {
 	if n.quorum() > 1 && now-n.lead.leaseFrom >= n.cfg.LeaseTimeout {
 		n.host.Probe(probeLeaseOver)
 		n.stepDown("no majority answers")
+		return
+	}
+	if n.diskHangs(now) {
+		n.host.Probe(probeDiskHangs)
+		n.send(n.successor(), &message{kind: timeoutNow, term: n.term})
+		n.stepDown("its disk hangs")
+		n.electionAt = now + 5*n.cfg.ElectionTimeout.Hi // it could not write its own vote
 		return
 	}
 	if n.stuck(now) {
@@ -319,6 +327,22 @@ func (n *Node) diskIsSlow() bool {
 		}
 	}
 	return n.lead.slowWrites >= slowWrites && quick >= n.quorum()
+}
+
+// diskHangs reports whether the leader should step down because its current write has been unfinished for
+// [health.Stall]. Followers that are a majority of the servers must have stored the same entries long ago: if their
+// disks are no better, an election gains nothing.
+func (n *Node) diskHangs(now time.Duration) bool {
+	if len(n.disk.writing) == 0 || now-n.disk.began < health.Stall {
+		return false
+	}
+	ahead := 0
+	for _, p := range n.peers {
+		if p.match >= n.disk.writingTo && now-p.ackedAt >= health.Stall-health.Stall/quicker {
+			ahead++
+		}
+	}
+	return ahead >= n.quorum()
 }
 
 // maybeTimeoutNow asks the transferee to start an election once it has the whole log.

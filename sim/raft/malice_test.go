@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/netsim"
 	"github.com/orrery-scheduler/orrery/sim/disk"
 	"github.com/orrery-scheduler/orrery/store"
@@ -322,6 +323,22 @@ func TestALeaderWithABadDiskHandsOver(t *testing.T) {
 				t.Errorf("there is a leader: %v; it is another: %v, want %v", now != nil, now != l, test.handsOver)
 			}
 		})
+	}
+}
+
+func TestALeaderWhoseDiskHangsStepsDownIfThatHelps(t *testing.T) {
+	for followers := range 3 { // whose disks hang too
+		c := calmCluster(t)
+		l := c.leader()
+		term, _ := l.node.Leading()
+		for i := range 1 + followers {
+			c.servers[(l.index+i)%len(c.servers)].disk.Configure(disk.Config{Hangs: true})
+		}
+		l.node.Propose(1, term, []byte("x"))
+		c.Pass(health.Stall + time.Second)
+		if now := c.leader(); now == nil || (now != l) != (followers == 0) {
+			t.Errorf("%d followers hang too: there is a leader: %v; it is another: %v", followers, now != nil, now != l)
+		}
 	}
 }
 

@@ -250,6 +250,7 @@ const (
 	probeLeaseOver          = "raft-lease-over"
 	probeStuck              = "raft-stuck"
 	probeDiskSlow           = "raft-disk-slow"
+	probeDiskHangs          = "raft-disk-hangs"
 	probeCheckFailed        = "raft-check-failed"
 	probeProposalsOpen      = "raft-proposals-open"
 	probeOldTermUncounted   = "raft-old-term-uncounted"
@@ -299,6 +300,7 @@ var Probes = orrery.Probes{
 		Component: "raft",
 		Marks:     "a leader hands over because its disk is slower than those of a majority",
 	},
+	{Name: probeDiskHangs, Component: "raft", Marks: "a leader steps down because a write does not return"},
 	{Name: probeCheckFailed, Component: "raft", Marks: "a leader steps down while quorum checks are in progress"},
 	{Name: probeProposalsOpen, Component: "raft", Marks: "a leader steps down with entries that may yet be committed"},
 	{

@@ -394,6 +394,7 @@ var tooRare = map[string]func(*testing.T){
 	probeSnapshotEndsTaking: TestInstallAbandonsOwnSnapshot,
 	probeVoteOlder:          TestRecover,
 	probeDiskSlow:           TestALeaderWithABadDiskHandsOver,
+	probeDiskHangs:          TestALeaderWhoseDiskHangsStepsDownIfThatHelps,
 	probeStuck:              TestALeaderThatIsStuckLetsOthersLead,
 }
 

@@ -214,6 +214,10 @@ const (
 	Narrow      Verb = "narrow"        // only small frames pass between the two sides
 	Swarm       Verb = "swarm"         // one of a random subset of all faults, with a random strength
 
+	DiskHang   Verb = "disk-hang"   // no sync returns until the fault ends
+	StartsHang Verb = "starts-hang" // the supervisor neither carries out nor answers a start
+	StartsFail Verb = "starts-fail" // the machine can start no process, as if it were out of file descriptors
+
 	DropLinks Verb = "drop-links" // a NAT forgets the connections of a remote worker, and tells neither end
 
 	// An admin removes a remote worker; after "for" an empty machine is admitted under its name.
@@ -275,6 +279,7 @@ type faultKind struct {
 	noise     bool            // it randomly affects frames
 	repairs   bool            // it ends another fault
 	remote    bool            // it hits only remote workers
+	optIn     bool            // a swarm draws it only if it is listed, so that older scenarios keep their runs
 }
 
 // Limits of some faults. With larger errors of the clock or a slower agent, a scheduler cannot be expected to work.
@@ -320,6 +325,10 @@ var faultKinds = []faultKind{
 	{verb: OutOfMemory, takes: []part{someMembers}},
 	{verb: Narrow, takes: []part{aCut}, lasts: true},
 
+	{verb: DiskHang, takes: []part{someMembers}, lasts: true, optIn: true},
+	{verb: StartsHang, takes: []part{someMembers}, lasts: true, optIn: true},
+	{verb: StartsFail, takes: []part{someMembers}, lasts: true, optIn: true},
+
 	{verb: DropLinks, takes: []part{someMembers}, remote: true},
 	{verb: Remove, takes: []part{someMembers}, lasts: true, remote: true},
 	{verb: Lie, takes: []part{someMembers, maybeTopics}, lasts: true, remote: true},
@@ -357,8 +366,13 @@ func verbsThat(match func(faultKind) bool) []Verb {
 }
 
 // FaultVerbs returns the faults that a swarm can choose in any cluster: all except those that only repair, those of
-// remote workers, those that need a snapshot, diverge, and swarm itself.
-func FaultVerbs() []Verb { return slices.DeleteFunc(slices.Clone(swarmVerbs.words), HitsRemotes) }
+// remote workers, those that need a snapshot, diverge, and swarm itself. It also leaves out disk-hang, starts-hang and
+// starts-fail, which a swarm must list.
+func FaultVerbs() []Verb {
+	return slices.DeleteFunc(slices.Clone(swarmVerbs.words), func(v Verb) bool {
+		return HitsRemotes(v) || kindOf(v).optIn
+	})
+}
 
 // kindOf returns the description of a verb, or the zero value.
 func kindOf(v Verb) faultKind {

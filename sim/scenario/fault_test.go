@@ -214,6 +214,7 @@ func TestFaultStringOmitsTheTime(t *testing.T) {
 
 func TestFaultVerbsExcludeRepairs(t *testing.T) {
 	no := []Verb{Heal, Restart, Resume, Rejoin, Swarm, DropLinks, Remove, Lie, Clone, Drain, Restore, Rebuild, Diverge}
+	no = append(no, DiskHang, StartsHang, StartsFail)
 	drawn := FaultVerbs()
 	for _, v := range faultVerbs.words {
 		if slices.Contains(drawn, v) == slices.Contains(no, v) {

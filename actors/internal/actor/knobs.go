@@ -17,6 +17,7 @@ const (
 	KnobKeepLostSlot         = "keep-lost-slot"
 	KnobHoldInBackoff        = "hold-in-backoff"
 	KnobPlaceOnPausedMember  = "place-on-paused-member"
+	KnobPlaceOnSickMember    = "place-on-sick-member"
 	KnobIgnoreScope          = "ignore-scope"
 	KnobTrustSuccessor       = "trust-successor"
 	KnobStepAtOnce           = "step-at-once"

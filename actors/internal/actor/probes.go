@@ -37,3 +37,12 @@ const (
 	ProbeClockOff         Probe = "dispatcher-clock-off"
 	ProbeRestartableAfter Probe = "dispatcher-restartable-edited"
 )
+
+// ProbeStragglerAwaited marks that a run on several members waits for those that are not back yet.
+const ProbeStragglerAwaited Probe = "dispatcher-straggler-awaited"
+
+// ProbeTurnPassed marks that an item whose member is away offers its turn to another item.
+const ProbeTurnPassed Probe = "dispatcher-turn-passed"
+
+// ProbeSilenceInherited marks that a new leader continues its predecessor's wait for a silent member.
+const ProbeSilenceInherited Probe = "dispatcher-silence-inherited"

@@ -70,6 +70,7 @@ func (d *Dispatcher) assemble(lead *leadership.State) {
 // reset discards everything that belongs to a leadership. Timers that are not stopped here are short, and stale when
 // they fire.
 func (d *Dispatcher) reset() {
+	d.sessions.End()
 	d.ticker.stop()
 	d.takeover.stopCollecting()
 	d.attempts.Offers.Stop()
@@ -154,6 +155,12 @@ func (d *Dispatcher) Receive(msg any) {
 	case *orrerypb.CheckRoute:
 		d.succession.RouteChecked(m)
 
+	// From the Dispatchers of other servers.
+	case *orrerypb.AskLeases:
+		d.sessions.AnswerSuccessor(m)
+	case *orrerypb.LeasesLeft:
+		d.sessions.Inherit(m.GetLeftNs())
+
 	// Timers.
 	case dispatcherTick:
 		d.tick()
@@ -206,6 +213,8 @@ func (d *Dispatcher) stale(msg any) bool {
 		return !d.lead.LeadsIn(m.Term)
 	case actor.BurstAhead:
 		return !d.lead.LeadsIn(m.Term)
+	case *orrerypb.LeasesLeft:
+		return !d.lead.LeadsIn(m.GetTerm())
 	case *orrerypb.OfferAccepted:
 		return !d.lead.LeadsIn(m.GetTerm())
 	case *orrerypb.AttemptStarted:

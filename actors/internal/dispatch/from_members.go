@@ -35,10 +35,7 @@ func (d *Dispatcher) updateMember(update actor.Member) *members.Member {
 		d.boots.Reset(m)
 	}
 	d.presence.Track(m, update)
-	workerReturned := d.members.Update(m, update)
-	if workerReturned {
-		d.placing.Attendance.NoteWorkerReturned(m)
-	}
+	d.members.Update(m, update)
 	return m
 }
 

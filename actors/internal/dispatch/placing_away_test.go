@@ -41,3 +41,13 @@ func TestARunOnAllMembersNamesThoseThatItLeavesOut(t *testing.T) {
 		}
 	}
 }
+
+func TestALeaderThatWasFrozenLeavesNoMemberOut(t *testing.T) {
+	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2")
+	k.passing(20*time.Second, "m1", "m2")
+	k.Sleep(15 * time.Second)
+	k.beat("m1")
+	id := k.trigger()
+	k.passing(time.Second, "m1", "m2")
+	k.wantSlot(id, 1, orrery.StateRunning, 1, "m2")
+}

@@ -219,3 +219,25 @@ func TestARemoteWorkerWatchesOnlyFilesAndReportsOnlyOnThose(t *testing.T) {
 		t.Errorf("it watches %v, and has the problems %v", list, problems)
 	}
 }
+
+func TestAWorkerThatGetsItsNameBackIsToldThatItsSessionIsClosed(t *testing.T) {
+	k := remoteHarness(t, orrery.Job{Tags: inBerlin}, "w1")
+	k.passing(2*time.Second, "m1", "w1")
+	grants := heardBy[*orrerypb.HeartbeatGranted](k, "w1")
+	last, worker := grants[len(grants)-1], *k.listed("w1")
+	passName := func(to actors.Member) {
+		k.forget()
+		*k.listed("w1") = to
+		k.Give(actors.MemberChanged{Member: to})
+	}
+	passName(actors.Member{Name: "w1", Incarnation: 9})
+	k.open("w1")
+	passName(worker)
+	told := heardBy[*orrerypb.HeartbeatGranted](k, "w1")
+	if len(told) != 1 || told[0].Session != 0 || told[0].Incarnation != worker.Incarnation ||
+		told[0].SentNs != last.SentNs || told[0].LostAfterNs != last.LostAfterNs {
+		t.Fatalf("it was sent %v, want the lease of %v without a session", told, last)
+	}
+	k.open("w1")
+	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "w1")
+}

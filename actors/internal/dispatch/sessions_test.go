@@ -187,6 +187,7 @@ func TestANewLeaderCountsTheWholeOfLostAfterFromItsBarrier(t *testing.T) {
 	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	id := k.trigger()
 	k.passing(25 * time.Second)
+	k.term++ // another server has led in between
 	k.depose()
 	k.passing(29 * time.Second)
 	k.wantLost(id, "")

@@ -27,7 +27,7 @@ func (k *harness) leadUntilTransfers(n int, alive []string, routes ...string) {
 	for _, name := range alive {
 		k.open(name)
 	}
-	for end := k.Boot() + time.Hour; k.transfers < n && k.Boot() < end; {
+	for end := k.Boot() + 5*time.Minute; k.transfers < n && k.Boot() < end; {
 		k.forget()
 		k.passing(time.Second, alive...)
 		for _, check := range actortest.OfType[*orrerypb.CheckRoute](k.said) {
@@ -92,5 +92,34 @@ func TestALogThatTakesNoNameChoosesTheSuccessor(t *testing.T) {
 	k.leadUntilTransfers(1, fiveServers)
 	if k.transfers != 1 || k.successors != nil {
 		t.Errorf("%d transfers, to %v; want one, to nobody in particular", k.transfers, k.successors)
+	}
+}
+
+func TestTheLeadMovesOnlyToAServerThatReachesMoreWorkers(t *testing.T) {
+	for name, c := range map[string]struct {
+		workers                int // the leader s1 hears only w1
+		routes, lagging, wants []string
+	}{
+		"one reaches both":        {workers: 2, routes: []string{"s2 w2", "s3 w1", "s3 w2"}, wants: []string{"s3"}},
+		"but it lags":             {workers: 2, routes: []string{"s3 w1", "s3 w2"}, lagging: []string{"s3"}},
+		"none reaches the other":  {workers: 2, routes: []string{"s2 w1", "s3 w1"}},
+		"none reaches both":       {workers: 2, routes: []string{"s2 w2", "s3 w2"}},
+		"the route is not broken": {workers: 2, routes: []string{"s1 w2", "s2 w1", "s2 w2"}},
+		"each reaches one":        {workers: 3, routes: []string{"s2 w2", "s3 w3"}},
+		"one reaches two":         {workers: 3, routes: []string{"s2 w2", "s3 w2", "s3 w3"}, wants: []string{"s3"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			all := []string{"s1", "s2", "s3", "w1", "w2", "w3"}
+			k := newHarness(t, all[:3+c.workers]...)
+			for i := range 3 {
+				k.roster[i].Server = true
+			}
+			k.lagging = c.lagging
+			k.lead()
+			k.leadUntilTransfers(1, all[:4], append(c.routes, "s1 w1")...)
+			if !slices.Equal(k.successors, c.wants) {
+				t.Errorf("it handed over to %v, want %v", k.successors, c.wants)
+			}
+		})
 	}
 }

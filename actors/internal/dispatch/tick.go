@@ -35,6 +35,7 @@ func (d *Dispatcher) tick() {
 	if d.lead.Since(d.ticker.dueAt) > d.lead.Beats(2) {
 		d.lead.Env.Emit(actor.ProbeTickLate)
 	} else {
+		d.sessions.NoteListening()
 		d.expireMembers()
 	}
 	d.ticker.arm(d.lead)
@@ -42,6 +43,7 @@ func (d *Dispatcher) tick() {
 	d.attempts.Results.MeasureRate()
 	d.succession.Check()
 	d.sessions.Announce()
+	d.sessions.AskPredecessor()
 
 	// The remaining steps read the cluster's time, or propose commands that are stamped with it.
 	if !d.lead.Clock.Known() {
@@ -62,7 +64,6 @@ func (d *Dispatcher) tick() {
 	d.placing.Unplaced.Tick()
 	d.boots.Tick()
 	d.presence.Tick()
-	d.placing.Attendance.Tick()
 	d.placing.Resources.RereadGranted()
 	d.placing.Rounds.Tick()
 	d.placing.Resources.ExpireTestHolds()

@@ -107,8 +107,7 @@ func (b backend) Ready() error {
 	case b.replica.hasDiverged():
 		return b.divergedError()
 	case !s.CaughtUp:
-		return orrery.Errorf(orrery.Unavailable, "%s has just started and is still catching up with the cluster",
-			b.name)
+		return orrery.Errorf(orrery.Unavailable, "%s", b.whyBehind())
 	}
 	return nil
 }
@@ -119,7 +118,7 @@ func (b backend) divergedError() error {
 
 func (b backend) Standing() gateway.Standing {
 	s := gateway.Standing{
-		CaughtUp:   b.raft == nil || (b.raft.CaughtUp() && !b.replica.hasDiverged()),
+		CaughtUp:   b.raft == nil || (b.raft.CaughtUp() && !b.raft.LeftBehind() && !b.replica.hasDiverged()),
 		ClockAhead: b.observer.ClockAhead(),
 		Comparison: b.replica.report(),
 	}
@@ -144,10 +143,8 @@ func (b backend) Standing() gateway.Standing {
 	if soon := b.expiringCertificates(); len(soon) > 0 {
 		s.Certificate = soon[0].String()
 	}
-	if err := b.unwritable(); err != nil {
-		s.Unwritable = err.Error()
-		s.LogUnwritable = b.logUnwritable() != nil
-	}
+	s.Health = b.currentHealth()
+	s.LogUnwritable = b.logUnwritable() != nil
 	return s
 }
 
@@ -205,7 +202,7 @@ func (b backend) TransferLeadership(ctx context.Context) error {
 	if b.raft == nil {
 		return errNoServer
 	}
-	return b.raft.Leave(ctx)
+	return b.raft.HandOver(ctx)
 }
 
 func (b backend) Backup(ctx context.Context, w io.Writer) error {

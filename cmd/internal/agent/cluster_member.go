@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
@@ -14,6 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/trust"
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -33,6 +35,8 @@ type clusterMember struct {
 	workers   remoteWorkers
 	api       *httpapi.API
 	web       *apiServer
+
+	serversMayJoin atomic.Bool // from the latest [message.ServersMayJoin]
 
 	// Only a server opens these.
 	state       *store.State
@@ -107,11 +111,16 @@ func (m *clusterMember) ports() actors.Ports {
 
 func (m *clusterMember) emit(actor string, event any) {
 	switch e := event.(type) {
-	case actors.ScopesChanged: // so rare that it may wait for the disk
+	case actors.ScopesChanged:
 		m.api.Auth.SetScoped(e.Scoped)
-		m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) {
-			s.Scoped = e.Scoped
+		m.disk.awaitWrite(func() {
+			m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) {
+				s.Scoped = e.Scoped
+			})
 		})
+	case message.ServersMayJoin:
+		m.serversMayJoin.Store(e.Allowed)
+		wake(m.membersChanged)
 	case actors.WorkersChanged:
 		m.workers.hub.SetWorkers(e)
 	case *orrerypb.Event:

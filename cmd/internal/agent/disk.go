@@ -2,38 +2,114 @@ package agent
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
-	"log/slog"
 	"strings"
 	"sync"
+	"time"
 
+	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
+	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/message"
 )
 
-// diskHealth tracks whether this member can write to its data-dir.
+const (
+	// probeInterval is how often a member tests whether it can write. It delays the notice that an idle disk hangs.
+	probeInterval = time.Second
+
+	// reportInterval is how often a member checks the age of its unfinished writes.
+	reportInterval = health.Stall / 12
+
+	// slowProbe is how long a test of the data-dir may take before a server tests its raft log too. That test syncs, so
+	// a healthy disk is spared it.
+	slowProbe = 250 * time.Millisecond
+)
+
+// diskHealth tracks whether this member can write to its data-dir. The Executor combines that with other observations
+// into the member's health.
 type diskHealth struct {
-	mu  sync.Mutex
-	err error // nil: it can
+	writes disk.Writes // probes, and the writes of awaitWrite
+
+	mu       sync.Mutex
+	probed   error        // the result of the latest probe that has returned
+	reported health.State // what the Executor was last sent
 }
 
-// record stores the result of a probe, and logs changes.
-func (r *diskHealth) record(err error, log *slog.Logger) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	switch {
-	case err != nil && r.err == nil:
-		log.Error("this member cannot write to its disk: job output is lost, and a server stops voting when its raft log cannot grow", "error", err)
-	case err == nil && r.err != nil:
-		log.Info("this member can write again")
+func (d *diskHealth) state() health.State {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.reported
+}
+
+func (d *diskHealth) hangs() bool { return d.writes.Age() >= health.Stall }
+
+// awaitWrite calls write, and waits until it returns or the disk hangs. In the second case the write continues in the
+// background. It is for callers that the member cannot do without, such as an actor or gossip.
+func (d *diskHealth) awaitWrite(write func()) {
+	if !probesDisk {
+		write()
+		return
 	}
-	r.err = withoutPath(err)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = d.writes.Do(func() error { write(); return nil })
+	}()
+	for !d.hangs() {
+		select {
+		case <-done:
+			return
+		case <-time.After(reportInterval):
+		}
+	}
 }
 
-func (r *diskHealth) get() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.err
+// watchDisk probes the disk and reports its state, until ctx ends. A probe may never return, so each has its own loop.
+func (m *member) watchDisk(ctx context.Context) {
+	if probesDisk {
+		m.loops.Go(func() { repeatEvery(ctx, probeInterval, m.runProbe) })
+		repeatEvery(ctx, reportInterval, m.reportDisk)
+	}
+}
+
+// repeatEvery calls do now, and then at each interval until ctx ends.
+func repeatEvery(ctx context.Context, interval time.Duration, do func()) {
+	tick := time.Tick(interval)
+	for {
+		do()
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (m *member) runProbe() {
+	err := m.disk.writes.Do(m.kind.probeDisk)
+	m.disk.mu.Lock()
+	defer m.disk.mu.Unlock()
+	m.disk.probed = err
+}
+
+// reportDisk sends the state of the disk to the Executor, if that state has changed. It does not touch the disk.
+func (m *member) reportDisk() {
+	m.disk.mu.Lock()
+	defer m.disk.mu.Unlock()
+	var state health.State
+	switch err := cmp.Or(m.kind.logUnwritable(), m.disk.probed); {
+	case errors.Is(err, raftlog.ErrHangs), m.disk.hangs():
+		state.Trouble = health.DiskHangs
+	case err != nil:
+		state = health.State{Trouble: health.DiskFails, Cause: withoutPath(err).Error()}
+	}
+	if state != m.disk.reported {
+		m.disk.reported = state
+		m.host.Post(actors.ExecutorName, message.HealthObserved{Source: health.Disk, State: state})
+	}
 }
 
 // probeDir tests whether the data directory is intact and writable.
@@ -41,14 +117,16 @@ func (m *member) probeDir() error { return cmp.Or(m.dir.Intact(), disk.Writable(
 
 func (m *remoteWorker) probeDisk() error { return m.probeDir() }
 
-func (m *remoteWorker) unwritable() error { return m.disk.get() }
-
 func (m *clusterMember) probeDisk() error {
 	if m.raft != nil {
+		probeLog := time.AfterFunc(slowProbe, func() { _ = m.raft.Probe() }) // the log judges that write itself
+		defer probeLog.Stop()
 		m.raft.CheckFiles()
 	}
-	return cmp.Or(m.probeDir(), m.logUnwritable())
+	return m.probeDir()
 }
+
+func (m *remoteWorker) logUnwritable() error { return nil }
 
 // logUnwritable returns why this server cannot write its raft log, or nil. The log is preallocated:
 // it fails later than other files on a full disk, and needs more free space to recover.
@@ -57,13 +135,6 @@ func (m *clusterMember) logUnwritable() error {
 		return nil
 	}
 	return m.raft.Unwritable()
-}
-
-func (m *clusterMember) unwritable() error {
-	if err := m.logUnwritable(); err != nil {
-		return withoutPath(err)
-	}
-	return m.disk.get()
 }
 
 // withoutPath removes the file name from an error, as health checks need no token.

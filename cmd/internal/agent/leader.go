@@ -126,6 +126,19 @@ func wake(c chan<- struct{}) {
 	}
 }
 
+// serversForRaft returns the servers known to gossip, and marks those that raft must not admit yet. A cluster's only
+// server admits none while its own attempts may run under a long lease.
+func (m *clusterMember) serversForRaft() []raftlog.Server {
+	voters := m.raft.Servers()
+	servers := m.versions.markUnfit(m.knownServers(), voters, m.name, m.state.Offers())
+	if len(voters) == 1 && !m.serversMayJoin.Load() {
+		for i := range servers {
+			servers[i].Unfit = true
+		}
+	}
+	return servers
+}
+
 // reconcile passes the servers known to gossip to raft, on every change and once a second.
 func (m *clusterMember) reconcile(ctx context.Context) {
 	tick := time.Tick(time.Second)
@@ -133,6 +146,7 @@ func (m *clusterMember) reconcile(ctx context.Context) {
 	reported := map[string]bool{}
 	for {
 		if m.raft != nil {
+			m.reportDisk() // the log can fail also on systems where watchDisk does nothing
 			bootstrapped := m.raft.Bootstrapped()
 			if bootstrapped {
 				m.gossip.SetInternal(bootstrappedTag, "1")
@@ -144,7 +158,7 @@ func (m *clusterMember) reconcile(ctx context.Context) {
 			}
 			if bootstrapped || m.gossip.Asked() {
 				// Otherwise it might start a second cluster beside the one it should join.
-				m.raft.Reconcile(m.versions.markUnfit(m.knownServers(), m.raft.Servers(), m.name, m.state.Offers()))
+				m.raft.Reconcile(m.serversForRaft())
 			}
 			m.syncClusterID()
 			m.announceServers()

@@ -69,6 +69,7 @@ type member struct {
 	leaveChanged chan struct{} // a request to leave was made or cancelled
 	drained      atomic.Bool   // the leader assigns no more attempts
 	disk         diskHealth
+	health       atomic.Value // see currentHealth
 	failures     chan error
 
 	mu       sync.Mutex
@@ -98,9 +99,10 @@ type kind interface {
 	// apiAddress returns the API's URL, or "" if there is no API.
 	apiAddress() string
 
-	// probeDisk tests whether the member can write, and unwritable returns the latest result. nil: it can.
+	// probeDisk tests whether the member can write to its data-dir, and may never return. logUnwritable returns at once
+	// why the member cannot write to its raft log. For both, nil means no problem.
 	probeDisk() error
-	unwritable() error
+	logUnwritable() error
 
 	// A reload validates the configuration with checkConfig, applies the settings in order, and calls afterReload.
 	checkConfig(next config.Config) error
@@ -128,6 +130,7 @@ func newMember(o Options, k kind) *member {
 		failures:     make(chan error, 1),
 		stopLoops:    func() {},
 	}
+	m.outputs.disk = &m.disk
 	m.leader.since = time.Now()
 	m.current.Store(&o.Config)
 	m.hashes = hashFiles(o.Config)
@@ -340,6 +343,8 @@ func (m *member) handleEvent(actor string, event any) {
 		m.drained.Store(true)
 	case actors.CallsExpected:
 		m.executor.Expect(e)
+	case message.HealthChanged:
+		m.healthChanged(e.State)
 	case message.WatchesChanged:
 		m.sources.Keep(e.Triggers)
 	}

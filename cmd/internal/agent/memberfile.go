@@ -18,6 +18,8 @@ import (
 type memberFile struct {
 	path string // "": not persisted
 
+	writing sync.Mutex // held while the file is written; get does not wait for that
+
 	mu    sync.Mutex
 	state memberState
 }
@@ -75,13 +77,16 @@ func (m *memberFile) get() memberState {
 // until the agent stops.
 func (m *memberFile) update(change func(*memberState)) error {
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	before := m.state
 	change(&m.state)
-	if m.state == before || m.path == "" {
+	unchanged := m.state == before
+	m.mu.Unlock()
+	if unchanged || m.path == "" {
 		return nil
 	}
-	data, err := json.Marshal(m.state)
+	m.writing.Lock()
+	defer m.writing.Unlock()
+	data, err := json.Marshal(m.get())
 	if err == nil {
 		err = replaceFile(m.path, append(data, '\n'))
 	}

@@ -136,16 +136,19 @@ func measureLinks(s link.Stats, set observe.Set) {
 
 // measureDisk measures the disk of the data directory: a server with a full disk cannot vote.
 func (m *member) measureDisk(set observe.Set) {
-	if free, size, ok := diskSpace(m.cfg.DataDir); ok {
-		set("orrery_disk_free_bytes", "Free space for this member on the disk of data-dir.", false, float64(free))
-		set("orrery_disk_size_bytes", "Size of the disk of data-dir.", false, float64(size))
-	}
 	set(
 		"orrery_disk_unwritable",
 		"1 while this member cannot write to its data-dir.",
 		false,
-		observe.Flag(m.kind.unwritable() != nil),
+		observe.Flag(m.disk.state().IsSick()),
 	)
+	if m.disk.hangs() {
+		return // a network mount that hangs would not report its size either
+	}
+	if free, size, ok := diskSpace(m.cfg.DataDir); ok {
+		set("orrery_disk_free_bytes", "Free space for this member on the disk of data-dir.", false, float64(free))
+		set("orrery_disk_size_bytes", "Size of the disk of data-dir.", false, float64(size))
+	}
 }
 
 func (m *clusterMember) measureRaft(set observe.Set) {

@@ -2,8 +2,6 @@
 
 package agent
 
-import "context"
+const probesDisk = false
 
 func diskSpace(string) (free, size uint64, ok bool) { return 0, 0, false }
-
-func (m *member) watchDisk(context.Context) {}

@@ -2,29 +2,10 @@
 
 package agent
 
-import (
-	"context"
-	"time"
+import "golang.org/x/sys/unix"
 
-	"golang.org/x/sys/unix"
-)
-
-// probeInterval is how often a member tests whether it can write.
-const probeInterval = 3 * time.Second
-
-// watchDisk probes the disk until ctx ends.
-func (m *member) watchDisk(ctx context.Context) {
-	tick := time.NewTicker(probeInterval)
-	defer tick.Stop()
-	for {
-		m.disk.record(m.kind.probeDisk(), m.log)
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
+// probesDisk says whether a member tests its data-dir on this system.
+const probesDisk = true
 
 // diskSpace returns the bytes available to users other than root, and the disk's size; ok is false
 // if they cannot be read.

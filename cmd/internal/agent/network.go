@@ -142,6 +142,7 @@ func (m *clusterMember) gossipConfig() gossip.Config {
 		RetryInterval: m.cfg.RetryInterval,
 		RetryMax:      m.cfg.RetryMax,
 		Lost:          m.cfg.SerfReconnectTimeout,
+		AwaitWrite:    m.disk.awaitWrite,
 		Remember:      filepath.Join(m.cfg.DataDir, "members"),
 		Network:       m.opts.Network,
 		Deliver:       m.host.Post,

@@ -25,6 +25,7 @@ type outputs struct {
 	quota  *archive.Quota // of remote workers; servers only
 	sender *offload.Sender
 	reader *offload.Reader
+	disk   *diskHealth // the sender keeps its notes there
 
 	mu      sync.Mutex
 	running map[orrery.Fence]orrery.AttemptID // whose output is sent
@@ -107,9 +108,13 @@ func (o *outputs) observe(msg any) {
 	delete(o.running, end.Fence)
 	delete(o.early, end.Fence)
 	o.mu.Unlock()
-	if sent {
-		o.sender.Ended(id, end.Result)
+	if !sent {
+		return
 	}
+	if end.Result.Reason == orrery.ReasonRefused {
+		end.Result = orrery.Result{} // the attempt never began, so the cause of the refusal is not its output
+	}
+	o.disk.awaitWrite(func() { o.sender.Ended(id, end.Result) })
 }
 
 // archivingSupervisor is a Supervisor that announces attempts to the sender of their output.

@@ -2,9 +2,12 @@ package agent_test
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
@@ -69,6 +72,38 @@ func TestANamePassesFromAMemberToARemoteWorkerAndBack_long(t *testing.T) {
 	})
 	worker.exitsWith("was removed")
 	s.succeeds("tills")
+}
+
+func TestAWorkerThatGetsItsNameBackGetsWork_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	cfgs := trio(t)
+	server, mistake := guarded(t, cfgs[0]), guarded(t, cfgs[3])
+	server.BootstrapExpect = 1
+	server.RetryJoin = nil
+	mistake.NodeName = "w1"
+	mistake.RetryJoin = []string{server.BindAddr}
+	s := startGuarded(t, server)[0]
+	token := s.workerToken("berlin", "1h")
+	// A worker also asks for a session when its lease has run out. This lease outlasts the test.
+	s.must("PUT", "/v1/cluster/config", map[string]string{"lost_after": "10m"})
+	worker := startWorker(t, workerConfig(t, s.api, token))
+	starts := filepath.Join(t.TempDir(), "starts")
+	s.putRemote("tills", "echo started >> "+starts, manually)
+	s.succeeds("tills")
+
+	member := startGuarded(t, mistake)[0]
+	worker.logs("another member has the name")
+	member.stopCleanly()
+	s.lists("failed", func(m api.Member) bool { return m.Status == api.MemberFailed })
+	s.must("DELETE", "/v1/members/w1", nil)
+	s.lists("a worker", isAliveWorker)
+	back := time.Now()
+	s.succeeds("tills")
+	t.Logf("the job ended %v after the worker was back", time.Since(back))
+	if text, err := os.ReadFile(starts); err != nil || string(text) != "started\nstarted\n" {
+		t.Errorf("two runs have written %q, %v", text, err)
+	}
 }
 
 func TestAWorkerThatWasLeftOutIsNamedAndCatchesUp(t *testing.T) {

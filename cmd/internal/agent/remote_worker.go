@@ -183,8 +183,6 @@ func (b workerBackend) Standing() gateway.Standing {
 	s := gateway.Standing{CaughtUp: true, ClockAhead: b.observer.ClockAhead(), Unsent: b.outputs.unsent()}
 	s.FlushOutput = b.outputs.flush
 	s.LinkWarning, s.LinkAtRisk = b.links.Warning()
-	if err := b.unwritable(); err != nil {
-		s.Unwritable = err.Error()
-	}
+	s.Health = b.currentHealth()
 	return s
 }

@@ -128,15 +128,23 @@ func (m *clusterMember) awaitRemoval() {
 // isOnlyServer reports whether this is the only raft server.
 func (m *clusterMember) isOnlyServer() bool { return len(m.raft.Servers()) < 2 }
 
+// whyBehind explains why the state of this server is too old to answer reads.
+func (m *clusterMember) whyBehind() string {
+	if m.raft.LeftBehind() {
+		return m.name + " has fallen behind the cluster while waiting for its disk"
+	}
+	return m.name + " has just started and is still catching up with the cluster"
+}
+
 // refuseStaleRead refuses other members' reads while this server is catching up and would answer
 // from an old or empty state. They then ask another server. The local API checks this itself.
 func (m *clusterMember) refuseStaleRead(request *orrerypb.ClientRequest) bool {
-	if m.raft == nil || !actors.IsLocalRead(request.GetRequest()) || m.raft.CaughtUp() {
+	if m.raft == nil || !actors.IsLocalRead(request.GetRequest()) || (m.raft.CaughtUp() && !m.raft.LeftBehind()) {
 		return false
 	}
 	refusal := &orrerypb.Answer{
 		Code: string(orrery.Unavailable),
-		Text: m.name + " has just started and is still catching up with the cluster",
+		Text: m.whyBehind(),
 	}
 	m.transport.Send(actors.Address{
 		Member: request.GetMember(),

@@ -88,7 +88,7 @@ type Health struct {
 	Leader bool   `json:"leader" doc:"whether this member is the leader"`
 	Reason string `json:"reason,omitempty"`
 
-	Trouble string `json:"trouble,omitempty" enum:"disk,log,certificate" doc:"set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate"`
+	Trouble string `json:"trouble,omitempty" enum:"disk,log,certificate,starts" doc:"set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate, or it cannot start jobs"`
 
 	Warning    string `json:"warning,omitempty" doc:"what needs attention although the member may be healthy, such as a certificate that expires soon"`
 	LinkAtRisk bool   `json:"link_at_risk,omitempty" doc:"this remote worker may fail to connect after its links break or it restarts; the warning has the cause"`
@@ -110,6 +110,7 @@ const (
 	TroubleDisk        = "disk"        // the member cannot write to its disk
 	TroubleLog         = "log"         // nor to its raft log, so it does not count for the majority
 	TroubleCertificate = "certificate" // a certificate has expired, or soon will
+	TroubleStarts      = "starts"      // the member's supervisor does not answer, or cannot start anything
 )
 
 // UnsentOutput is the output of a member that is not in the archive.

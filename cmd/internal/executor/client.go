@@ -18,6 +18,7 @@
 //	platform      users and processes, by operating system
 //	offload       copies of output in the archive
 //	spool         the output of attempts on disk
+//	diskqueue     disk operations whose callers do not hang with the disk
 //	supervisorpb  the messages between agent and supervisor
 //
 // The options of executors and processors are declared in internal/option/table.go.
@@ -163,8 +164,8 @@ type Config struct {
 	// means this program with `supervise --dir Dir`.
 	Command []string
 
-	// HangTimeout is how long a supervisor may be silent before it is replaced and its attempts
-	// end; 0 is 20 seconds.
+	// HangTimeout is how long a supervisor may be silent before it is replaced; 0 is 20 seconds. After Open,
+	// a supervisor is not replaced while it has an attempt that may still run.
 	HangTimeout time.Duration
 
 	// Deliver receives the supervisor's messages for the Executor, after Begin. It is never
@@ -346,8 +347,10 @@ func (c *Client) Start(order actors.StartProcess) {
 		return // a new supervisor might not know it
 	}
 	a.run = order.Run
+	a.ordered = !a.reported
 	a.running = true
 	a.leased = order.Leased
+	a.limit(order.Timeout, order.Grace)
 	a.start = &supervisorpb.Start{
 		Run:       order.Run,
 		Leased:    order.Leased,
@@ -455,6 +458,9 @@ func (c *Client) Close() error {
 // runProcessors handles the processors that run in the agent. After a crash of the agent, this may
 // happen twice.
 func (c *Client) runProcessors(run *orrerypb.RunAttempt, r orrery.Result) {
+	if r.Reason == orrery.ReasonRefused && r.Started.IsZero() { // the attempt will run later, or elsewhere
+		return
+	}
 	processor.Log(c.cfg.Log, c.spool, run, r)
 	c.forwarder.Forward(run, r)
 }

@@ -110,7 +110,7 @@ func (m *machine) Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessF
 	}, func(c *Client, ctx context.Context) ([]*peer, error) {
 		peers, err := c.connectOnly(ctx, func(ctx context.Context) (*connection, error) { return m.connect(c, ctx) })
 		for _, p := range peers {
-			p.kill = func() error { return nil } // so it is pinged
+			p.process = noProcess{} // so it is pinged
 		}
 		return peers, err
 	})
@@ -122,6 +122,12 @@ func (m *machine) Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessF
 	agent.Begin()
 	return agent, found
 }
+
+// noProcess stands for a supervisor that runs inside the test.
+type noProcess struct{}
+
+func (noProcess) kill(int) error                             { return nil }
+func (noProcess) recorded(int) (map[orrery.Fence]bool, bool) { return nil, false }
 
 func (m *machine) Crash() {
 	m.agent.Crash()

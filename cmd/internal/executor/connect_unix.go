@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
@@ -98,8 +99,14 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 
 func (s *supervisorDir) peer(conn *connection) *peer {
 	p := s.c.newPeer(conn, s.connectOrStart)
-	p.kill = func() error { return supervisor.Kill(s.dir) }
+	p.process = s
 	return p
+}
+
+func (s *supervisorDir) kill(pid int) error { return supervisor.KillWithJobs(s.dir, pid) }
+
+func (s *supervisorDir) recorded(pid int) (map[orrery.Fence]bool, bool) {
+	return supervisor.Recorded(s.dir, pid)
 }
 
 // connectExisting connects to an earlier agent's supervisor. It returns nil if there is none, or if it

@@ -335,6 +335,9 @@ func waitGone(t testing.TB, pid int) {
 
 func runs(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	if errors.Is(err, syscall.EMFILE) { // a test has taken the descriptors of this supervisor
+		return syscall.Kill(pid, 0) == nil
+	}
 	if err != nil {
 		return false
 	}

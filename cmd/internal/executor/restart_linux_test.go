@@ -13,6 +13,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/message"
 )
 
 // Jobs get the environment of the current agent, even if an earlier agent left attempts running.
@@ -137,21 +139,85 @@ func TestStoppedSupervisorIsReplacedOnOpen(t *testing.T) {
 	}
 }
 
-// The same holds if the supervisor is suspended while connected.
+// A supervisor that gets no processor time makes its member sick, but keeps its jobs, even beside an overdue one.
+func TestSilentSupervisorKeepsItsJobs(t *testing.T) {
+	t.Parallel()
+	m := boot(t, t.TempDir(), "r1", shortHangTimeout) // shorter than health.Stall
+	for fence := range uint64(2) {
+		m.Start(startOf(fence+1, "sleep 1000"))
+	}
+	m.waitStarted(1)
+	m.waitStarted(2)
+	pid := supervisorPID(m.dir)
+	pause(t, pid)
+	m.End(2, orrery.ReasonUser)
+	m.waitHealth(health.StartsHang)
+	_ = syscall.Kill(pid, syscall.SIGCONT)
+	m.waitHealth("")
+	if r := m.wait(2); r.Reason != orrery.ReasonUser || !m.Running(idOf(1)) {
+		t.Error(r, m.ends())
+	}
+}
+
+// waitHealth waits until the latest report about the supervisor's health has a trouble; "" is a recovery.
+func (m *member) waitHealth(want health.Trouble) {
+	m.t.Helper()
+	eventually(m.t, fmt.Sprintf("the health %q", want), func() bool {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		for _, msg := range slices.Backward(m.messages) {
+			if h, ok := msg.(message.HealthObserved); ok {
+				return h.Source == health.Supervisor && h.State.Trouble == want
+			}
+		}
+		return false
+	})
+}
+
+// A suspended supervisor is replaced once each of its attempts has timed out, was cancelled, or has not begun.
 func TestStoppedSupervisorIsReplaced(t *testing.T) {
 	t.Parallel()
-	m := newMember(t)
-	m.Close()
-	m = boot(t, m.dir, "r1", shortHangTimeout)
-	m.Start(startOf(1, "sleep 1000"))
+	m := boot(t, t.TempDir(), "r1", shortHangTimeout)
+	limited := startOf(1, "trap '' TERM; sleep 1000")
+	limited.Timeout, limited.Grace = 3*time.Second, time.Second
+	m.Start(limited)
+	m.Start(startOf(2, "sleep 1000"))
 	m.waitStarted(1)
+	m.waitStarted(2)
 	pause(t, supervisorPID(m.dir))
-	if r := m.wait(1); r.Reason != orrery.ReasonRestarted {
+	m.End(2, orrery.ReasonUser)
+	m.Start(startOf(3, "true"))
+	if r := m.wait(2); r.Reason != orrery.ReasonRestarted {
 		t.Error(r)
 	}
-	if r := m.run(startOf(2, "true")); !r.Succeeded {
+	m.wantRefused(3, "the supervisor has exited")
+	if r := m.run(startOf(4, "true")); !r.Succeeded {
 		t.Error(r)
 	}
+}
+
+// With a hung supervisor on a frozen disk, no next supervisor can start. The lease still ends all of a job's processes.
+func TestLeaseKillsAttemptsOfStoppedSupervisorOnAFrozenDisk_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	m := boot(t, loopMount(t), "r1")
+	m.SetLease(leaseIn(time.Hour))
+	pids := filepath.Join(t.TempDir(), "pid")
+	p := startOf(1, "sleep 1000 & echo $! > "+pids+"; wait")
+	p.Leased = true
+	m.Start(p)
+	grandchild := readPID(t, pids)
+	m.waitStarted(1)
+	m.run(startOf(2, "true")) // its result follows the process group in the journal
+	pause(t, supervisorPID(m.dir))
+	thaw := freeze(t, m.dir)
+	m.SetLease(leaseIn(0))
+	waitGone(t, grandchild)
+	m.waitHealth(health.StartsHang)
+	m.Start(startOf(3, "true"))
+	m.wantRefused(3, "the supervisor does not respond")
+	thaw()
+	m.waitHealth("")
 }
 
 // An expired lease kills its attempts even if the supervisor is suspended.

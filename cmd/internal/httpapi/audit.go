@@ -74,6 +74,8 @@ var withoutLeader = map[string]bool{
 	store.ActionTakeSnapshot:  true,
 	store.ActionSaveRecording: true,
 	store.ActionChooseState:   true,
+
+	store.ActionTransferLeadership: true, // a leader whose disk hangs records nothing
 }
 
 const auditTimeout = 2 * time.Second

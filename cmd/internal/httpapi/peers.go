@@ -135,25 +135,38 @@ func (p peers) members(c *gateway.Client) []api.Member {
 }
 
 const (
-	// withheldPath is served only to members: it is not an operation of the API.
+	// These paths are served only to members: they are not operations of the API.
 	withheldPath = "/withheld"
+	reachPath    = "/reach"
 
-	// maxWithheldBytes limits its answer: some thousand names.
-	maxWithheldBytes = 64 << 10
+	// maxNamesBytes limits their answers: some thousand names.
+	maxNamesBytes = 64 << 10
 )
 
 // withheld is a [withheld.Ask].
-func (p peers) withheld(ctx context.Context, member string) (names []string) {
-	response, err := p.get(ctx, member, withheldPath, nil)
+func (p peers) withheld(ctx context.Context, member string) []string {
+	return readNames[[]string](ctx, p, member, withheldPath)
+}
+
+func (p peers) Reach(ctx context.Context, member string) status.Reach {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	return readNames[status.Reach](ctx, p, member, reachPath)
+}
+
+// readNames returns a member's answer at one of those paths, or the zero value after any failure.
+func readNames[T any](ctx context.Context, p peers, member, path string) T {
+	var names, none T
+	response, err := p.get(ctx, member, path, nil)
 	if err != nil {
-		return nil
+		return none
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil
+		return none
 	}
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxWithheldBytes)).Decode(&names); err != nil {
-		return nil
+	if err := json.NewDecoder(io.LimitReader(response.Body, maxNamesBytes)).Decode(&names); err != nil {
+		return none
 	}
 	return names
 }

@@ -48,6 +48,11 @@ func (a *API) Members() http.Handler {
 			servePodWaits(a.backend, w, r)
 			return
 		}
+		if r.URL.Path == reachPath {
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(a.reporter.Reach(r.Context())) // fails only if the other member disconnected
+			return
+		}
 		if r.URL.Path == withheldPath {
 			w.Header().Set("Content-Type", "application/json")
 			_ = json.NewEncoder(w).Encode(a.opts.Withheld) // fails only if the other member disconnected

@@ -16,7 +16,7 @@ const headerAdmission = "Orrery-Admission"
 
 // Limits for the response of a remote worker, in bytes.
 const (
-	maxWorkerAnswer = maxWithheldBytes
+	maxWorkerAnswer = maxNamesBytes
 	maxWorkerOutput = 1 << 30 // the 64 MB of an attempt, as small records
 )
 

@@ -894,8 +894,8 @@ export interface Health {
   /** whether this member is the leader */
   leader: boolean;
   reason?: string;
-  /** set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate */
-  trouble?: "disk" | "log" | "certificate";
+  /** set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate, or it cannot start jobs */
+  trouble?: "disk" | "log" | "certificate" | "starts";
   /** what needs attention although the member may be healthy, such as a certificate that expires soon */
   warning?: string;
   /** this remote worker may fail to connect after its links break or it restarts; the warning has the cause */

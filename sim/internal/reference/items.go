@@ -219,6 +219,7 @@ func (s *Scheduler) makePartsDue(r *Run) {
 	if r.stopping != "" || r.Job.deleted || len(r.Parts) == 0 {
 		return
 	}
+	s.returnPassedTurns(r)
 	enough, free := r.hasFailedEnough(), r.freeTurns()
 	for _, p := range r.Parts {
 		switch {

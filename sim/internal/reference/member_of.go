@@ -1,6 +1,9 @@
 package reference
 
-import "slices"
+import (
+	"errors"
+	"slices"
+)
 
 // followsMembers reports whether each item of a run goes to the member that has run it before.
 func (r *Run) followsMembers() bool {
@@ -46,4 +49,35 @@ func (r *Run) firstAtHome(member string) int {
 	return max(0, slices.IndexFunc(r.Parts, func(p *Part) bool {
 		return r.homes(p) == nil || slices.Contains(r.homes(p), member)
 	}))
+}
+
+// PassTurn lets a due item wait again, in favor of the first waiting item whose member is not among those that are
+// away. It fails if the item has started, or its own member could run it.
+func (s *Scheduler) PassTurn(p *Part, away []string) error {
+	r := p.Run
+	defer s.settle(r.Job)
+	isAway := func(p *Part) bool { return len(r.homes(p)) == 1 && slices.Contains(away, r.homes(p)[0]) }
+	if p.N > 0 || !isAway(p) || s.knownToBeThere(&Part{Run: r, Member: r.homes(p)[0]}) {
+		return errors.New("it was not waiting to start on a member that is away")
+	}
+	i := slices.IndexFunc(r.Parts, func(other *Part) bool { return other.State == Pending && !isAway(other) })
+	if i >= 0 && !s.holdsPart(p) {
+		p.State = Pending
+		r.Parts[i].State = Idle
+		r.Parts[i].retryAt = s.Now
+		r.Parts[i].retryBy = s.Now
+	}
+	return nil
+}
+
+// returnPassedTurns takes the turns from the held items that are due ahead of an earlier item. After a hold, the items
+// become due in their own order again.
+func (s *Scheduler) returnPassedTurns(r *Run) {
+	passed := false
+	for _, p := range r.Parts {
+		passed = passed || p.State == Pending
+		if passed && p.State == Idle && r.followsMembers() && s.holdsPart(p) {
+			p.State = Pending
+		}
+	}
 }

@@ -25,6 +25,7 @@ const kindOfFault = {
   "disk-full": "disk",
   "disk-slow": "disk",
   "disk-error": "disk",
+  "disk-hang": "disk",
   drop: "noise",
   duplicate: "noise",
   delay: "noise",

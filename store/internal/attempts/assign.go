@@ -34,10 +34,11 @@ func CreateSlots(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
 	} else {
 		recordAbsent(tx, x, places[0].Away)
 		for i, place := range places {
-			x.Slots = append(x.Slots, &orrerypb.SlotRecord{})
+			x.Slots = append(x.Slots, &orrerypb.SlotRecord{Refusals: x.Refusals})
 			beginAttempt(tx, x, i, place)
 		}
 	}
+	x.Refusals = 0
 	markStarted(tx, x)
 }
 

@@ -15,6 +15,7 @@ import (
 // waits for a retry or closes, and the execution closes with its last slot.
 func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
 	slot := tx.Slot(x, i)
+	slot.Refusals = 0 // a retry may be refused as often as a first attempt
 	again := shouldRetry(tx, x, slot, outcome)
 	if x.Progress != nil {
 		chains.FitSlot(tx, x, slot, !again)
@@ -85,6 +86,9 @@ func WithdrawAttempt(tx *txn.Tx, x *txn.Execution, i int, reason string) {
 // nanoseconds: a due time that has lacked one for too long follows the misfire policy.
 func requeue(tx *txn.Tx, x *txn.Execution, since int64) {
 	j := tx.Job(x.Uid)
+	for _, slot := range x.Slots {
+		x.Refusals = max(x.Refusals, slot.Refusals)
+	}
 	x.Slots = nil
 	if tx.Has(feature.Holds) {
 		moveToCurrentVersion(tx, j, x)

@@ -71,6 +71,9 @@ func Assign(tx *txn.Tx, x *txn.Execution, item *orrerypb.AssignItem) bool {
 	if attempts.AssignNext(tx, x, item.Slots) {
 		return true
 	}
+	if attempts.PassTurns(tx, x, item.Slots) {
+		return true
+	}
 	if attempts.GiveUpAbsent(tx, x, item.Slots) {
 		CloseIfDone(tx, x)
 		return true

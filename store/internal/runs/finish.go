@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -39,6 +40,10 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 			continue // the attempt is no longer kept or never existed, or the result is forged
 		}
 		switch {
+		case attempt.Outcome == uint32(orrery.OutcomeNone) && goesBackToQueue(tx, item, tx.Slot(x, i)):
+			tx.Slot(x, i).Refusals++
+			life.WithdrawAttempt(tx, x, i, string(orrery.ReasonRefused))
+			answer.Changed = true
 		case attempt.Outcome == uint32(orrery.OutcomeNone):
 			endAttempt(tx, x, i, attempt, item.Result)
 			answer.Changed = true
@@ -51,6 +56,17 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 		}
 	}
 	return answer
+}
+
+// goesBackToQueue reports whether the running attempt of a slot is withdrawn, because its machine could not start it.
+// After [health.MaxRefusals] withdrawals, the result counts like any other failed start.
+func goesBackToQueue(tx *txn.Tx, item *orrerypb.FinishItem, slot *orrerypb.SlotRecord) bool {
+	if !item.Refused || !tx.Has(feature.Refusals) || slot.Refusals >= health.MaxRefusals {
+		return false
+	}
+	result := item.Result
+	unstarted := result.GetReason() == string(orrery.ReasonStartFailed) && result.StartedNs == 0 && !result.Succeeded
+	return unstarted && mayWithdraw(tx, facts.LastAttempt(slot))
 }
 
 // findAttempt returns the execution, the slot index and the attempt that a reference names. The attempt is nil unless

@@ -28,7 +28,7 @@ func applyLost(tx *txn.Tx, command *orrerypb.Lost) *orrerypb.Answer {
 		if attempt == nil || attempt.Outcome != uint32(orrery.OutcomeNone) {
 			continue
 		}
-		if neverStarted(tx, item, attempt) {
+		if item.Unstarted && mayWithdraw(tx, attempt) {
 			life.WithdrawAttempt(tx, x, i, item.Reason)
 			answer.Changed = true
 			continue
@@ -42,12 +42,11 @@ func applyLost(tx *txn.Tx, command *orrerypb.Lost) *orrerypb.Answer {
 	return answer
 }
 
-// neverStarted reports whether an attempt that is reported as lost is known never to have started. The report is not
+// mayWithdraw reports whether the state believes a report that an attempt has never started. The report is not
 // believed for an attempt from before a restore, which its fencing token reveals: the member may have run the attempt,
 // and delivered the result to the state that the backup replaced.
-func neverStarted(tx *txn.Tx, item *orrerypb.LostItem, a *orrerypb.AttemptRecord) bool {
-	return tx.Has(feature.Withdrawals) && item.Unstarted && !a.Resumed &&
-		item.Attempt.GetFence()/facts.RestoreGap == tx.Meta.LastFence/facts.RestoreGap
+func mayWithdraw(tx *txn.Tx, a *orrerypb.AttemptRecord) bool {
+	return tx.Has(feature.Withdrawals) && !a.Resumed && a.Fence/facts.RestoreGap == tx.Meta.LastFence/facts.RestoreGap
 }
 
 // declareLost ends the running attempt of slot i as lost, and has the slot retried or closed.

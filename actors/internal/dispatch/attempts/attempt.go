@@ -29,6 +29,10 @@ type Attempt struct {
 	item      *orrerypb.Item  // nil if the attempt is not for an item
 	needs     orrery.Features // see [store.JobExecution]
 
+	// pacedUntil is the earliest time at which a sick member gets an attempt that was refused before; 0 for other
+	// attempts.
+	pacedUntil actor.Uptime
+
 	// See [Offers].
 	offer          actor.Uptime // the offer that the member must answer before the attempt is sent; 0 if there is none
 	blocksSiblings bool         // the other attempts of the execution wait for that answer too

@@ -59,6 +59,10 @@ func (e *Eligibility) CandidatesAround(stamp time.Time) []orrery.Candidate {
 		c := m.Candidate()
 		c.Drains = e.members.IsPaused(m, pauses)
 		c.Lags = e.members.IsSlow(m)
+		if c.Sick && e.lead.Env.Knob(actor.KnobPlaceOnSickMember) {
+			c.Sick = false
+			c.Lags = false
+		}
 		if m.IsRemote() && e.lead.Env.Knob(actor.KnobPlaceOnAnyWorker) {
 			c.Remote = orrery.Remote{}
 		}

@@ -36,6 +36,9 @@ func (r *Mirror) ExecutionRead(je store.JobExecution) {
 		a := r.table.add(id, orrery.Fence(slot.GetFence()), slot.GetMember(), slot.GetIncarnation())
 		if a.job == nil {
 			r.table.describe(a, je, slot)
+			if slot.GetRefusals() > 0 {
+				a.pacedUntil = r.lead.Uptime().Add(refusalPause)
+			}
 			r.edits.checkInherited(a)
 			r.orders.advance(a)
 		}

@@ -3,6 +3,7 @@ package attempts
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
@@ -12,6 +13,10 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
+
+// refusalPause is how long an attempt that a machine could not start waits before a sick member gets it. Without the
+// pause, a job with only one member would use up its refusals in milliseconds, and outlast no shortage.
+const refusalPause = time.Second
 
 // deliver sends or repeats the RunAttempt for an attempt that its member does not hold yet. If the attempt has to wait,
 // deliver does nothing, and is called again by the next tick at the latest.
@@ -39,6 +44,8 @@ func (o *Orders) deliver(a *Attempt) {
 		o.sendCancel(a, orrery.ReasonRefused)
 		return
 	case o.table.awaitsOffer(a):
+		return
+	case m.Report.Sick && o.lead.Uptime() < a.pacedUntil:
 		return
 	case o.table.isFull(m):
 		o.table.awaitCapacity(a)

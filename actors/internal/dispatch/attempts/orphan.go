@@ -57,7 +57,7 @@ func (t *Table) setOrphan(a *Attempt, orphan bool) {
 func (o *Orders) advanceOrphan(a *Attempt) {
 	switch {
 	case a.job.OnLost != orrery.OnLostWait:
-		if o.lead.Uptime() >= a.leaseEnd {
+		if o.lead.Uptime() >= a.leaseEnd && !o.table.awaitsLongLease(a) {
 			o.losses.declare(a, orrery.ReasonSilent)
 		}
 	case a.cancelling == orrery.ReasonUser && !o.lead.Has(feature.Orphans):

@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/codec"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -99,6 +100,7 @@ func (r *Results) Enqueue(arrival Arrival) {
 	r.arrived++
 	r.queue = append(r.queue, &orrerypb.FinishItem{
 		Attempt: done.GetAttempt(), Result: done.GetResult(), Member: done.GetMember(), Admission: done.GetAdmission(),
+		Refused: done.GetRefused() && r.lead.Has(feature.Refusals),
 	})
 }
 

@@ -145,6 +145,6 @@ func (t *Table) BehindPoorLink(m *Member) bool {
 	return m.link.measured && !m.link.proven && t.anyLinkProven
 }
 
-// IsSlow reports whether a member is overloaded or behind a poor link. Such a member is the last choice, both for work
-// and as the next leader.
-func (t *Table) IsSlow(m *Member) bool { return m.Report.Lags || t.BehindPoorLink(m) }
+// IsSlow reports whether a member is sick, overloaded or behind a poor link. Such a member is the last choice, both for
+// work and as the next leader.
+func (t *Table) IsSlow(m *Member) bool { return m.Report.Sick || m.Report.Lags || t.BehindPoorLink(m) }

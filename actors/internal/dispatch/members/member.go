@@ -44,6 +44,7 @@ type Session struct {
 	Lineage     []uint64 // the incarnations that have run on the member's machine; older releases report none
 
 	HeardAt     actor.Uptime // when the latest heartbeat arrived
+	ResumedAt   actor.Uptime // when a heartbeat last arrived while [Table.InTouch] had lapsed; 0 if none has
 	GrantSeenAt actor.Uptime // when the member last received a grant, as estimated from its heartbeats
 
 	Deadline       actor.Uptime // when all leases of the member have run out, and the member counts as silent
@@ -112,7 +113,7 @@ func (m *Member) Candidate() orrery.Candidate {
 	return orrery.Candidate{
 		Member: m.Name, Tags: m.Roster.Tags, Running: m.Load + m.Reserved,
 		Slots: m.Report.Capacity, Executors: m.executors(), Has: m.Report.resources, Missing: m.Report.Missing,
-		RunAs: m.Report.runAs, TagsLost: m.TagsLost(), Remote: m.Roster.Remote,
+		RunAs: m.Report.runAs, TagsLost: m.TagsLost(), Remote: m.Roster.Remote, Sick: m.Report.Sick,
 	}
 }
 

@@ -18,6 +18,7 @@ type Report struct {
 	ApplyVersion uint32 // the newest version of Apply that a server supports
 	BootID       string // changes each time the member's machine boots; "" if the member reports none
 	Lags         bool   // the member finds itself overloaded
+	Sick         bool   // the member's machine cannot finish its writes or start its jobs
 
 	Capacity   int  // the total cost of the attempts that the member can run at once; 0 means no limit
 	DenseCalls bool // calls cost less on this member; see [actor.ChargedCost]
@@ -43,6 +44,10 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 	r.Server = h.GetServer()
 	r.ApplyVersion = h.GetApplyVersion()
 	r.BootID = h.GetBoot()
+	if sick := h.GetTrouble() != ""; sick != r.Sick {
+		r.Sick = sick
+		t.NoteFreedCapacity() // also for a new sickness: work that has waited for this member may now try the others
+	}
 
 	missing := placement.Missing(wire.OfferedFeatures(h))
 	if r.Missing == missing && maps.Equal(r.resources, h.GetResources()) &&

@@ -71,15 +71,14 @@ func (t *Table) All() []*Member {
 	return t.sorted
 }
 
-// Update stores an update from the Roster, and reports whether it shows that a remote worker has reconnected. The
-// Roster provides tags and reports who has left. Whether a member is alive enough for work is decided by its session.
-func (t *Table) Update(m *Member, update actor.Member) (workerReturned bool) {
+// Update stores an update from the Roster. The Roster provides tags and reports who has left. Whether a member is alive
+// enough for work is decided by its session.
+func (t *Table) Update(m *Member, update actor.Member) {
 	if update.Incarnation != m.Roster.Incarnation {
 		m.AppearedAt = t.lead.Uptime()
 	}
 	sameWorker := m.IsRemote() && update.Remote.Admission == m.Admission()
-	workerReturned = sameWorker && m.Roster.Status != actor.MemberAlive && update.Status == actor.MemberAlive
-	if workerReturned {
+	if sameWorker && m.Roster.Status != actor.MemberAlive && update.Status == actor.MemberAlive {
 		m.ReturnedAt = t.lead.Uptime()
 	}
 	m.Listed = true
@@ -88,7 +87,6 @@ func (t *Table) Update(m *Member, update actor.Member) (workerReturned bool) {
 		life.IgnoreDrain()
 	}
 	t.NoteFreedCapacity()
-	return workerReturned
 }
 
 // NoteRosterRead records that the table has received the Roster's full list of members.

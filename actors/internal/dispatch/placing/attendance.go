@@ -22,44 +22,52 @@ type Attendance struct {
 	lead        *leadership.State
 	members     *members.Table
 	eligibility *attempts.Eligibility
-
-	workerReturnedAt actor.Uptime // when a remote worker last reconnected; 0 if none has recently
 }
 
 // mustWait reports whether work for several members must wait a moment, because it might leave out a healthy member.
+// No event marks the end of the wait: each tick tries the waiting runs again.
 func (t *Attendance) mustWait(p orrery.Placement) bool {
-	return p.Count() != 1 && (t.awaitsWorkerSession(p) || t.awaitsStragglers(p) || t.awaitsTags(p))
+	return p.Count() != 1 && (t.awaitsStraggler(p) || t.awaitsTags(p))
 }
 
-// awaitsWorkerSession reports whether this leader is new, and a remote worker that p selects has yet to confirm a
-// session. A worker whose link is down is awaited too, because that link may have led through the previous leader.
-func (t *Attendance) awaitsWorkerSession(p orrery.Placement) bool {
-	if t.lead.Since(t.lead.BeganAt) >= t.lead.Beats(1) {
-		return false
-	}
-	return slices.ContainsFunc(t.members.All(), func(m *members.Member) bool {
-		return m.IsRemote() && !m.IsRemoved() && !m.Session.Confirmed && m.Roster.Incarnation != 0 && m.IsSelectedBy(p)
-	})
-}
-
-// awaitsStragglers reports whether the remote workers of a run on all members are returning from an outage that has cut
-// off all of them. Without a wait, the run would start only on the first worker that returns, and count as a success.
-func (t *Attendance) awaitsStragglers(p orrery.Placement) bool {
-	if p.Targets != orrery.TargetsAll || t.workerReturnedAt == 0 {
-		return false
-	}
-	longAgo := t.lead.Uptime().Add(-t.lead.Beats(stragglerBeats))
-	missing := false
+// awaitsStraggler reports whether a member that p selects is missing, while all the others have only just come back.
+// After an election, a frozen leader or the outage of a whole site, members return one by one. Without a wait, the run
+// would start only on the first of them, and count as a success.
+func (t *Attendance) awaitsStraggler(p orrery.Placement) bool {
+	var anyPresent, anyMissing bool
 	for _, m := range t.members.All() {
 		switch {
-		case m.IsRemoved() || !m.IsSelectedBy(p):
+		case !m.IsSelectedBy(p):
 		case !t.eligibility.Includes(m):
-			missing = missing || m.IsRemote()
-		case m.ReturnedAt == 0 || m.ReturnedAt <= longAgo: // this member was not cut off, or has been back for a while
+			anyMissing = anyMissing || t.mayFollow(m)
+		case t.isJustBack(m, p):
+			anyPresent = true
+		default:
 			return false
 		}
 	}
-	return missing
+	if !anyPresent || !anyMissing {
+		return false
+	}
+	t.lead.Env.Emit(actor.ProbeStragglerAwaited)
+	return true
+}
+
+// isJustBack reports whether a member has come back so recently that others may still be on their way. Members that
+// are connected are all heard within one heartbeat interval. A run on all members also waits for those that must dial.
+func (t *Attendance) isJustBack(m *members.Member, p orrery.Placement) bool {
+	hasDialed := m.ReturnedAt != 0 && t.lead.Since(m.ReturnedAt) < t.lead.Beats(stragglerBeats)
+	heardFor := t.lead.Since(max(t.lead.BeganAt, m.Session.ResumedAt))
+	return heardFor < t.lead.Beats(1) || (hasDialed && p.Targets == orrery.TargetsAll)
+}
+
+// mayFollow reports whether a missing member may be healthy. That includes a remote worker without a link, because the
+// link may have led through a server that has failed. The takeover has already waited for other members' sessions.
+func (t *Attendance) mayFollow(m *members.Member) bool {
+	if m.IsRemote() {
+		return !m.IsRemoved()
+	}
+	return m.SeemsAlive() && m.HasSession()
 }
 
 // awaitsTags reports whether a member that has just appeared might miss the work only because its tags are unknown.
@@ -70,21 +78,6 @@ func (t *Attendance) awaitsTags(p orrery.Placement) bool {
 		}
 		return t.eligibility.Includes(m) && (!p.Suits(m.Candidate()) || len(t.members.Pauses()) > 0)
 	})
-}
-
-// NoteWorkerReturned records that a remote worker has just reconnected, so that others may be about to follow.
-func (t *Attendance) NoteWorkerReturned(m *members.Member) { t.workerReturnedAt = m.ReturnedAt }
-
-// Tick has the queue served while runs may be waiting for returning workers, because no event marks the end of that
-// wait.
-func (t *Attendance) Tick() {
-	if t.workerReturnedAt == 0 {
-		return
-	}
-	t.members.NoteFreedCapacity()
-	if t.lead.Since(t.workerReturnedAt) >= t.lead.Beats(stragglerBeats) {
-		t.workerReturnedAt = 0
-	}
 }
 
 // listAwayForJob is listAway for a run that gets its members by an Assign. A run that a file has triggered is meant

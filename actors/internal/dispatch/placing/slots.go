@@ -101,6 +101,7 @@ func (s *Slots) executionRead(id orrery.ExecutionID, je store.JobExecution) {
 	for _, w := range remaining {
 		w.Turn = turnOf(je.Execution)
 	}
+	s.passTurns(remaining)
 	if s.lead.Placing && remaining != nil && s.needsStrandedReport(remaining) {
 		s.trackAbsence(remaining, s.presentMembers()) // a member may have returned since the last tick
 		s.reportStranded(remaining)
@@ -127,7 +128,7 @@ func (s *Slots) attemptAssigned(a *attempts.Attempt) {
 func (s *Slots) proposed(id orrery.ExecutionID, slot *orrerypb.SlotAssignment, failed bool) {
 	switch w := s.queue.Slot(id, int(slot.GetSlot())); {
 	case w == nil, w.Attempt != int(slot.GetN()):
-	case failed, slot.GetPlace() == nil, w.Kind == queue.Item, !s.hasAttempt(w):
+	case failed, slot.GetPlace().GetMember() == "", w.Kind == queue.Item, !s.hasAttempt(w):
 		w.State = queue.Unread
 	default:
 		s.queue.RemoveSlot(w)
@@ -159,6 +160,7 @@ func (s *Slots) Tick() {
 		if s.lead.Placing {
 			s.trackAbsence(slots, present)
 			s.skipAbsentInFanOut(slots)
+			s.passTurns(slots)
 			s.reportStranded(slots)
 		}
 	}

@@ -166,6 +166,9 @@ func (t *Tracker) AssignProposed(p AssignProposal, outcome actor.Proposed) {
 		}
 		for _, slot := range a.item.GetSlots() {
 			t.slots.proposed(id, slot, failed)
+			if !actor.TookEffect(outcome) || outcome.Answer.GetStale() {
+				t.slots.forgetReport(id, int(slot.GetSlot()))
+			}
 		}
 		if a.grant != nil {
 			a.grant.proposed(outcome.Fate, p.stamp)

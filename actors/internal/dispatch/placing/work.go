@@ -31,6 +31,8 @@ type work struct {
 	read        *store.JobExecution // the slot's execution, as last read
 	previous    string              // the member of the slot's latest attempt, or the member that the slot is pinned to
 	absentSince actor.Uptime        // since when that member has been absent or unsuitable; 0 while it is available
+
+	reportedAway []string // the absent members with which the slot was last reported; see slots_turns.go
 }
 
 func (k *work) job() *orrery.Job { return &k.def.Job }
@@ -115,17 +117,22 @@ func (h fileHome) excludes(c orrery.Candidate) bool {
 	return h.strict && !slices.Contains(h.members, c.Member)
 }
 
-// narrow reduces the candidates to the first member that has seen the file and suits p. If there is no such member, it
-// returns nil for a strict home, and all candidates otherwise.
+// narrow reduces the candidates to the first member that has seen the file and suits p, and prefers a healthy one.
+// If there is no such member, it returns nil for a strict home, and all candidates otherwise.
 func (h fileHome) narrow(candidates []orrery.Candidate, p orrery.Placement) []orrery.Candidate {
+	var firstSick []orrery.Candidate
 	for _, member := range h.members {
 		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == member && p.Suits(c) })
-		if i >= 0 {
+		switch {
+		case i < 0:
+		case !candidates[i].Sick:
 			return candidates[i : i+1]
+		case firstSick == nil:
+			firstSick = candidates[i : i+1]
 		}
 	}
-	if h.strict {
-		return nil
+	if h.strict || firstSick != nil {
+		return firstSick
 	}
 	return candidates
 }

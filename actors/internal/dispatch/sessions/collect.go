@@ -20,6 +20,7 @@ func (r *Registry) Announce() {
 		reachable := m.Roster.Status == actor.MemberAlive || (!m.IsRemote() && !m.HasLeft())
 		if m.Listed && !m.HasSession() && reachable {
 			r.announceTo(m.Name)
+			r.leases.reportClosedSession(m)
 		}
 	}
 }
@@ -28,6 +29,7 @@ func (r *Registry) Announce() {
 func (r *Registry) Welcome(m *members.Member) {
 	if m.Roster.Status == actor.MemberAlive && (!m.HasSession() || m.Session.Incarnation < m.Roster.Incarnation) {
 		r.announceTo(m.Name)
+		r.leases.reportClosedSession(m)
 	}
 }
 

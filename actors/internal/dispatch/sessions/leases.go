@@ -42,9 +42,14 @@ type Leases struct {
 	history  *History
 
 	waiting      members.Map[renewals]
+	granted      members.Map[lastGrants]
 	checking     bool // the latest quorum check awaits its answer
 	checkBeganAt actor.Uptime
 	timerSet     bool // a RenewalTimer is set
+
+	// normalSinceNs is when the only server's own member sent the first heartbeat that got a normal lease instead of a
+	// long one. It is 0 while the lease may be long. See long_lease.go.
+	normalSinceNs int64
 }
 
 // renewals holds the heartbeats of one member that wait for their grants.
@@ -64,6 +69,7 @@ type renewal struct {
 // Renew has a member's latest heartbeat granted after the next quorum check. That check begins as soon as possible,
 // except for a remote worker that already has a session: such workers share the check that a timer begins.
 func (l *Leases) Renew(m *members.Member, h *orrerypb.Heartbeat) {
+	l.checkLongLeaseEnded(m, h)
 	r := renewal{seq: h.GetSeq(), sentNs: h.GetSentNs(), received: m.Session.HeardAt}
 	l.waiting.Of(m).next = r
 	if l.lead.Env.Knob(actor.KnobGrantWithoutQuorum) {
@@ -143,6 +149,8 @@ func (l *Leases) grant(m *members.Member, r renewal) {
 		return
 	}
 	m.Session.Deadline = max(m.Session.Deadline, r.received.Add(l.lead.LostAfter())) // lost_after may have been raised
+	length := l.chooseLength(m, r)
+	l.noteGranted(m, lease{m.Session.Incarnation, r.sentNs, int64(length)})
 	l.members.NoteGrant(m, r.sentNs, r.received)
 	l.members.Send(m, &orrerypb.HeartbeatGranted{
 		Term:             l.lead.Term,
@@ -150,7 +158,7 @@ func (l *Leases) grant(m *members.Member, r renewal) {
 		Incarnation:      m.Session.Incarnation,
 		Seq:              r.seq,
 		SentNs:           r.sentNs,
-		LostAfterNs:      int64(l.lead.Config.LostAfter),
+		LostAfterNs:      int64(length),
 		HeartbeatEveryNs: int64(l.lead.Config.HeartbeatEvery),
 		Scoped:           l.lead.Catalog.Scoped(),
 		FenceFloor:       uint64(l.attempts.FenceFloor(m)),

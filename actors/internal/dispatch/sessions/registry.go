@@ -16,10 +16,17 @@ type History struct {
 	lastSession uint64 // the id of the latest session; ids are not reused
 	lastCheck   uint64 // the number of the latest quorum check; numbers are not reused
 
+	serversMayJoin bool // as last emitted; see long_lease.go
+
 	// heardEarly has the members whose heartbeats for earlyTerm arrived before this server knew that it leads in that
 	// term.
 	heardEarly map[string]bool
 	earlyTerm  uint64
+
+	// leasesLeftNs says how long each member's lease could still last when this server stopped leading in endedTerm.
+	// See handover.go.
+	leasesLeftNs map[string]int64
+	endedTerm    uint64
 }
 
 // Registry opens, confirms and closes the sessions of one leadership.
@@ -33,6 +40,9 @@ type Registry struct {
 	history  *History
 
 	lastSeq map[*members.Member]uint64 // the sequence number of each member's latest heartbeat
+
+	listenedAt actor.Uptime // see [Registry.NoteListening]
+	inherited  bool         // the previous leader has answered; see [Registry.Inherit]
 }
 
 // New returns the sessions and leases of a new leadership. Both read and update history.
@@ -106,6 +116,9 @@ const (
 // member reports. Unless the verdict is Deaf, the caller must then call [Leases.Renew].
 func (r *Registry) Heartbeat(m *members.Member, h *orrerypb.Heartbeat) Verdict {
 	s, now := &m.Session, r.lead.Uptime()
+	if s.Confirmed && !r.members.InTouch(m) {
+		s.ResumedAt = now
+	}
 	s.HeardAt = now
 	if h.GetSession() == 0 {
 		r.open(m, h)
@@ -172,8 +185,12 @@ func (r *Registry) isDeaf(m *members.Member) bool {
 }
 
 // Expire closes the session of a member whose deadline has passed, and declares its attempts lost. By its own clock,
-// the member has already stopped everything that must not run twice.
+// the member has already stopped everything that must not run twice. The only server's own member is exempt, because
+// its lease outlasts the deadline.
 func (r *Registry) Expire(m *members.Member, now actor.Uptime) {
+	if r.members.IsOnlyVoter(m) {
+		return
+	}
 	heard := now.Sub(m.Session.HeardAt) < r.lead.LostAfter()
 	r.close(m)
 	r.attempts.Losses.DeclareSilent(m, heard)
@@ -182,6 +199,7 @@ func (r *Registry) Expire(m *members.Member, now actor.Uptime) {
 // Reset closes the session of a member whose name passes to or from a remote worker, and forgets the previous machine's
 // incarnation and link. That machine's attempts become orphans, or are lost when its deadline passes.
 func (r *Registry) Reset(m *members.Member) {
+	r.leases.noteDisplaced(m)
 	r.close(m)
 	m.Session.Incarnation = 0
 	m.ResetLink()
@@ -200,4 +218,7 @@ func (r *Registry) close(m *members.Member) {
 }
 
 // Forget discards what is known about a member that has no session.
-func (r *Registry) Forget(m *members.Member) { delete(r.lastSeq, m) }
+func (r *Registry) Forget(m *members.Member) {
+	delete(r.lastSeq, m)
+	delete(r.leases.granted, m)
+}

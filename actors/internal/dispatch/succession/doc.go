@@ -5,4 +5,5 @@
 // workers. A bad disk is not judged here: the log hands over for that reason by itself.
 //
 // The package proposes no command. monitor.go decides whether to hand over, and successor.go to which server.
+// routes.go finds out which servers reach which workers.
 package succession

@@ -44,10 +44,10 @@ type Monitor struct {
 
 	messages  int          // how many messages the Dispatcher has handled since checkedAt
 	checkedAt actor.Uptime // the latest check
-	reachedAt actor.Uptime // the latest check at which this server was not cut off from the workers
 	fitAt     actor.Uptime // the latest check that found no reason to hand over
 
-	followers members.Map[follower]
+	servers members.Map[server]
+	routes  routes
 }
 
 // NewMonitor returns a Monitor that reads and updates history.
@@ -58,7 +58,6 @@ func NewMonitor(lead *leadership.State, table *members.Table, history *History) 
 // Begin makes the server count as fit at the start of its leadership.
 func (s *Monitor) Begin() {
 	s.checkedAt = s.lead.BeganAt
-	s.reachedAt = s.lead.BeganAt
 	s.fitAt = s.lead.BeganAt
 }
 
@@ -71,17 +70,13 @@ func (s *Monitor) CountMessage(msg any) {
 }
 
 // Forget discards what is known about a member.
-func (s *Monitor) Forget(m *members.Member) { delete(s.followers, m) }
+func (s *Monitor) Forget(m *members.Member) { delete(s.servers, m) }
 
 // Check hands over if a reason has lasted long enough. It is called at each tick, and then repeats the transfer of the
 // leadership, because a transfer may have no effect.
 func (s *Monitor) Check() {
 	now, h := s.lead.Uptime(), s.history
-	if workers := s.cutOffWorkers(); workers == nil {
-		s.reachedAt = now
-	} else if now.Sub(s.reachedAt) >= s.lead.Config.LostAfter/2 {
-		s.checkRoutes(workers) // early, so that the answers are there when a successor must be chosen
-	}
+	s.checkRoutes()
 	linksPoor := s.members.JudgeOwnLinks()
 	probe, why := s.reasonToHandOver(now, linksPoor)
 	s.messages = 0
@@ -117,7 +112,9 @@ func (s *Monitor) reasonToHandOver(now actor.Uptime, linksPoor bool) (probe acto
 		return actor.ProbeLeaderLags, "this server is overloaded"
 	case linksPoor && !busy:
 		return actor.ProbeLeaderLinksPoor, "the links of this server lose or delay messages"
-	case now.Sub(s.reachedAt) >= s.lead.Config.LostAfter && len(s.lead.Log.Servers()) > 1:
+	case len(s.betterConnected()) > 0:
+		return actor.ProbeLeaderCutOff, "another server reaches more workers than this one"
+	case len(s.routes.rivals) == 0 && s.mostAreCutOff() && len(s.lead.Log.Servers()) > 1:
 		return actor.ProbeLeaderCutOff, "most workers are alive, but this server cannot talk to them"
 	}
 	return "", ""
@@ -132,23 +129,4 @@ func (s *Monitor) hasPromptMajority() bool {
 		}
 	}
 	return 2*prompt > len(servers)
-}
-
-// cutOffWorkers returns the workers that gossip considers alive but that are out of touch with the leader. That can
-// happen because gossip also reaches a worker through other members. The result is nil unless it would have most of the
-// live workers, and at least two: with fewer, the fault is more likely theirs than the leader's.
-func (s *Monitor) cutOffWorkers() (unreached []string) {
-	alive := 0
-	for _, m := range s.members.All() {
-		if m.SeemsAlive() && !m.Roster.Server && !m.IsRemote() {
-			alive++
-			if !s.members.InTouch(m) {
-				unreached = append(unreached, m.Name)
-			}
-		}
-	}
-	if len(unreached) <= max(1, alive/2) {
-		return nil
-	}
-	return unreached
 }

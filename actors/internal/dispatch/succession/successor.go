@@ -6,22 +6,13 @@ import (
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // Left to itself, the log would hand over to the server that answers fastest. That is often the leader's neighbour,
-// which has the same fault and hands back. So the leader names its successor. A leader that is cut off from the workers
-// first finds out which servers can reach them:
-//
-//	Dispatcher ──CheckRoute──▶ a server's Roster ──▶ a worker's Roster ──▶ that server's Roster ──▶ Dispatcher
-//
-// Older releases drop CheckRoute, so a missing answer does not rule a server out. Servers that seem alike take turns.
+// which has the same fault and hands back. So the leader names its successor. Servers that seem alike take turns.
 
 const (
-	// checkedWorkers is the size of the sample of unreachable workers that each follower is asked to reach.
-	checkedWorkers = 8
-
 	// triesPerSuccessor is how many ticks a server has to take over before the next server is asked. That is time for
 	// several elections.
 	triesPerSuccessor = 3
@@ -31,8 +22,8 @@ const (
 	slowHandicap = 3
 )
 
-// follower is what the leader knows about another server as a possible successor.
-type follower struct {
+// server is what the leader knows about a possible successor or, for comparison, about itself.
+type server struct {
 	reached     map[string]actor.Uptime // by worker: when the server last proved that it reaches that worker
 	askedToLead int                     // how often the server was chosen as the successor in this term
 }
@@ -54,14 +45,17 @@ func (s *Monitor) transfer() {
 
 // chooseSuccessor returns the server to ask next, and counts that choice. It returns "" if no follower is in touch.
 func (s *Monitor) chooseSuccessor() string {
-	servers := s.followersInTouch()
+	servers := s.betterConnected()
+	if len(servers) == 0 {
+		servers = s.followersInTouch()
+	}
 	if len(servers) == 0 {
 		return ""
 	}
 	best := slices.MinFunc(servers, func(a, b *members.Member) int {
 		return cmp.Or(
-			cmp.Compare(s.followers.Of(a).askedToLead, s.followers.Of(b).askedToLead),
-			cmp.Compare(s.workersReachedBy(b), s.workersReachedBy(a)),
+			cmp.Compare(s.servers.Of(a).askedToLead, s.servers.Of(b).askedToLead),
+			cmp.Compare(s.countReached(b, s.routes.workers), s.countReached(a, s.routes.workers)),
 			cmp.Compare(s.handicap(a), s.handicap(b)),
 		)
 	})
@@ -69,7 +63,7 @@ func (s *Monitor) chooseSuccessor() string {
 		s.history.chosen = make(map[string]int)
 	}
 	s.history.chosen[best.Name]++
-	s.followers.Of(best).askedToLead++
+	s.servers.Of(best).askedToLead++
 	return best.Name
 }
 
@@ -100,40 +94,4 @@ func (s *Monitor) followersInTouch() []*members.Member {
 		}
 	}
 	return append(after, before...)
-}
-
-// checkRoutes asks each follower to reach a sample of the given workers.
-func (s *Monitor) checkRoutes(workers []string) {
-	n := min(len(workers), checkedWorkers)
-	for _, server := range s.followersInTouch() {
-		for i := range n {
-			worker := workers[i*len(workers)/n]
-			s.lead.Env.Send(actor.Address{Member: server.Name, Actor: actor.RosterName}, &orrerypb.CheckRoute{
-				Term: s.lead.Term, Leader: s.lead.Env.Self(), Server: server.Name, Worker: worker,
-			})
-		}
-	}
-}
-
-// RouteChecked handles a CheckRoute that has come back, which proves that its server and its worker reach each other.
-func (s *Monitor) RouteChecked(c *orrerypb.CheckRoute) {
-	m := s.members.Find(c.GetServer())
-	if m == nil {
-		return
-	}
-	f := s.followers.Of(m)
-	if f.reached == nil {
-		f.reached = make(map[string]actor.Uptime)
-	}
-	f.reached[c.GetWorker()] = s.lead.Uptime()
-}
-
-// workersReachedBy returns how many of the sampled workers a server has recently reached.
-func (s *Monitor) workersReachedBy(m *members.Member) (n int) {
-	for _, at := range s.followers.Of(m).reached {
-		if s.lead.Since(at) < s.lead.Beats(members.SilentBeats) {
-			n++
-		}
-	}
-	return n
 }

@@ -62,6 +62,7 @@ type Config struct {
 	Lost          time.Duration // after which a failed member is removed
 	Claim         time.Duration // how long another member may claim the same name; 0 is a minute, or five for wan
 	Remember      string        // file that keeps the addresses of others over a restart; "": none
+	AwaitWrite    func(func())  // runs a write of that file, and may stop waiting if the disk hangs; may be nil
 
 	Network network.Network
 

@@ -213,7 +213,11 @@ func (g *Gossip) report() {
 	if !changed {
 		return
 	}
-	g.savePeers(members)
+	if g.cfg.AwaitWrite == nil {
+		g.savePeers(members)
+	} else {
+		g.cfg.AwaitWrite(func() { g.savePeers(members) })
+	}
 	if g.alone() {
 		g.retryJoin()
 	}

@@ -54,7 +54,7 @@ func TestASlowRelayedLinkIsReplacedWithoutAGap(t *testing.T) {
 	inWorld(t, func(w *world) {
 		a := w.connect(1, &path{})
 		w.between.limp.Store(int64(200 * time.Millisecond))
-		w.within(3*probeEvery, "another link", func() bool { return a.Stats().Opened == 3 })
+		w.within(3*probeEvery+promptDials*slowTrip, "another link", func() bool { return a.Stats().Opened == 3 })
 		time.Sleep(10 * time.Minute)
 		if a.Stats().Opened > 10 || !a.linked() {
 			w.Errorf("while no link is faster: %+v", a.Stats())

@@ -76,6 +76,13 @@ func (s *server) dial(ctx context.Context) (*dialled, *refusal) {
 	if refused != nil {
 		return nil, refused
 	}
+	s.use(link)
+	return link, nil
+}
+
+// use sends on a new link from now on.
+func (s *server) use(link *dialled) {
+	w := s.worker
 	link.conn = newConn(w.ctx, link.ws, w.cfg.HTTP, &w.counts, nil)
 	w.uplink.pace(link.conn)
 	w.counts.opened.Add(1)
@@ -83,7 +90,6 @@ func (s *server) dial(ctx context.Context) (*dialled, *refusal) {
 	defer w.mu.Unlock()
 	s.conn = link.conn
 	s.conn.push(laneUrgent, kindState, marshal(w.profile))
-	return link, nil
 }
 
 func (w *Worker) dialOnce(ctx context.Context, server string) (*dialled, *refusal) {

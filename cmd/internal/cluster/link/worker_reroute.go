@@ -22,6 +22,10 @@ const (
 	// shrinks with each fast probe. The most is ten minutes' worth.
 	minSlowProbes, maxSlowProbes = 2, 220
 
+	// promptDials is how many dials look for a prompt member before any member will do. If one member in three is
+	// slow, a balancer that chooses at random picks that member for all of them once in 729 times.
+	promptDials = 6
+
 	// A link has stalled if nothing arrives for stallAfter after a probe: TCP has repeated that twice by then. If the
 	// worker may fill its own line, the probe can wait behind output that is paced, or be lost with it.
 	stallAfter, stallAfterIfBusy = time.Second, 2 * time.Second
@@ -57,13 +61,34 @@ func (s *server) reroute(c *conn) *dialled {
 			w.cfg.Log.Info(
 				"a link through another member is slow: dialling again", "server", s.name, "round_trip_over", limit,
 			)
-			next, _ = s.dial(w.ctx) // a slow link is better than none
+			next = s.replaceSlow(c)
 		}
 		if next != nil {
 			time.AfterFunc(limit, func() { c.close(errReplaced) }) // the server should be first, or it sees a gap
 			return next
 		}
 	}
+}
+
+// replaceSlow returns a link to replace a slow one, or nil. The balancer may choose the slow member again, and the dial
+// is then slow too. So a dial is given up for the next as soon as it takes a slow round trip longer than the fastest
+// did. The old link stays in use meanwhile.
+func (s *server) replaceSlow(old *conn) *dialled {
+	w := s.worker
+	w.mu.Lock()
+	fastest := w.fastestDial
+	w.mu.Unlock()
+	for i := 0; i < promptDials && old.ctx.Err() == nil; i++ {
+		ctx, cancel := context.WithTimeout(w.ctx, fastest+w.slowTrip())
+		link, refused := w.dialOnce(ctx, s.name)
+		cancel()
+		if refused == nil {
+			s.use(link)
+			return link
+		}
+	}
+	link, _ := s.dial(w.ctx) // a member that is slow to connect may still pass frames on promptly
+	return link
 }
 
 // slowTrip returns the least round trip that is slow for the worker's line.

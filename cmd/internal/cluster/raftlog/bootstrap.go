@@ -42,6 +42,9 @@ type bootstrapRequest struct {
 
 	// Instead, asks the founder whether it is still bootstrapping that cluster.
 	Holds bool `json:"holds,omitempty"`
+
+	// With Holds, a leader whose disk hangs asks whether a follower could take part in an election.
+	CanVote bool `json:"can_vote,omitempty"`
 }
 
 // bootstrapServer is a server on a founder's list.
@@ -189,6 +192,9 @@ func (l *Log) handleBootstrap(q bootstrapRequest) error {
 	if q.Holds {
 		if is := l.id(); is.Cluster != q.Cluster {
 			return errors.New("it has abandoned that cluster")
+		}
+		if q.CanVote {
+			return l.checkCanVote()
 		}
 		return nil
 	}

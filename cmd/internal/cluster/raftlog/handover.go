@@ -9,6 +9,7 @@ import (
 
 // Raft keeps a leader whose disk is slow, and every commit waits for that disk. If the disk fails, the leader
 // steps down silently, and the others wait for their timeouts. In both cases the log names a successor.
+// hang.go has the third case, a write that does not return.
 
 const (
 	// slowWrite is far more than a working disk needs for a sync, also a rotating one.
@@ -22,11 +23,12 @@ const (
 	quicker = 4
 )
 
-// badWrite is a write of the leader that failed, or was one of several slow ones.
+// badWrite is a write of the leader that failed, hangs, or was one of several slow ones.
 type badWrite struct {
 	term   uint64
 	took   time.Duration
 	failed bool
+	hangs  bool
 }
 
 // wrote records a write of entries of a term. It does not block.
@@ -41,8 +43,13 @@ func (l *Log) wrote(term uint64, took time.Duration, err error) {
 	if r == nil || r.State() != raft.Leader || (err == nil && l.slowWrites.Add(1) < slowWrites) {
 		return
 	}
+	l.reportBadWrite(badWrite{term: term, took: took, failed: err != nil})
+}
+
+// reportBadWrite passes a write to watchWrites, unless another already waits there.
+func (l *Log) reportBadWrite(w badWrite) {
 	select {
-	case l.badWrites <- badWrite{term, took, err != nil}:
+	case l.badWrites <- w:
 	default:
 	}
 }
@@ -52,7 +59,9 @@ func (l *Log) watchWrites() {
 	for {
 		select {
 		case w := <-l.badWrites:
-			if w.failed {
+			if w.hangs {
+				l.abandonIfReplaceable(w.term)
+			} else if w.failed {
 				l.callSuccessor(w.term)
 			} else if s, ok := l.quickest(w.took / quicker); ok {
 				l.log.Warn("handing over leadership", "why", "this server's disk is slow", "write", w.took, "to", s.ID)

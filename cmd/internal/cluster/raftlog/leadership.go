@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -28,6 +29,14 @@ func (l *Log) watchLeadership() {
 		case <-l.ctx.Done():
 			return
 		}
+	}
+}
+
+// recheckLeader makes watchLeadership report the leader again, after a change that raft does not know.
+func (l *Log) recheckLeader() {
+	select {
+	case l.observed <- raft.Observation{}:
+	default:
 	}
 }
 
@@ -118,6 +127,12 @@ func (l *Log) reportLeader() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if now.Term == l.abandoned.Load() {
+		now.Leader = ""
+	}
+	if l.observedLeader.Term > now.Term && l.hangs() { // raft cannot store the new term
+		now = l.observedLeader
+	}
 	if now.Term < l.reportedLeader.Term {
 		return // a heartbeat received while raft increases its term can briefly reset that
 	}
@@ -296,7 +311,7 @@ func (l *Log) TransferLeadershipTo(server string) {
 	}
 	for _, s := range l.voters() {
 		if string(s.ID) == server {
-			l.raft.LeadershipTransferToServer(s.ID, s.Address) // may have no effect
+			l.transferTo(s)
 		}
 	}
 }
@@ -308,24 +323,64 @@ func (l *Log) transfer() {
 	var successor raft.Server
 	var best answer
 	for _, s := range l.voters() {
+		if since, waits := l.unanswered[s.ID]; waits && time.Since(since) >= l.stall() {
+			continue // a follower whose disk hangs still replies to heartbeats
+		}
 		if a := l.answers[s.ID]; string(s.ID) != l.cfg.Self && a.term == term && a.sent.After(best.sent) {
 			successor, best = s, a
 		}
 	}
 	l.mu.Unlock()
 	if term != 0 && successor.ID != "" {
-		l.raft.LeadershipTransferToServer(successor.ID, successor.Address) // may have no effect
+		l.transferTo(successor)
 	}
+}
+
+// transferTo asks raft to hand over, which may have no effect. While a write hangs, raft would keep the request, and
+// act on it when the disk has recovered. So the request is dropped then, and [Log.abandonIfReplaceable] decides. Half
+// of the stall is enough for that, since the agent may notice a hang before the log does.
+func (l *Log) transferTo(s raft.Server) {
+	if l.writes.Age() < l.stall()/2 {
+		l.raft.LeadershipTransferToServer(s.ID, s.Address)
+	}
+}
+
+// handOverElections is how many election timeouts [Log.HandOver] waits: 10 s by default.
+const handOverElections = 25
+
+// HandOver transfers the leadership, and waits until another server leads. It does nothing on the only voter. The
+// error is Unavailable if this server still leads, and Unknown if no server does yet.
+func (l *Log) HandOver(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, handOverElections*raftConfig(l.cfg).ElectionTimeout)
+	defer cancel()
+	for len(l.Servers()) > 1 {
+		err := l.Leave(ctx)
+		leader, _ := l.Leader()
+		switch {
+		case leader != "" && leader != l.cfg.Self:
+			return nil
+		case err != nil && l.hangs():
+			return orrery.Errorf(orrery.Unavailable,
+				"%s still leads: its disk hangs, and too few other servers can write to elect a successor", l.cfg.Self)
+		case err != nil:
+			return orrery.Errorf(orrery.Unavailable, "%s still leads: no other server has taken over", l.cfg.Self)
+		}
+		open := l.sleep(returnPoll)
+		if !open || ctx.Err() != nil {
+			return orrery.Errorf(orrery.Unknown, "%s has stepped down, but knows no new leader yet", l.cfg.Self)
+		}
+	}
+	return nil
 }
 
 // Leave transfers leadership if this server has it and there is another voter. The new leader
 // removes this server from the configuration when gossip reports that it has left.
 func (l *Log) Leave(ctx context.Context) error {
-	for l.raft.State() == raft.Leader && len(l.Servers()) > 1 {
+	for l.leads() && len(l.Servers()) > 1 {
 		l.transfer()
 		again := time.After(time.Second)
 	waiting:
-		for l.raft.State() == raft.Leader {
+		for l.leads() {
 			select {
 			case <-time.After(5 * time.Millisecond):
 			case <-again:

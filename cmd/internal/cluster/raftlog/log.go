@@ -10,7 +10,8 @@
 // announced when a barrier of this server is committed, in order with the entries. A quorum check
 // only counts answers to messages sent after it began; raft's VerifyLeader also accepts older
 // answers, which a leader that was suspended finds in its sockets. A server that cannot write, or
-// started without a log and has not caught up, does not count toward the quorum.
+// started without a log and has not caught up, does not count toward the quorum. A leader whose
+// disk is slow, fails or hangs gives way to a server with a better one.
 //
 // # When files are damaged
 //
@@ -47,6 +48,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -93,6 +95,7 @@ type Config struct {
 
 	stuckAfter time.Duration // tests: instead of the constant
 	slowWrite  time.Duration // tests: instead of the constant
+	stall      time.Duration // tests: instead of health.Stall
 }
 
 // DefaultDeadAfter is Consul's default for failed servers. A machine that is rebuilt over a
@@ -123,6 +126,9 @@ type Log struct {
 	observed        chan raft.Observation
 	initialSnapshot *snapshotReader // the initial snapshot; nil: none
 	wal             *walFile        // below disk; nil: in memory
+
+	writes    disk.Writes   // of entries, terms and votes
+	abandoned atomic.Uint64 // the latest term that this server gave up because its disk hung
 
 	deleted        atomic.Bool // see CheckFiles
 	failedWrite    atomic.Pointer[failedWrite]

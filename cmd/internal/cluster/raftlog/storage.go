@@ -211,8 +211,12 @@ type failedWrite struct {
 var errDeleted = errors.New("its log was deleted or replaced while it ran: " +
 	"if no other server has the state, run orrery snapshot save first; then restart the agent")
 
-// Unwritable returns why this server cannot store entries, or nil. While it cannot, it abstains.
+// Unwritable returns why this server cannot store entries, or nil. While it cannot, it abstains. The error is
+// [ErrHangs] if a write does not return.
 func (l *Log) Unwritable() error {
+	if l.hangs() {
+		return ErrHangs
+	}
 	if l.deleted.Load() {
 		return errDeleted
 	}
@@ -274,7 +278,7 @@ func (g guardedLog) StoreLogs(entries []*raft.Log) error {
 		return errDeleted
 	}
 	began := time.Now()
-	err := g.logFile.StoreLogs(entries)
+	err := g.l.writes.Do(func() error { return g.logFile.StoreLogs(entries) })
 	if len(entries) > 0 {
 		g.l.wrote(entries[0].Term, time.Since(began), err)
 	}
@@ -300,7 +304,17 @@ func (g guardedLog) DeleteRange(from, to uint64) error {
 	if to < from {
 		return nil
 	}
-	return g.logFile.DeleteRange(from, to)
+	return g.l.writes.Do(func() error { return g.logFile.DeleteRange(from, to) })
+}
+
+// Set implements [raft.StableStore].
+func (g guardedLog) Set(key, value []byte) error {
+	return g.l.writes.Do(func() error { return g.logFile.Set(key, value) })
+}
+
+// SetUint64 implements [raft.StableStore].
+func (g guardedLog) SetUint64(key []byte, n uint64) error {
+	return g.l.writes.Do(func() error { return g.logFile.SetUint64(key, n) })
 }
 
 // IsMonotonic implements [raft.MonotonicLogStore], as the store below does.
@@ -339,13 +353,22 @@ func (s termStore) SetUint64(key []byte, n uint64) error {
 }
 
 // rejectIfUnwritable replies with an error if this server cannot write. passes reports whether
-// raft should get the returned RPC; heartbeats always pass.
+// raft should get the returned RPC: heartbeats pass, unless they would wait for a disk that hangs.
 func (l *Log) rejectIfUnwritable(rpc raft.RPC) (_ raft.RPC, passes bool) {
 	err := l.Unwritable()
 	if err == nil {
 		return rpc, true
 	}
+	hangs := errors.Is(err, ErrHangs)
+	if hangs && l.needsNoDisk(rpc) {
+		return rpc, true // if all disks are slow, rejected heartbeats would depose one leader after another
+	}
 	go reject(rpc, fmt.Errorf("%w: %w", errUnwritable, err))
+	if hangs {
+		l.observeLeader(rpc)
+		l.recheckLeader()
+		return rpc, false
+	}
 	m, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	rpc.RespChan = make(chan raft.RPCResponse, 1) // discard raft's reply
 	return rpc, ok && len(m.Entries) == 0

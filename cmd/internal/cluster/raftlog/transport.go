@@ -121,16 +121,19 @@ func (w *transport) DecodePeer(text []byte) raft.ServerAddress {
 func (w *transport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	if args.Term == w.l.abandoned.Load() {
+		return errAbandoned
+	}
+	if w.l.hangs() {
+		w.l.reportBadWrite(badWrite{term: args.Term, hangs: true})
+	}
 	sent := time.Now()
 	if len(args.Entries) > 0 {
 		w.l.entriesSent(id, sent)
 	} else if w.l.stuck() {
 		return errStuck
 	}
-	err := w.NetworkTransport.AppendEntries(id, target, args, resp)
-	if err != nil && !isHeartbeat(args) {
-		w.awaitReturn(id, args)
-	}
+	err := w.appendPatiently(id, target, args, resp)
 	if err == nil && len(args.Entries) > 0 && (resp.Success || resp.NoRetryBackoff) {
 		// The follower accepted them, or lacks earlier entries.
 		w.l.entriesAcked(id)
@@ -281,6 +284,34 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return len(args.Entries) == 0 && args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0
 }
 
+// appendPatiently makes the call, and keeps failures from lengthening raft's pauses: see awaitReturn. A server whose
+// disk hangs does answer heartbeats, so the call to such a server is repeated instead.
+func (w *transport) appendPatiently(
+	id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	for {
+		err := w.NetworkTransport.AppendEntries(id, target, args, resp)
+		if err == nil || isHeartbeat(args) {
+			return err
+		}
+		w.awaitReturn(id, args)
+		if !strings.HasSuffix(err.Error(), hangsPhrase) {
+			return err
+		}
+		open := w.l.sleep(retestAfter)
+		if !open || !w.replicatesTo(id, args.Term) {
+			return err
+		}
+	}
+}
+
+// replicatesTo reports whether this server still leads in term, and another server is still in the configuration.
+func (w *transport) replicatesTo(id raft.ServerID, term uint64) bool {
+	r := w.raft.Load()
+	return r != nil && w.l.leads() && r.CurrentTerm() == term &&
+		slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
+}
+
 // awaitReturn holds back a failed call to a server until the server answers a heartbeat, is
 // removed, or the term's leadership ends. Raft doubles its pause after each such failure, up to 10
 // s, and heartbeats do not shorten it. A server that returned would get no entries for that long,
@@ -289,10 +320,7 @@ func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 // Raft sends the server no entries meanwhile. Those that wait behind the call count as unanswered.
 func (w *transport) awaitReturn(id raft.ServerID, call *raft.AppendEntriesRequest) {
 	failed, r := time.Now(), w.raft.Load()
-	for r != nil && r.State() == raft.Leader && r.CurrentTerm() == call.Term && !w.l.answeredSince(id, failed) &&
-		slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
-			return s.ID == id
-		}) {
+	for w.replicatesTo(id, call.Term) && !w.l.answeredSince(id, failed) {
 		if r.LastIndex() > call.PrevLogEntry {
 			w.l.entriesSent(id, time.Now())
 		}

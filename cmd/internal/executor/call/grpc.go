@@ -94,7 +94,7 @@ func planGRPC(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, er
 		return task.Plan{}, err
 	}
 	c.allMetadata = metadata.Join(c.jobMetadata, identityMetadata(task.IdentityOf(run), c.jobMetadata))
-	return task.Plan{Timeout: timeout, Start: callFunc(c.do).start}, nil
+	return task.Plan{Timeout: timeout, Start: callFunc(c.do).start, CallsBegin: true}, nil
 }
 
 // optionError adds the option's name to an error.
@@ -172,7 +172,7 @@ func (c *grpcCall) do(ctx context.Context, out *task.Output) error {
 	var server peer.Peer
 	stream, err := conn.NewStream(metadata.NewOutgoingContext(ctx, c.allMetadata),
 		&grpc.StreamDesc{ServerStreams: true},
-		sends.method, grpc.Peer(&server), grpc.MaxCallRecvMsgSize(maxMessage))
+		sends.method, grpc.Peer(&server), grpc.MaxCallRecvMsgSize(maxMessage), grpc.PerRPCCredentials(grpcBegin{out}))
 	if err == nil {
 		err = stream.SendMsg(request)
 	}
@@ -190,6 +190,17 @@ func (c *grpcCall) do(ctx context.Context, out *task.Output) error {
 	}
 	return c.checkStatus(err, out)
 }
+
+// grpcBegin calls [task.Output.Begin]. It poses as credentials, because those are gRPC's only hook that runs after it
+// has connected and can still keep the call from being sent.
+type grpcBegin struct{ out *task.Output }
+
+// GetRequestMetadata implements [credentials.PerRPCCredentials].
+func (b grpcBegin) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return nil, b.out.Begin()
+}
+
+func (grpcBegin) RequireTransportSecurity() bool { return false }
 
 // grpcSends counts how often a method is sent. Even without retries, gRPC repeats a call once if it was never
 // written, or if the server says that it has not begun it: with REFUSED_STREAM or GOAWAY.

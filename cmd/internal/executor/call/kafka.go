@@ -67,7 +67,7 @@ func planKafka(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, e
 		m.options = append(m.options, kgo.DialTLSConfig(config))
 		err = failed
 	}
-	return task.Plan{Timeout: timeout, Start: callFunc(m.send).start}, err
+	return task.Plan{Timeout: timeout, Start: callFunc(m.send).start, CallsBegin: true}, err
 }
 
 // kafkaRetries is how often the library retries temporary errors, such as a partition without a
@@ -117,6 +117,9 @@ func (m *kafkaMessage) connectAndProduce(ctx context.Context, out *task.Output) 
 		return err
 	}
 	defer client.Close()
+	if err := out.Begin(); err != nil {
+		return err
+	}
 	produce := m.produceIdempotent
 	if m.plain {
 		produce = m.producePlain

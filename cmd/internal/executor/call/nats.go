@@ -46,7 +46,7 @@ func planNATS(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, er
 	if err == nil && files.IsSet() {
 		m.tls, err = files.Load()
 	}
-	return task.Plan{Timeout: timeout, Start: callFunc(m.send).start}, err
+	return task.Plan{Timeout: timeout, Start: callFunc(m.send).start, CallsBegin: true}, err
 }
 
 func (m *natsMessage) send(ctx context.Context, out *task.Output) error {
@@ -55,6 +55,9 @@ func (m *natsMessage) send(ctx context.Context, out *task.Output) error {
 		return err
 	}
 	defer conn.Close()
+	if err := out.Begin(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, 24*time.Hour) // required by the library; the attempt ends earlier
 	defer cancel()
 	if m.debug {

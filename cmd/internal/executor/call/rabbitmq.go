@@ -76,7 +76,7 @@ func planRabbitMQ(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan
 	if err == nil && files.IsSet() {
 		m.config.TLSClientConfig, err = files.Load()
 	}
-	return task.Plan{Timeout: timeout, Start: callFunc(m.send).start}, err
+	return task.Plan{Timeout: timeout, Start: callFunc(m.send).start, CallsBegin: true}, err
 }
 
 func (m *rabbitMQMessage) send(ctx context.Context, out *task.Output) error {
@@ -89,6 +89,10 @@ func (m *rabbitMQMessage) send(ctx context.Context, out *task.Output) error {
 	}
 	conn, channel, err := m.open(out)
 	if err != nil {
+		return err
+	}
+	if err := out.Begin(); err != nil {
+		closeSoon(conn)
 		return err
 	}
 	if m.queue.create {

@@ -67,40 +67,51 @@ func (c *container) starter(run func() task.Exit) func(*task.Output, func(task.E
 func (c *container) run(j job) task.Exit {
 	c.absent = true
 	if err := c.ensureImage(c.termed, j); err != nil {
-		return notStarted("get the image "+j.Image, err)
+		return c.notStarted("get the image "+j.Image, err)
 	}
 	if err := c.chooseProgram(c.termed, &j); err != nil {
-		return notStarted("inspect the image "+j.Image, err)
+		return c.notStarted("inspect the image "+j.Image, err)
 	}
 	j.Labels[secretsLabel] = locateSecrets(c.out.Secrets, j)
 	// If Term interrupted it, it could take effect after the removal.
 	err := c.call(c.killed, "POST", "/containers/create?name="+c.name, j.spec, nil)
-	c.absent = statusOf(err) != 0
+	c.absent = hadNoEffect(err)
 	if err != nil {
-		return notStarted("create the container", err)
+		return c.notStarted("create the container", err)
 	}
 	c.prepareResults()
 	if err := j.items.Write(c.out, c.writeItems); err != nil {
-		return notStarted("write $"+jobs.ItemsVariable, err)
+		return c.notStarted("write $"+jobs.ItemsVariable, err)
 	}
 	output, err := c.attach(j.payload)
 	if err != nil {
-		return notStarted("attach to the container", err)
+		return c.notStarted("attach to the container", err)
 	}
-	if err := c.call(context.Background(), "POST", c.path+"/start", nil, nil); statusOf(err) != 0 {
+	if err := c.call(context.Background(), "POST", c.path+"/start", nil, nil); hadNoEffect(err) {
 		output.Close()
-		return notStarted("start the container", err)
+		return c.notStarted("start the container", err)
 	}
 	return c.follow(output)
 }
 
-func notStarted(step string, err error) task.Exit {
-	return task.Exit{
+// notStarted returns the result of a container that has certainly not run, because a step has failed with err.
+func (c *container) notStarted(step string, err error) task.Exit {
+	e := task.Exit{
 		Reason:  orrery.ReasonStartFailed,
 		Code:    task.ExitNotStarted,
 		Step:    step,
 		Message: step + ": " + err.Error(),
 	}
+	cause := task.MachineCause(err)
+	if cause == "" {
+		return e
+	}
+	// A refused attempt is placed again with the same container name, so the name must be free.
+	if err := c.remove(); err == nil {
+		c.absent = true
+		e.Refusal = cause
+	}
+	return e
 }
 
 // takeOver returns how the container of an earlier supervisor ended.

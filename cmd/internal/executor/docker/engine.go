@@ -64,6 +64,12 @@ func statusOf(err error) int {
 	return 0
 }
 
+// hadNoEffect reports whether a request that returned err was refused by the engine, or never got a connection.
+func hadNoEffect(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return statusOf(err) != 0 || (ok && op.Op == "dial")
+}
+
 // maxAnswer bounds a JSON answer. The largest describes a container, with its environment.
 const maxAnswer = 16 << 20
 

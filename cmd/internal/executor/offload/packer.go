@@ -41,6 +41,8 @@ type packer struct {
 	bytes  int
 	turn   time.Time // the next
 
+	// writing guards the file, and is taken before mu. Nobody holds mu during a write, which may hang.
+	writing   sync.Mutex
 	keepsFile bool
 	file      *os.File // of the draft that got the latest line; nil: closed
 }
@@ -80,6 +82,8 @@ func newPacker(dir string, every time.Duration) (*packer, error) {
 // add stores the whole output of an attempt. wake reports that it has begun or filled a draft.
 func (p *packer) add(id orrery.AttemptID, o object) (wake bool, _ error) {
 	line, on := encodeLine(id, o), shelfOf(id.Execution)
+	p.writing.Lock()
+	defer p.writing.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.bytes > maxDraftBytes {
@@ -90,30 +94,36 @@ func (p *packer) add(id orrery.AttemptID, o object) (wake bool, _ error) {
 		now := time.Now().Unix()
 		d = &draft{path: filepath.Join(p.dir, fmt.Sprintf(draftFormat, now, rand.Text())), since: now, shelf: on}
 	}
-	delete(p.open, on) // nothing may follow a torn line
-	if err := p.append(d, line); err != nil {
+	p.open[on] = d
+	p.mu.Unlock()
+	err := p.append(d, line)
+	p.mu.Lock()
+	if err != nil {
+		delete(p.open, on) // nothing may follow a torn line
 		return false, err
 	}
+	d.count++
+	d.size += len(line)
 	if p.drafts[d.path] == nil {
 		p.drafts[d.path] = d
 		p.bytes += draftCost
 	}
 	p.bytes += len(line)
-	if d.size < fullPack {
-		p.open[on] = d
+	if d.size >= fullPack {
+		delete(p.open, on)
 	}
 	return d.count == 1 || d.size >= fullPack, nil
 }
 
 // keepFileOpen says whether a file stays open for the next line. Opening costs more than writing.
 func (p *packer) keepFileOpen(keep bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.writing.Lock()
+	defer p.writing.Unlock()
 	p.keepsFile = keep
 	p.closeFile()
 }
 
-// openFile makes file that of a draft. It needs the lock, like closeFile and append.
+// openFile makes file that of a draft. It needs the lock writing, like closeFile and append.
 func (p *packer) openFile(d *draft) (err error) {
 	if p.file != nil && p.file.Name() == d.path {
 		return nil
@@ -143,10 +153,7 @@ func (p *packer) append(d *draft, line []byte) error {
 	if err != nil || !p.keepsFile {
 		p.closeFile()
 	}
-	if err == nil {
-		d.count++
-		d.size += len(line)
-	} else if d.count == 0 {
+	if err != nil && d.count == 0 {
 		_ = os.Remove(d.path) // otherwise the next packer does
 	}
 	return err
@@ -179,9 +186,11 @@ func (p *packer) sealAll() {
 
 // seal ends a draft, and reports whether it still waits.
 func (p *packer) seal(d *draft) bool {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	p.closeFile()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.closeFile()
 	if p.open[d.shelf] == d {
 		delete(p.open, d.shelf)
 	}
@@ -201,9 +210,11 @@ func (p *packer) remove(d *draft) {
 
 // discard deletes all drafts, and returns the number of their attempts.
 func (p *packer) discard() (attempts int) {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	p.closeFile()
 	p.mu.Lock()
 	clear(p.open)
-	p.closeFile()
 	all := maps.Clone(p.drafts)
 	p.mu.Unlock()
 	for _, d := range all {

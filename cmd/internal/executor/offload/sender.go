@@ -45,6 +45,10 @@ type Sender struct {
 	line          line
 	checked       time.Time // when the lane of ranges last looked for dropped output
 
+	// writing is taken before mu by all who may write a note. They release mu during the write, so that Started and
+	// Backlog do not wait for a disk that hangs.
+	writing sync.Mutex
+
 	mu        sync.Mutex
 	attempts  map[orrery.AttemptID]*attempt
 	nextRound time.Time // of the lane of ranges, at the latest; zero: only after a signal
@@ -84,6 +88,8 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 		cfg: cfg, ranges: newLane(), packs: newLane(), packer: packer, attempts: map[orrery.AttemptID]*attempt{},
 		line: line{archive: cfg.Archive, load: firstLoad},
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, n := range notes {
 		if twice := s.attempts[n.id]; twice != nil { // after a power loss
 			s.forget(twice)
@@ -122,6 +128,8 @@ func (s *Sender) Ended(id orrery.AttemptID, r orrery.Result) {
 	if !cut && len(r.Output) > 0 {
 		s.addShort(id, r)
 	}
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a := cmp.Or(s.attempts[id], &attempt{note: note{id: id}})
@@ -192,13 +200,16 @@ func (s *Sender) Flush() {
 
 // Discard gives up all output that was not sent, and returns the number of its attempts.
 func (s *Sender) Discard() int {
+	packed := s.packer.discard()
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := len(s.attempts)
 	for _, a := range s.attempts {
 		s.forget(a)
 	}
-	return n + s.packer.discard()
+	return n + packed
 }
 
 // Run sends output until ctx ends.
@@ -321,8 +332,10 @@ func (s *Sender) collect(a attempt, text int) (b batch, err error) {
 	return b, err
 }
 
-// update calls change with the lock held, unless the attempt was forgotten.
+// update calls change with both locks held, unless the attempt was forgotten.
 func (s *Sender) update(a *attempt, change func()) bool {
+	s.writing.Lock()
+	defer s.writing.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.attempts[a.id] != a {
@@ -345,7 +358,7 @@ func (s *Sender) findDropped(due []*attempt) {
 	}
 }
 
-// The following methods need the lock.
+// The following methods need mu. Those that save or forget an attempt also need writing.
 
 // advance notes that the archive has everything up to the end of a range that was read at a time.
 func (s *Sender) advance(a *attempt, b batch, read time.Time) {
@@ -381,18 +394,24 @@ func (s *Sender) save(a *attempt) {
 	if a.file == a.name() {
 		return
 	}
-	if err := a.write(s.cfg.Dir, a.file); err != nil {
+	saved := *a
+	s.mu.Unlock()
+	err := saved.write(s.cfg.Dir, saved.file)
+	s.mu.Lock()
+	if err != nil {
 		s.cfg.Log.Warn(
 			"cannot note unsent output: after a restart it will not reach the archive", "attempt", a.id, "error", err,
 		)
 		return
 	}
-	a.file = a.name()
+	a.file = saved.name()
 }
 
 func (s *Sender) forget(a *attempt) {
 	delete(s.attempts, a.id)
 	if a.file != "" {
+		s.mu.Unlock()
+		defer s.mu.Lock()
 		_ = os.Remove(filepath.Join(s.cfg.Dir, a.file)) // at worst, the next sender repeats the last range
 	}
 }

@@ -60,6 +60,7 @@ func (a *attempt) noteOthers(p *Pod) {
 func (a *attempt) gaveUp() task.Exit {
 	e := notStarted(a.givenUp.line(a.out.Masks))
 	e.Step = a.step()
+	e.Refusal = a.givenUp.refusal
 	return e
 }
 
@@ -210,10 +211,5 @@ func (a *attempt) readMessage(p *Pod, e *task.Exit) {
 }
 
 func (a *attempt) expectsResults() bool {
-	for _, value := range a.run.GetExecutorConfig() {
-		if strings.Contains(value, orrery.ResultsVariable) {
-			return true
-		}
-	}
-	return a.run.GetHandOver() != nil
+	return task.NamesResults(a.run) || a.run.GetHandOver() != nil
 }

@@ -49,14 +49,31 @@ func (l *launcher) prepare(ctx context.Context) *problem {
 		{"create the pod's Secret", l.createSecret},
 		{"watch the pod", l.checkWatched},
 	} {
-		if failure := l.persist(ctx, step.name, step.try); failure != nil {
+		if failure := l.persist(ctx, step.name, refusing(step.try)); failure != nil {
 			return failure
 		}
 	}
 	if err := l.keeper.Save(task.Checkpoint{MayRun: true}); err != nil {
-		return &problem{what: "cannot record the start", cause: err.Error(), cure: "check this member's disk"}
+		return &problem{
+			what:    "cannot record the start",
+			cause:   err.Error(),
+			cure:    "check this member's disk",
+			refusal: task.MachineCause(err),
+		}
 	}
 	return nil
+}
+
+// refusing returns a step that is not repeated after a fault of this machine, since another member can start the pod.
+// That is only safe before the gate may be open.
+func refusing(try func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		err := try(ctx)
+		if cause := task.MachineCause(err); cause != "" {
+			return &problem{what: cause, refusal: cause, final: true}
+		}
+		return err
+	}
 }
 
 // persist repeats a step until it succeeds, fails for good, or ctx ends.
@@ -126,7 +143,8 @@ func (l *launcher) createPod(ctx context.Context) (err error) {
 	}
 	l.pod = new(Pod)
 	err = l.site.create(ctx, "pods", l.manifest.pod, l.pod)
-	l.mayExist = l.mayExist || mayHaveCreated(err)
+	// A fault of this machine would also fail the removal, and so delay the refusal. The agent sweeps up a gated pod.
+	l.mayExist = l.mayExist || (mayHaveCreated(err) && task.MachineCause(err) == "")
 	return err
 }
 

@@ -20,6 +20,8 @@ type problem struct {
 	cause string // in Kubernetes' words; may be ""
 	cure  string // may be ""
 
+	refusal string // see [task.Exit.Refusal]
+
 	final    bool // waiting will not help
 	obstacle bool // it keeps the pod from starting, and is no routine
 }

@@ -32,11 +32,12 @@ type command struct {
 	su           string // user, or user:group; "": the supervisor's
 	payload      []byte // standard input; nil: none
 	timeout      time.Duration
-	memLimit     int64       // bytes for all its processes; 0: none
-	keep         bool        // keep processes that it leaves running
-	detached     bool        // runs outside the attempt's cgroup, and may outlive it
-	results      resultsFile // "": it hands nothing on
-	resultsLimit int         // in bytes
+	memLimit     int64         // bytes for all its processes; 0: none
+	keep         bool          // keep processes that it leaves running
+	detached     bool          // runs outside the attempt's cgroup, and may outlive it
+	results      resultsFile   // "": it hands nothing on
+	resultsLimit int           // in bytes
+	resultsCheck *resultsCheck // nil: no job takes the results
 	items        task.Items
 	itemsFile    itemsFile
 }

@@ -28,10 +28,3 @@ func (i itemsFile) write(u platform.User, lines []byte) error {
 		return err
 	})
 }
-
-// remove removes the file, unless the job has.
-func (i itemsFile) remove(u platform.User) {
-	if i != "" {
-		_ = u.Do(func() error { return os.Remove(string(i)) })
-	}
-}

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 )
@@ -53,14 +55,15 @@ func (r *resultFolders) remove() {
 // link, so it is only opened with the permissions of the job's user.
 type resultsFile string
 
-// take reads and removes the file.
-func (r resultsFile) take(u platform.User, limit int) (map[string]string, error) {
+// takeResults reads and removes the results file of an ended command.
+func (sh *Executor) takeResults(u platform.User, c command) (map[string]string, error) {
+	r := c.results
 	if _, err := os.Lstat(string(r)); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, nil
 	}
+	defer sh.removeFile(u, string(r))
 	var f *os.File
 	err := u.Do(func() (err error) {
-		defer os.Remove(string(r))
 		f, err = os.OpenFile(string(r), os.O_RDONLY|syscall.O_NONBLOCK, 0) // opening a pipe would block
 		return err
 	})
@@ -73,5 +76,73 @@ func (r resultsFile) take(u platform.User, limit int) (map[string]string, error)
 			err = errors.New("not a regular file")
 		}
 	}
-	return task.ReadResults(f, limit, cause(err))
+	return task.ReadResults(f, c.resultsLimit, cause(err))
+}
+
+// room is what a folder of results can take.
+type room int
+
+const (
+	noFile  room = iota // the disk is too full to create a file
+	noData              // files stay empty, or cannot be created for another reason
+	anyData             // results can be stored
+)
+
+// resultsCheck has what is known before a command starts about whether it can store results.
+type resultsCheck struct {
+	named  bool // the job's options mention $ORRERY_RESULTS
+	before room
+}
+
+// minBlock divides the block size of every file system. A full disk cuts a file at the end of a block.
+const minBlock = 512
+
+// resultsMayBeCut reports whether the disk may have refused some results of an ended command. A command that has
+// certainly written none, such as one that cleans up the disk, is not affected.
+func (sh *Executor) resultsMayBeCut(u platform.User, c command, out *task.Output) bool {
+	check := c.resultsCheck
+	if check == nil {
+		return false
+	}
+	var info fs.FileInfo
+	err := u.Do(func() (err error) { info, err = os.Stat(string(c.results)); return err })
+	if err == nil && info.Size()%minBlock != 0 { // the last write had room, but an earlier one may have had none
+		return check.before != anyData && out.ShowsFailedWrite()
+	}
+	least := min(check.before, sh.probe(u, c.results))
+	if err == nil || check.named {
+		return least != anyData || out.ShowsFailedWrite()
+	}
+	return least == noFile
+}
+
+// probe tries to write a file beside a results file, as the job's user.
+func (sh *Executor) probe(u platform.User, beside resultsFile) room {
+	found := noData
+	write := func() error {
+		f, err := os.OpenFile(string(beside)+".probe", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if errors.Is(err, fs.ErrNotExist) { // find out whether the folder is missing for lack of space
+			folder := sh.Sockets.next()
+			if err = os.Mkdir(folder, 0o700); err == nil {
+				found = anyData
+				return os.Remove(folder)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		defer os.Remove(f.Name())
+		_, err = f.Write(make([]byte, orrery.MaxValueBytes))
+		if errors.Join(err, f.Close()) == nil {
+			found = anyData
+		}
+		return nil
+	}
+	switch err := sh.prepare(func() error { return u.Do(write) }); {
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return noFile
+	case errors.Is(err, diskqueue.ErrHangs), errors.Is(err, syscall.EMFILE): // neither fails a write of the job
+		return anyData
+	}
+	return found
 }

@@ -29,6 +29,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/plugin"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
@@ -46,6 +47,7 @@ type Executor struct {
 	reaper  *reaper
 	cgroups *cgroups // nil: not available
 	results resultFolders
+	tmp     diskqueue.Queue // all changes to the temporary directory
 }
 
 // Config configures an [Executor].
@@ -55,8 +57,8 @@ type Config struct {
 	Sockets Sockets // for its plugins, and the folders of results
 	Log     *slog.Logger
 
-	// RecordGroup stores an attempt's process group, so that the next supervisor can kill it.
-	RecordGroup func(fence orrery.Fence, pgid int) error
+	// RecordGroup stores an attempt's process group, so that the next supervisor can kill it. It must not block.
+	RecordGroup func(fence orrery.Fence, pgid int)
 }
 
 // New returns an executor that reaps child processes until ctx ends. Nothing else in the process
@@ -107,7 +109,15 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 		return task.Plan{}, err
 	}
 	if !c.detached {
-		c.results, c.resultsLimit = sh.results.name(u, sh.Sockets), task.ResultsLimit(run)
+		var file resultsFile
+		err := sh.prepare(func() error { file = sh.results.name(u, sh.Sockets); return nil })
+		if err != nil {
+			return task.Plan{}, err
+		}
+		c.results, c.resultsLimit = file, task.ResultsLimit(run)
+		if run.GetHandOver() != nil {
+			c.resultsCheck = &resultsCheck{named: task.NamesResults(run), before: sh.probe(u, file)}
+		}
 	}
 	if c.items.Offered {
 		c.itemsFile = itemsFile(c.results + ".items")
@@ -118,9 +128,28 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 	}
 	_, fence := wire.ToAttempt(run.GetAttempt())
 	sh.System.DieWithParent(cmd.Sys) // nothing would manage the job without its supervisor
-	return task.Plan{Timeout: c.timeout, Start: func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
+	start := func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
 		return sh.run(fence, cmd, u, c, out, ended)
-	}}, nil
+	}
+	return task.Plan{Timeout: c.timeout, Start: start, CallsBegin: true}, nil
+}
+
+// prepare makes a change to the temporary directory that a start needs. It gives up if that disk hangs.
+func (sh *Executor) prepare(change func() error) error {
+	if sh.tmp.Hangs() {
+		return diskqueue.ErrHangs
+	}
+	return sh.tmp.Do(change)
+}
+
+// removeFile removes a file of an attempt with the permissions of its user, if the file exists. If the disk hangs, the
+// file is removed later.
+func (sh *Executor) removeFile(u platform.User, path string) {
+	if path != "" {
+		_ = sh.tmp.Do(func() error {
+			return u.Do(func() error { return os.Remove(path) })
+		})
+	}
 }
 
 // job is a running shell attempt.
@@ -164,10 +193,12 @@ func (sh *Executor) run(
 	defer func() {
 		if err != nil {
 			pipes.closeParent()
-			c.itemsFile.remove(u)
+			sh.removeFile(u, string(c.itemsFile))
 		}
 	}()
-	err = c.items.Write(out, func(lines []byte) error { return c.itemsFile.write(u, lines) })
+	err = c.items.Write(out, func(lines []byte) error {
+		return sh.prepare(func() error { return c.itemsFile.write(u, lines) })
+	})
 	if err != nil {
 		return nil, fmt.Errorf("write $%s: %w", jobs.ItemsVariable, err)
 	}
@@ -177,6 +208,9 @@ func (sh *Executor) run(
 	}
 	if u.Credential != nil {
 		pipes.chown(u.Credential)
+	}
+	if err := out.Begin(); err != nil {
+		return nil, err
 	}
 	j := &job{reaper: sh.reaper, fence: fence, keep: c.keep, unkillable: make(chan struct{}, 1)}
 	if !c.detached {
@@ -190,9 +224,7 @@ func (sh *Executor) run(
 		j.cgroup.remove()
 		return nil, startError(cmd, u, c, err)
 	}
-	if err := sh.RecordGroup(fence, j.group.pgid); err != nil {
-		sh.Log.Warn("a process group was not recorded", "error", err)
-	}
+	sh.RecordGroup(fence, j.group.pgid)
 	pipes.closeChild()
 	drained := pipes.run(out, c.payload)
 	done := make(chan struct{})
@@ -219,8 +251,12 @@ func (sh *Executor) run(
 		left.report(out)
 		e.Cost = j.cost(left)
 		j.remove(left)
-		c.itemsFile.remove(u)
-		e.Results, e.BadResults = c.results.take(u, c.resultsLimit)
+		cut := sh.resultsMayBeCut(u, c, out) // before the removals free any space
+		sh.removeFile(u, string(c.itemsFile))
+		e.Results, e.BadResults = sh.takeResults(u, c)
+		if cut {
+			e.Results, e.BadResults = nil, task.ResultsNotStored()
+		}
 		ended(e)
 	}()
 	return j, nil
@@ -440,12 +476,23 @@ func (sh *Executor) PlanPlugin(
 	if err != nil {
 		return task.Plan{}, err
 	}
-	return task.Plan{Timeout: p.Timeout, Start: func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
-		return p.Start(out, func(e task.Exit) {
-			removeAsOwner(call.Sockets) // still there if the plugin was killed
+	start := p.Start
+	p.Start = func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
+		// The program that calls the plugin needs a folder for sockets, and its failure would look like the job's.
+		err := sh.prepare(func() error {
+			defer os.Remove(call.Sockets)
+			return os.Mkdir(call.Sockets, 0o700)
+		})
+		if task.MachineCause(err) != "" {
+			return nil, fmt.Errorf("create a folder for the plugin's sockets: %w", err)
+		}
+		return start(out, func(e task.Exit) {
+			// The folder is still there if the plugin was killed.
+			_ = sh.tmp.Do(func() error { removeAsOwner(call.Sockets); return nil })
 			ended(e)
 		})
-	}}, nil
+	}
+	return p, nil
 }
 
 // Sockets is the path prefix of the directories for one supervisor's plugin sockets, and for

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -43,12 +44,12 @@ const block = 4 << 10
 // ended. Each supervisor counts the files that it found and wrote, and never deletes a file that
 // another is writing.
 type Dir struct {
-	path string
+	path   string
+	limits atomic.Pointer[Limits]
 
-	mu     sync.Mutex
-	limits Limits
-	total  int64               // of all files, in whole blocks
-	old    map[string]*holding // by scope
+	mu    sync.Mutex          // held while files are deleted
+	total int64               // of all files, in whole blocks
+	old   map[string]*holding // by scope
 }
 
 type closed struct {
@@ -66,7 +67,8 @@ func Create(path string) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read spool: %w", err)
 	}
-	d := &Dir{path: path, limits: Limits{}.withDefaults(), old: map[string]*holding{}}
+	d := &Dir{path: path, old: map[string]*holding{}}
+	d.SetLimits(Limits{})
 	var found []closed
 	for _, e := range entries {
 		info, err := e.Info()
@@ -85,11 +87,12 @@ func Create(path string) (*Dir, error) {
 
 func cost(size int64) int64 { return max(1, (size+block-1)/block) * block }
 
-// Limit changes the limits.
+// SetLimits changes the limits without touching the disk.
+func (d *Dir) SetLimits(l Limits) { d.limits.Store(new(l.withDefaults())) }
+
+// Limit changes the limits, and deletes the files that exceed them.
 func (d *Dir) Limit(l Limits) {
-	d.mu.Lock()
-	d.limits = l.withDefaults()
-	d.mu.Unlock()
+	d.SetLimits(l)
 	d.Sweep()
 }
 
@@ -97,7 +100,7 @@ func (d *Dir) Limit(l Limits) {
 func (d *Dir) Sweep() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	before := time.Now().Add(-d.limits.Age)
+	before := time.Now().Add(-d.limits.Load().Age)
 	busy := map[string]int{} // how many of a scope's oldest files are being written
 	for {
 		scope, some := d.nextToDelete(before, busy)
@@ -130,7 +133,7 @@ func (d *Dir) nextToDelete(before time.Time, busy map[string]int) (scope string,
 			scope, most = name, h.cost
 		}
 	}
-	return scope, most > 0 && d.total > d.limits.Total
+	return scope, most > 0 && d.total > d.limits.Load().Total
 }
 
 // Writer writes one attempt's output. It creates the file with the first byte. It is safe for
@@ -152,18 +155,23 @@ type Writer struct {
 	err       error
 }
 
-// Writer returns the writer for an attempt, and deletes existing output.
+// Writer returns the writer for an attempt without touching the disk.
 func (d *Dir) Writer(a orrery.AttemptID) *Writer {
-	if info, err := os.Lstat(file(d.path, a)); err == nil && info.Mode().IsRegular() { // the id was issued twice
-		_ = os.Remove(file(d.path, a)) // the first write replaces it too
-	}
-	return d.newWriter(a)
+	return &Writer{dir: d, attempt: a, limit: d.limits.Load().Attempt}
 }
 
-func (d *Dir) newWriter(a orrery.AttemptID) *Writer {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return &Writer{dir: d, attempt: a, limit: d.limits.Attempt}
+// RemoveStale deletes the output of an earlier attempt with the same id, unless w has already replaced that output. Ids
+// are issued twice after a restore, for example.
+func (w *Writer) RemoveStale() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.file != nil {
+		return
+	}
+	path := file(w.dir.path, w.attempt)
+	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() {
+		_ = os.Remove(path) // the first write replaces it too
+	}
 }
 
 // InScope says which scope the output counts for, before the first write. It returns w.
@@ -175,7 +183,7 @@ func (w *Writer) InScope(scope string) *Writer {
 // Resume returns a writer that continues the output of an attempt whose supervisor died, after
 // calling each for its records.
 func (d *Dir) Resume(a orrery.AttemptID, each func(Record)) *Writer {
-	w := d.newWriter(a)
+	w := d.Writer(a)
 	f, err := os.OpenFile(file(d.path, a), os.O_WRONLY, 0)
 	if err != nil {
 		return w // nothing was written

@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/health"
 )
 
 // exitForced is reported for a terminated process that exited with 0, as it did not finish its
@@ -24,12 +27,26 @@ const noticedLate = 5 * time.Second
 // termination counts, regardless of its exit code, unless it turns out to have ended before.
 func (s *Supervisor) exited(p *process, e task.Exit) {
 	<-p.started
+	resultsMissing := len(e.Results) == 0 && p.run.GetHandOver() != nil && task.NamesResults(p.run)
+	if resultsMissing && p.out.ShowsFailedWrite() {
+		e.BadResults = task.ResultsNotStored()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !p.begun && e.Err != nil && p.reason == "" {
+		e.Refusal = task.MachineCause(e.Err)
+	}
+	if !p.begun && e.Code == 0 && e.Reason == "" {
+		panic("supervisor: a task has succeeded without calling Begin") // after a crash, it would have run twice
+	}
+	refusal := cmp.Or(p.refusal, e.Refusal)
 	switch {
 	case s.finished: // the journal may be closed: the next supervisor finds the result
+	case refusal != "" && (p.reason == "" || p.reason == orrery.ReasonTimeout): // the disk may have used up the timeout
+		s.refuse(p, refusal)
 	case p.reason != "" && !e.ByItself && (e.At.IsZero() || e.At.After(p.stopped)):
 		e.Code = cmp.Or(e.Code, exitForced)
+		e.Refusal = ""
 		s.end(p, p.reason, e)
 	case e.Reason != "":
 		s.end(p, e.Reason, e)
@@ -42,6 +59,12 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 	}
 }
 
+// refuse ends an attempt that has had no effect because of a fault of this machine, such as "too many open files". The
+// leader places the attempt again.
+func (s *Supervisor) refuse(p *process, cause string) {
+	s.end(p, orrery.ReasonRefused, task.Exit{Code: task.ExitNotStarted, Refusal: cause})
+}
+
 // end handles any end of a process. The agent is informed once it is recorded.
 func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	for _, t := range p.timers {
@@ -49,6 +72,7 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	}
 	p.stopLeaseTimer()
 	p.step = recording
+	p.refusal = e.Refusal
 	p.results = e.Results
 	p.result.Reason = reason
 	p.result.ExitCode = e.Code
@@ -65,7 +89,7 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	default:
 		p.result.Finished = s.now().Round(0)
 	}
-	if reason == orrery.ReasonStartFailed {
+	if reason == orrery.ReasonStartFailed || p.refusal != "" {
 		p.result.Started = time.Time{}
 	}
 	p.failure = p.failureLine(reason, e)
@@ -75,6 +99,12 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 // recordSoon has the end of p recorded. Calls that end together share a goroutine and a write, unless they have
 // processors, which may be slow.
 func (s *Supervisor) recordSoon(p *process) {
+	if p.refusal == diskqueue.ErrHangs.Error() {
+		// The leader places an attempt only a few times. If this member is the only choice, immediate refusals would use
+		// all of them up during a short hang.
+		time.AfterFunc(health.Stall-time.Since(p.orderedAt), func() { s.record(p) })
+		return
+	}
 	if !s.isCall(p) || len(p.run.GetProcessors()) > 0 {
 		s.burst.afterQuiet(p.run, func() { s.record(p) })
 		return
@@ -94,38 +124,62 @@ func (s *Supervisor) recordCalls() {
 	s.record(calls...)
 }
 
-// record writes how attempts ended. They are reported after the sync, even if the disk fails: the leader records them
-// too.
+// record writes how attempts ended, and reports them after the sync. It also reports them if the disk fails or hangs:
+// the leader records them too.
 func (s *Supervisor) record(batch ...*process) {
+	for _, p := range batch {
+		s.completeResult(p)
+	}
+	s.writeResults(batch...)
+	for _, p := range batch {
+		if p.cleanUp != nil {
+			s.cleanUp(p, p.cleanUp)
+		}
+		s.recorded(p)
+	}
+}
+
+// writeResults returns when the current results of the attempts are durable, or the disk has failed or hangs.
+func (s *Supervisor) writeResults(batch ...*process) {
+	batch = slices.DeleteFunc(slices.Clone(batch), func(p *process) bool { return p.skipsJournal })
+	if len(batch) == 0 {
+		return
+	}
 	ends := make([]*supervisorpb.Held, len(batch))
 	for i, p := range batch {
-		s.completeResult(p)
 		ends[i] = p.withResult()
-	}
-	s.journal.recordEnds(ends, func(errs []error) {
-		for i, p := range batch {
-			s.logUnrecorded(p, errs[i])
-			if p.cleanUp == nil {
-				s.recorded(p)
-				continue
-			}
-			go func() {
-				s.cleanUp(p, p.cleanUp)
-				s.recorded(p)
-			}()
+		if !p.begun { // otherwise recordStart has done it
+			s.writes.Add(p.out.RemoveStale)
 		}
+	}
+	synced := make(chan []error, 1)
+	err := s.writes.Do(func() error {
+		s.journal.recordEnds(ends, func(errs []error) { synced <- errs })
+		return nil
 	})
+	errs := slices.Repeat([]error{diskqueue.ErrHangs}, len(batch))
+	if err == nil {
+		select {
+		case errs = <-synced:
+		case <-time.After(health.Stall):
+		}
+	}
+	for i, p := range batch {
+		s.logUnrecorded(p, errs[i])
+	}
 }
 
 // completeResult closes the output of p, and runs its processors.
 func (s *Supervisor) completeResult(p *process) {
-	s.setResults(p)
-	p.out.Flush()
-	p.out.Spool.Failed(p.failure)
-	truncated, err := p.out.Spool.Close()
+	truncated, err := p.out.Close(p.failure)
 	if err != nil {
 		s.log.Warn("stored output is incomplete", "job", p.run.GetJob(), "attempt", p.id, "error", err)
 	}
+	if p.refusal != "" { // the output becomes part of the member's health, so it must have nothing of the job
+		p.result.Output = []byte(p.refusal + "\n")
+		return
+	}
+	s.setResults(p)
 	p.setOutput(p.out.Tail, truncated)
 	s.runProcessors(p, truncated)
 }
@@ -160,12 +214,23 @@ func (s *Supervisor) forget(fence orrery.Fence) {
 		return
 	}
 	delete(s.processes, fence)
-	s.logUnforgotten(s.journal.forget(fence))
 	s.checkIdle()
+	if p.skipsJournal {
+		return
+	}
+	s.writes.Add(func() { s.logUnforgotten(s.journal.forget(fence)) })
+	s.forgotten = true
 }
 
-// writeForgotten removes the forgotten results from the journal, unless another write has done that.
-func (s *Supervisor) writeForgotten() { s.logUnforgotten(s.journal.flush()) }
+// writeForgotten has the forgotten results removed from the journal with one write. It does not wait for that.
+func (s *Supervisor) writeForgotten() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.forgotten {
+		s.forgotten = false
+		s.writes.Add(func() { s.logUnforgotten(s.journal.flush()) })
+	}
+}
 
 func (s *Supervisor) logUnforgotten(err error) {
 	if err != nil { // they are reported again to the next agent, which forgets them

@@ -74,6 +74,13 @@ func RecordAgent(dataDir, start string, incarnation uint64) (former []uint64) {
 	return former
 }
 
+// RecordsAllStarts reports whether the journals have every attempt that has begun for an agent of the boot start. That is
+// not so after a start on a full disk, for example.
+func RecordsAllStarts(dataDir, start string, incarnation uint64) bool {
+	file, err := os.ReadFile(filepath.Join(Dir(dataDir, 1), agentsFile))
+	return err == nil && slices.Contains(readAgents(string(file), start), incarnation)
+}
+
 // readAgents returns the agents in a file if they belong to this boot.
 func readAgents(file, start string) (agents []uint64) {
 	first, rest, _ := strings.Cut(file, "\n")

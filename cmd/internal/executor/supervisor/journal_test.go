@@ -35,6 +35,13 @@ func reopen(t interface{ Fatal(...any) }, path string) *journal {
 	return j
 }
 
+// recordEnd records one result, and waits until it is synced.
+func (j *journal) recordEnd(h *supervisorpb.Held) error {
+	done := make(chan error, 1)
+	j.recordEnds([]*supervisorpb.Held{h}, func(errs []error) { done <- errs[0] })
+	return <-done
+}
+
 // A reopened journal has what was recorded, in any order of operations.
 func TestJournal(t *testing.T) {
 	dir := t.TempDir()
@@ -219,7 +226,7 @@ func fencesIn(t *testing.T, path string) (fences []orrery.Fence) {
 func TestRecordsAddedDuringARewriteAreInBothFiles(t *testing.T) {
 	j := reopen(t, filepath.Join(t.TempDir(), "journal"))
 	defer j.close()
-	start := func(fence uint64) error { return j.recordStarts([]*orrerypb.RunAttempt{held(fence, nil).Run})[0] }
+	start := func(fence uint64) error { return j.recordStart(held(fence, nil).Run) }
 	err := errors.Join(start(1), start(2))
 	current := j.beginRewrite()
 	err = errors.Join(err, j.forget(1), start(3))

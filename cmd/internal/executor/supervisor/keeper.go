@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
@@ -33,12 +35,19 @@ func (s *Supervisor) adopt(p *process, plan task.Plan, checkpoint task.Checkpoin
 func (k *keeper) Save(c task.Checkpoint) error {
 	k.s.mu.Lock()
 	k.checkpoint = c
-	err := k.s.journal.recordDetached(k.s.detached(k.p))
 	k.s.mu.Unlock()
+	synced := make(chan error, 1)
+	err := k.s.writes.Do(func() error { return k.s.writeDetached(k.p) })
 	if err != nil {
 		return err
 	}
-	return k.s.journal.awaitSync()
+	go func() { synced <- k.s.journal.awaitSync() }()
+	select {
+	case err := <-synced:
+		return err
+	case <-time.After(health.Stall):
+		return diskqueue.ErrHangs
+	}
 }
 
 func (k *keeper) Saved() task.Checkpoint {

@@ -13,13 +13,6 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// planned is a waiting attempt whose options were parsed.
-type planned struct {
-	process *process
-	plan    task.Plan
-	err     error // why there is no plan
-}
-
 // plan parses the options of an attempt. Only the plan contains the values of secrets and of secret parameters, and
 // the tables of the parents: the attempt is reported and recorded without them.
 func (s *Supervisor) plan(o *supervisorpb.Start, settings *supervisorpb.Settings) (task.Plan, error) {

@@ -79,7 +79,7 @@ func (s *Supervisor) recordUnprocessed(p *process, all []processor.Config, trunc
 		fmt.Sprintf("processor %s: interrupted: the supervisor exited", strings.Join(slow, ", ")), without,
 	))
 	p.setOutput(without, truncated)
-	s.logUnrecorded(p, s.journal.recordEnd(p.withResult()))
+	s.writeResults(p)
 	p.setOutput(p.out.Tail, truncated)
 }
 

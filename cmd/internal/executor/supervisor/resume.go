@@ -13,14 +13,29 @@ import (
 // A detached attempt, such as a container, does not die with its supervisor. The journal has all that
 // the next one needs to enforce its limits.
 
-// recordChange records p's state, if it is detached and has not ended.
+// recordChange has p's state recorded, if p is detached and has not ended. It does not wait for the disk.
 func (s *Supervisor) recordChange(p *process) {
-	if p.cleanUp == nil || p.step >= recording {
+	if p.cleanUp == nil || p.step >= recording || p.changeQueued {
 		return
 	}
-	if err := s.journal.recordDetached(s.detached(p)); err != nil {
-		s.log.Error("cannot record the state of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	p.changeQueued = true
+	s.writes.Add(func() {
+		if err := s.writeDetached(p); err != nil {
+			s.log.Error("cannot record the state of an attempt", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+		}
+	})
+}
+
+// writeDetached writes p's latest state, unless p has ended meanwhile. mu must not be held.
+func (s *Supervisor) writeDetached(p *process) (err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p.changeQueued = false
+	if p.step < recording {
+		d := s.detached(p)
+		s.unlocked(func() { err = s.journal.recordDetached(d) })
 	}
+	return err
 }
 
 func (s *Supervisor) detached(p *process) *supervisorpb.Detached {
@@ -62,10 +77,14 @@ func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
 			p.result.Finished = cmp.Or(p.result.Finished, time.Now().Round(0))
 			continue
 		}
+		if p.result.Reason == orrery.ReasonRefused && p.result.Started.IsZero() && plan.Remote == nil {
+			continue // it has no container, and the attempt that replaces it uses the same name
+		}
 		if !p.result.Finished.IsZero() { // the previous supervisor may have died before it cleaned up
 			go s.cleanUp(p, plan.CleanUp)
 			continue
 		}
+		p.begun = true
 		p.settings = d.GetSettings()
 		p.leased = d.GetLeased()
 		p.timeout = time.Duration(d.GetTimeoutNs())

@@ -11,8 +11,10 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -72,11 +74,12 @@ func Run(ctx context.Context, o Options) error {
 	defer func() { e.lock.Close() }()
 	log := o.Log
 	if log == nil {
-		var file *os.File
-		if log, file, err = openLog(dir); err != nil {
+		file, err := openLog(dir)
+		if err != nil {
 			return fmt.Errorf("supervise: %w", err)
 		}
 		defer file.Close()
+		log = slog.New(slog.NewTextHandler(file, nil))
 	}
 	reaping, stop := context.WithCancel(context.WithoutCancel(ctx)) // until the last job has ended
 	defer stop()
@@ -115,12 +118,13 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 	if o.Number <= 1 {
 		dir = o.Dir // all releases name the first supervisor's cgroup after the data directory
 	}
+	var s *Supervisor
 	sh, err := shell.New(ctx, shell.Config{
 		Dir:         dir,
 		System:      o.System,
 		Sockets:     sockets,
 		Log:         log,
-		RecordGroup: j.recordGroup,
+		RecordGroup: func(fence orrery.Fence, pgid int) { s.recordGroup(fence, pgid) },
 	})
 	if err != nil {
 		return nil, nil, err
@@ -143,7 +147,7 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 	executors[orrery.ExecutorDocker] = docker.Plan
 	pods := new(pod.Executor)
 	executors[orrery.ExecutorKubernetes] = pods.Plan
-	s := newSupervisor(o.Release, log, executors, j, output, cmp.Or(o.Idle, defaultIdle))
+	s = newSupervisor(o.Release, log, executors, j, output, cmp.Or(o.Idle, defaultIdle))
 	s.survivors = survivors
 	s.planPluginCall = sh.PlanPlugin
 	s.processorTimeout = cmp.Or(o.ProcessorTimeout, s.processorTimeout)
@@ -158,6 +162,16 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 	}
 	s.resume(resume, !sameBoot(kernel, j.previous.GetMachine()))
 	return s, sh, nil
+}
+
+// recordGroup has the process group of an attempt recorded. It does not wait for the disk, since the process already
+// runs, and its timeout and lease must be enforced.
+func (s *Supervisor) recordGroup(fence orrery.Fence, pgid int) {
+	s.writes.Add(func() {
+		if err := s.journal.recordGroup(fence, pgid); err != nil {
+			s.log.Warn("a process group was not recorded", "error", err)
+		}
+	})
 }
 
 // bootID identifies this boot of the machine, as process ids are only valid until the
@@ -206,7 +220,7 @@ func (s *Supervisor) run(ctx context.Context, e *endpoint) {
 		case <-signals:
 			s.shutdown()
 		case <-sweep.C:
-			s.spool.Sweep()
+			go s.spool.Sweep()
 		case <-check.C:
 			opened, err := e.restore(s.journal)
 			if opened {
@@ -252,14 +266,15 @@ type endpoint struct {
 // opened reports whether there is a new listener. The error means that the directory is gone, or
 // belongs to another supervisor.
 func (e *endpoint) restore(j *journal) (opened bool, err error) {
-	if _, err := os.Stat(e.dir); err != nil {
+	if _, err := os.Stat(e.dir); errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
 		return false, err
 	}
-	held, err := e.lock.Stat()
-	if err != nil {
-		return false, err
+	held, heldErr := e.lock.Stat()
+	there, err := os.Stat(filepath.Join(e.dir, lockFile))
+	if heldErr != nil || (err != nil && !errors.Is(err, fs.ErrNotExist)) {
+		return false, nil // a failing disk is no reason to end the jobs
 	}
-	if there, err := os.Stat(filepath.Join(e.dir, lockFile)); err != nil || !os.SameFile(held, there) {
+	if err != nil || !os.SameFile(held, there) {
 		lock, err := tryLock(e.dir)
 		switch {
 		case err != nil:
@@ -326,21 +341,6 @@ func tryLock(dir string) (*os.File, error) {
 	return nil, os.NewSyscallError("lock "+filepath.Join(dir, lockFile), err)
 }
 
-// maxLog bounds the supervisor's log, which contains little, and no output of jobs.
-const maxLog = 1 << 20
-
-func openLog(dir string) (*slog.Logger, *os.File, error) {
-	path := filepath.Join(dir, logFile)
-	if info, err := os.Stat(path); err == nil && info.Size() > maxLog {
-		_ = os.Rename(path, path+".old")
-	}
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, nil, err
-	}
-	return slog.New(slog.NewTextHandler(f, nil)), f, nil
-}
-
 // listen opens the socket in a private directory.
 func listen(dir string) (net.Listener, error) {
 	path, done, err := platform.SocketPath(dir, socketFile)
@@ -388,6 +388,42 @@ func IsRunning(dir string) bool {
 
 // Kill kills the supervisor in dir, and with it its attempts. It does not wait.
 func Kill(dir string) error { return sendSignal(dir, unix.SIGKILL) }
+
+// KillWithJobs kills the supervisor in dir, whose process id is known, and the process groups of its attempts. Unlike
+// [Kill], it works on a frozen file system, where no next supervisor could start and kill those groups.
+func KillWithJobs(dir string, pid int) error {
+	if session, err := unix.Getsid(pid); pid <= 1 || err != nil || session != pid {
+		return nil // it has exited
+	}
+	if err := unix.Kill(pid, unix.SIGKILL); err != nil {
+		return fmt.Errorf("kill the supervisor in %s, pid %d: %w", dir, pid, err)
+	}
+	j, err := openJournal(filepath.Join(dir, journalFile), nil)
+	if err != nil {
+		return nil // the next supervisor tries again
+	}
+	platform.Current().Each((*exec.Cmd).Output, func(p platform.Process) {
+		isItsGroup := func(g *supervisorpb.Group) bool { return int(g.GetPgid()) == p.PGID }
+		if p.Session == pid && slices.ContainsFunc(j.groups, isItsGroup) {
+			_ = unix.Kill(-p.PGID, unix.SIGKILL) // likewise
+		}
+	})
+	return nil
+}
+
+// Recorded returns the attempts that have begun or ended according to the journal in dir. ok is false if the journal is
+// damaged, or is not that of the supervisor with the process id.
+func Recorded(dir string, pid int) (fences map[orrery.Fence]bool, ok bool) {
+	j, err := openJournal(filepath.Join(dir, journalFile), nil)
+	if err != nil || !j.intact || int(j.previous.GetSession()) != pid {
+		return nil, false
+	}
+	fences = map[orrery.Fence]bool{}
+	for fence := range j.records {
+		fences[fence] = true
+	}
+	return fences, true
+}
 
 // Terminate asks the supervisor in dir to end its attempts and exit. It does not wait.
 func Terminate(dir string) error { return sendSignal(dir, unix.SIGTERM) }

@@ -639,7 +639,8 @@ type Welcome struct {
 	Release       string                 `protobuf:"bytes,2,opt,name=release,proto3" json:"release,omitempty"`
 	Pid           int64                  `protobuf:"varint,3,opt,name=pid,proto3" json:"pid,omitempty"`
 	Retires       bool                   `protobuf:"varint,4,opt,name=retires,proto3" json:"retires,omitempty"`
-	Left          []string               `protobuf:"bytes,5,rep,name=left,proto3" json:"left,omitempty"` // processes of an earlier supervisor that it cannot kill, for the log
+	Left          []string               `protobuf:"bytes,5,rep,name=left,proto3" json:"left,omitempty"`                // processes of an earlier supervisor that it cannot kill, for the log
+	Predecessor   int64                  `protobuf:"varint,6,opt,name=predecessor,proto3" json:"predecessor,omitempty"` // the pid of the supervisor whose journal it has found undamaged; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -707,6 +708,13 @@ func (x *Welcome) GetLeft() []string {
 		return x.Left
 	}
 	return nil
+}
+
+func (x *Welcome) GetPredecessor() int64 {
+	if x != nil {
+		return x.Predecessor
+	}
+	return 0
 }
 
 // Held is an attempt that the supervisor holds.
@@ -1820,13 +1828,14 @@ const file_supervisor_proto_rawDesc = "" +
 	"\x14kubernetes_namespace\x18\f \x01(\tR\x13kubernetesNamespace\x12\x1e\n" +
 	"\n" +
 	"kubeconfig\x18\r \x01(\tR\n" +
-	"kubeconfig\"\x7f\n" +
+	"kubeconfig\"\xa1\x01\n" +
 	"\aWelcome\x12\x1a\n" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x18\n" +
 	"\arelease\x18\x02 \x01(\tR\arelease\x12\x10\n" +
 	"\x03pid\x18\x03 \x01(\x03R\x03pid\x12\x18\n" +
 	"\aretires\x18\x04 \x01(\bR\aretires\x12\x12\n" +
-	"\x04left\x18\x05 \x03(\tR\x04left\"X\n" +
+	"\x04left\x18\x05 \x03(\tR\x04left\x12 \n" +
+	"\vpredecessor\x18\x06 \x01(\x03R\vpredecessor\"X\n" +
 	"\x04Held\x12'\n" +
 	"\x03run\x18\x01 \x01(\v2\x15.orrery.v1.RunAttemptR\x03run\x12'\n" +
 	"\x05ended\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x05ended\"\a\n" +

@@ -828,6 +828,9 @@ func sizeWelcome(m *Welcome) int {
 			n += 1 + protowire.SizeBytes(len(v))
 		}
 	}
+	if m.Predecessor != 0 {
+		n += 1 + protowire.SizeVarint(uint64(m.Predecessor))
+	}
 	return n
 }
 
@@ -837,6 +840,9 @@ func putWelcome(w field.Writer, m *Welcome) field.Writer {
 	}
 	if b := *unknownWelcome.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Predecessor != 0 {
+		w = w.Varint(48, uint64(m.Predecessor))
 	}
 	if len(m.Left) > 0 {
 		for i := len(m.Left) - 1; i >= 0; i-- {
@@ -874,6 +880,8 @@ func mergeWelcome(m *Welcome, b []byte, depth int) bool {
 		case 42:
 			v := r.Text()
 			m.Left = append(m.Left, v)
+		case 48:
+			m.Predecessor = int64(r.Varint())
 		default:
 			return false
 		}
@@ -893,6 +901,7 @@ func cloneWelcome(m *Welcome) *Welcome {
 	if len(m.Left) > 0 {
 		c.Left = append(c.Left, m.Left...)
 	}
+	c.Predecessor = m.Predecessor
 	if b := *unknownWelcome.In(m); len(b) > 0 {
 		*unknownWelcome.In(c) = append([]byte{}, b...)
 	}

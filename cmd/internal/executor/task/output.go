@@ -20,14 +20,18 @@ import (
 // Output receives an attempt's output: everything goes to the spool and the end to the result,
 // in the same order, with secrets masked.
 type Output struct {
-	canSkipSpool bool // output that fits into the record need not be in the spool
-	Secrets      map[string]string
-	Masks        Masks
+	hasProcessors bool // they read the spool, so even output that fits into the record goes there
+	Secrets       map[string]string
+	Masks         Masks
 
 	Closed chan struct{} // closed after the last write; may be nil
 
+	OnBegin  func() error // gives the answer of Begin; nil: the task may always begin
+	begin    sync.Once
+	beginErr error
+
 	mu      sync.Mutex
-	Spool   *spool.Writer // nil: only the end is kept
+	spooler spooler
 	Tail    *spool.Tail
 	Stdout  *spool.Tail                 // of that stream alone
 	maskers [spool.Stderr + 1]masker    // by stream
@@ -65,8 +69,8 @@ func (at position) after(p []byte) position {
 // NewOutput returns the output of an attempt, in which secrets are masked.
 func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, secrets map[string]string) *Output {
 	o := TailOnly(secrets)
-	o.Spool = dir.Writer(id).InScope(run.GetConfinement().GetScope())
-	o.canSkipSpool = len(run.GetProcessors()) == 0
+	o.spooler.file = dir.Writer(id).InScope(run.GetConfinement().GetScope())
+	o.hasProcessors = len(run.GetProcessors()) > 0
 	return o
 }
 
@@ -74,7 +78,8 @@ func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, se
 // SetSecrets.
 func ResumeOutput(dir *spool.Dir, id orrery.AttemptID) *Output {
 	o := TailOnly(nil)
-	o.Spool = dir.Resume(id, func(r spool.Record) { o.store(r.Stream, r.Data) })
+	o.spooler.file = dir.Resume(id, func(r spool.Record) { o.store(r.Stream, r.Data) })
+	o.spooler.used = true
 	return o
 }
 
@@ -158,9 +163,7 @@ func (o *Output) store(stream spool.Stream, p []byte) {
 	if stream == spool.Stdout {
 		_, _ = o.Stdout.Write(p)
 	}
-	if o.Spool != nil {
-		o.Spool.Write(stream, p)
-	}
+	o.spooler.write(stream, p)
 }
 
 // WriteAll writes the complete rest of the output. If it is the only output and fits into the
@@ -175,7 +178,7 @@ func (o *Output) WriteAll(p []byte) {
 func (o *Output) recordAll(p []byte) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !o.canSkipSpool || len(p) > orrery.MaxOutputTail || len(o.Tail.Bytes()) > 0 {
+	if o.hasProcessors || o.spooler.used || len(p) > orrery.MaxOutputTail || len(o.Tail.Bytes()) > 0 {
 		return false
 	}
 	if len(o.Masks) > 0 {

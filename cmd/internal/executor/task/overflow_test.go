@@ -21,7 +21,7 @@ func TestACutShowsNoPartOfASecret(t *testing.T) {
 		out.Write(spool.Stdout, []byte("DEF"))
 	}
 	out.Flush()
-	truncated, _ := out.Spool.Close()
+	truncated, _ := out.Close("")
 	text, err := dir.Reader().Tail(id, spool.Any, 2000)
 	if !truncated || bytes.ContainsAny(text, "ABCDEF") || !bytes.HasSuffix(text, mask) {
 		t.Errorf("truncated %v: %q, %v", truncated, text, err)

@@ -5,7 +5,7 @@ import "time"
 // Keeper is the supervisor, as a task on another machine sees it. It is safe for concurrent use, but not during
 // [Plan.Start].
 type Keeper interface {
-	// Save returns when the attempt and its checkpoint are on disk.
+	// Save returns when the attempt and its checkpoint are on disk. It fails if the disk hangs.
 	Save(Checkpoint) error
 	// Saved returns the latest checkpoint, which may be an earlier supervisor's.
 	Saved() Checkpoint

@@ -35,6 +35,10 @@ type Plan struct {
 	// attempt is over and all its output was written. For a call, Start must not block.
 	Start func(out *Output, ended func(Exit)) (Task, error)
 
+	// CallsBegin is set if the task calls [Output.Begin] just before its first effect, for example once it has connected.
+	// Otherwise the supervisor calls Begin before Start.
+	CallsBegin bool
+
 	// Connect is set if the executor can connect in advance. It opens connections for n such attempts that are due at
 	// an instant, and returns by then. Failures are not reported: the attempts connect by themselves.
 	Connect func(n int, due time.Time)
@@ -63,6 +67,12 @@ type Exit struct {
 
 	// Reason is set if the task failed without an exit: it could not start, or is lost.
 	Reason orrery.Reason
+	// Refusal is the [MachineCause] of a failure. Set it only if the task has certainly had no effect, and never will:
+	// the attempt is then placed again.
+	Refusal string
+	// Err is the error that has ended a task with [Plan.CallsBegin]. If the task has not begun, the supervisor derives
+	// Refusal from it.
+	Err error
 	// At is when a detached task ended, if that was only noticed later.
 	At time.Time
 	// ByItself is set if no Term or Kill has reached the task, so that its own result counts.

@@ -43,6 +43,12 @@ type Options struct {
 
 	// Size of a separate disk for each member in bytes, which needs root; 0 uses this machine's disk.
 	Disk int64
+
+	// Freezable makes those disks ext4 on loop devices instead of tmpfs, for [Member.FreezeDisk]. It needs mkfs.ext4.
+	Freezable bool
+
+	// TempOnDisk puts each member's temporary files, such as the results of jobs, on that member's disk too.
+	TempOnDisk bool
 }
 
 // Cluster is a cluster on this machine. Its methods are safe for concurrent use; those of a Member are
@@ -175,6 +181,7 @@ func (c *Cluster) FreeAddress(n int) string { return c.address(240 + n) }
 // reap waits for its parent to exit, kills all processes of the cluster and removes its directory, so that even a
 // killed test leaves nothing behind.
 const reap = `cat >/dev/null
+for d in "$1"/*/disk; do mountpoint -q "$d" && fsfreeze -u "$d" 2>/dev/null; done
 for round in 1 2 3; do
 	for e in /proc/[0-9]*/environ; do
 		if grep -qs "$0" "$e"; then p=${e#/proc/}; kill -9 "${p%/environ}" 2>/dev/null; fi
@@ -201,6 +208,9 @@ func (c *Cluster) Close() error {
 	var errs []error
 	c.once.Do(func() {
 		c.Links.HealAll() // so that nothing blocks on a cut
+		for _, m := range c.machines() {
+			errs = append(errs, m.ThawDisk()) // a process that waits for a frozen disk cannot be killed
+		}
 		errs = append(errs, killMarked(c.marker))
 		for _, m := range c.machines() {
 			errs = append(errs, m.close())

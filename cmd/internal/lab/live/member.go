@@ -44,6 +44,7 @@ type Member struct {
 	moves   int
 	program string
 	mounted bool
+	frozen  bool // its disk
 
 	mu     sync.Mutex
 	relay  *relay
@@ -107,12 +108,31 @@ func (m *Member) setUp() error {
 		return err
 	}
 	if size := m.cluster.opts.Disk; size > 0 {
-		if err := unix.Mount("tmpfs", disk, "tmpfs", 0, fmt.Sprintf("size=%d,mode=700", size)); err != nil {
+		if err := m.mount(disk, size); err != nil {
 			return fmt.Errorf("mount a disk of %d bytes for %s (needs root): %w", size, m.Name, err)
 		}
 		m.mounted = true
 	}
 	return m.openRelay()
+}
+
+// mount mounts a new file system at dir. The kernel frees a loop device when its file system is unmounted.
+func (m *Member) mount(dir string, size int64) error {
+	if !m.cluster.opts.Freezable {
+		return unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d,mode=700", size))
+	}
+	image := dir + ".img"
+	if err := runTool("mkfs.ext4", "-q", "-b", "4096", image, fmt.Sprint(size>>10, "k")); err != nil {
+		return err
+	}
+	return runTool("mount", "-o", "loop", image, dir)
+}
+
+func runTool(name string, args ...string) error {
+	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", name, err, out)
+	}
+	return nil
 }
 
 func (m *Member) openRelay() error {
@@ -273,6 +293,9 @@ func (m *Member) Start(args ...string) error {
 	// Otherwise only root could read the environment.
 	cmd.Env = append(environ(), "LIVE_MEMBER="+m.marker(), "ORRERY_JOB_ENV=LIVE_MEMBER", "GOTRACEBACK=crash")
 	cmd.Env = append(cmd.Env, m.cluster.opts.Env...)
+	if m.cluster.opts.TempOnDisk {
+		cmd.Env = append(cmd.Env, "TMPDIR="+filepath.Join(m.Dir, "disk"))
+	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := forker().start(cmd); err != nil {
 		return fmt.Errorf("start %s: %w", m.Name, err)
@@ -412,6 +435,29 @@ func (m *Member) Move() error {
 
 // Upgrade sets the executable for the agent's next start.
 func (m *Member) Upgrade(program string) { m.program = program }
+
+// FreezeDisk makes all writes to the member's disk wait until ThawDisk is called, or the cluster is closed. It requires
+// [Options.Freezable].
+func (m *Member) FreezeDisk() error {
+	if !m.mounted { // fsfreeze would freeze this machine's own disk
+		return fmt.Errorf("freeze the disk of %s: it has no separate disk", m.Name)
+	}
+	err := runTool("fsfreeze", "-f", filepath.Join(m.Dir, "disk"))
+	if err == nil {
+		m.frozen = true
+	}
+	return err
+}
+
+// ThawDisk ends FreezeDisk. It does nothing if the disk is not frozen.
+func (m *Member) ThawDisk() error {
+	if !m.frozen {
+		return nil
+	}
+	err := runTool("fsfreeze", "-u", filepath.Join(m.Dir, "disk"))
+	m.frozen = err != nil
+	return err
+}
 
 // FillDisk fills the member's disk until FreeDisk is called. It requires [Options.Disk].
 func (m *Member) FillDisk() error {

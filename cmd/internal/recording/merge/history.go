@@ -253,6 +253,8 @@ type assigned struct {
 	event    *orrerypb.Event
 	from, to time.Duration // assignment and first report of the end; to < 0 if there is none
 	result   *orrerypb.Result
+
+	refused bool // its machine could not start it
 }
 
 // reportedBy reports whether a result is from the attempt's member. Earlier releases did not name the sender.
@@ -276,6 +278,9 @@ func (r *Run) allProcesses(h *promise.History) (all []promise.Process) {
 		}
 		if p.Fence > newest {
 			continue // assigned after the servers' recordings end
+		}
+		if a != nil && a.refused && p.Result.Started.IsZero() {
+			continue // the supervisor got the attempt, but could start no process
 		}
 		if p.Ended < 0 && a != nil && a.to >= 0 {
 			p.end(r, wire.ToResult(a.result))
@@ -340,6 +345,7 @@ func readAttempts(h *promise.History) map[orrery.Fence]*assigned {
 				if a := log[orrery.Fence(item.GetAttempt().GetFence())]; a != nil && a.to < 0 && a.reportedBy(item) {
 					a.to = c.At
 					a.result = item.GetResult()
+					a.refused = item.GetRefused()
 				}
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -47,8 +48,8 @@ type Standing struct {
 	Since  time.Time // when the member learned of Leader; without a leader, when it lost the last one or started
 
 	// CaughtUp reports that the state has reached everything committed before this agent started. Until
-	// then its answers may be outdated. It is false while the state has diverged, and always true on members
-	// without a state, which ask others.
+	// then its answers may be outdated. It is false while the state has diverged, or has fallen behind because
+	// the disk hangs. It is always true on members without a state, which ask others.
 	CaughtUp bool
 
 	// Comparison is what a server has found by comparing its state. nil: nothing needs attention.
@@ -88,10 +89,10 @@ type Standing struct {
 	// Bugs describes the commands that triggered a bug on this server. "": none did.
 	Bugs string
 
-	// Unwritable says why the member cannot write to its disk. "": it can.
-	Unwritable string
+	// Health says whether the member's machine finishes its writes and starts its jobs.
+	Health health.State
 
-	// LogUnwritable is set with Unwritable if the raft log is affected too.
+	// LogUnwritable says that a trouble of the disk affects the raft log too.
 	LogUnwritable bool
 
 	// TooOld lists, on the leader, the servers whose release is too old for the state.

@@ -40,6 +40,7 @@ var (
 	silentLeader = declare(topic{name: "leader", worst: true})
 	noQuorum     = declare(topic{name: "quorum", worst: true})
 	quorumAtRisk = declare(topic{name: "quorum-at-risk", worst: true})
+	overdue      = declare(topic{name: "overdue"})
 	bugs         = declare(topic{name: "bugs"})
 	unknownState = declare(topic{name: "state-unknown"})
 	splitStates  = declare(topic{name: "states-split", worst: true})
@@ -56,6 +57,7 @@ var (
 	drainedMember = declare(topic{name: "drained"})
 	nonVoter      = declare(topic{name: "non-voter"})
 	laggingServer = declare(topic{name: "behind"})
+	brokenLink    = declare(topic{name: "links"})
 	wrongClock    = declare(topic{name: "clock"})
 	wrongClocks   = declare(topic{name: "clocks"})
 

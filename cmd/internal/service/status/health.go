@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/internal/health"
 )
 
 // Health returns whether this member is ready to serve. Its Reason is "" if it is.
@@ -26,10 +27,12 @@ func (r *Reporter) Health() api.Health {
 		OtherCredentials: standing.OtherCredentials,
 	}
 	switch err := r.member.Ready(); {
-	case standing.LogUnwritable:
-		h = withTrouble(h, api.TroubleLog, r.self, standing.Unwritable)
-	case standing.Unwritable != "":
-		h = withTrouble(h, api.TroubleDisk, r.self, standing.Unwritable)
+	case standing.Health.IsSick():
+		trouble, cause := describeSickness(standing.Health)
+		if trouble == api.TroubleDisk && standing.LogUnwritable {
+			trouble = api.TroubleLog
+		}
+		h = withTrouble(h, trouble, r.self, cause)
 	case err != nil:
 		h.Reason = err.Error()
 	}
@@ -40,6 +43,19 @@ func (r *Reporter) Health() api.Health {
 		h.ClockAhead = api.Duration(standing.ClockAhead.Round(time.Second))
 	}
 	return h
+}
+
+// describeSickness returns the trouble of a sick member as the API names it, and its cause.
+func describeSickness(s health.State) (trouble, cause string) {
+	switch s.Trouble {
+	case health.DiskHangs:
+		return api.TroubleDisk, "a write does not return"
+	case health.DiskFails:
+		return api.TroubleDisk, s.Cause
+	case health.StartsHang:
+		return api.TroubleStarts, "its supervisor does not answer"
+	}
+	return api.TroubleStarts, cmp.Or(s.Cause, "its log has the cause")
 }
 
 // Liveness is Health for a process that responds, whatever its state. Other members read it for their status.
@@ -67,6 +83,8 @@ func (r *Reporter) livenessOf(ctx context.Context, member string) (api.Health, e
 // needsOperator reports whether a member has a local problem that only an operator can fix.
 func needsOperator(h api.Health) bool { return h.Trouble != "" }
 
+func cannotStart(h api.Health) bool { return h.Trouble == api.TroubleStarts }
+
 func cannotWrite(h api.Health) bool {
 	return h.Trouble == api.TroubleDisk || h.Trouble == api.TroubleLog
 }
@@ -87,6 +105,8 @@ func withTrouble(h api.Health, trouble, member, cause string) api.Health {
 		h.Reason = member + unwritablePhrase + cause
 	case api.TroubleLog:
 		h.Reason = member + unwritablePhrase + cause + outOfMajorityPhrase
+	case api.TroubleStarts:
+		h.Reason = member + " cannot start jobs: " + cause
 	case api.TroubleCertificate:
 		h.Reason = member + certificatePhrase + cause
 	}

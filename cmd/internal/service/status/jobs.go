@@ -13,13 +13,18 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// addNext adds the number of jobs and the next due times.
-func addNext(c *gateway.Client, s *api.Status) error {
-	next, total, err := c.FirstJobs(maxItems, &orrerypb.ListJobsRequest{Sort: "next"})
-	if err != nil {
-		return err
+// readNext returns the jobs that are due next, the number of all jobs, and the catalog with their pauses.
+func readNext(c *gateway.Client) (next []*orrerypb.JobView, total int, k gateway.Catalog, err error) {
+	next, total, err = c.FirstJobs(maxItems, &orrerypb.ListJobsRequest{Sort: "next"})
+	if err == nil {
+		k, err = c.Catalog()
 	}
-	k, err := c.Catalog()
+	return next, total, k, err
+}
+
+// addNext adds the number of jobs and the next due times, and reports if those are overdue.
+func (r *Reporter) addNext(c *gateway.Client, s *api.Status) error {
+	next, total, k, err := readNext(c)
 	if err != nil {
 		return err
 	}
@@ -29,7 +34,7 @@ func addNext(c *gateway.Client, s *api.Status) error {
 			s.Next = append(s.Next, api.UpcomingStart{Job: j.Name, At: j.Next})
 		}
 	}
-	return nil
+	return r.addOverdue(c, s, next, k)
 }
 
 // firstWithStatus is [gateway.Client.FirstJobs] for a status that no job has in an older release.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -27,6 +28,9 @@ const (
 
 // Monitor checks the cluster regularly while this member leads, until the context of the member's client ends.
 func (r *Reporter) Monitor(c *gateway.Client, log *slog.Logger) {
+	var links sync.WaitGroup
+	defer links.Wait()
+	links.Go(func() { r.monitorLinks(c) })
 	for pause := monitorEvery; ; {
 		select {
 		case <-c.Context().Done():
@@ -49,6 +53,7 @@ func (r *Reporter) checkOnce(c *gateway.Client) error {
 	defer cancel()
 	c = c.WithContext(ctx)
 	began := time.Now()
+	linksKnown := r.brokenLinks.Load() != nil
 	var v survey
 	s := r.collect(c, nil, func(c *gateway.Client, s *api.Status) (err error) {
 		v, err = r.survey(c, "")
@@ -63,7 +68,7 @@ func (r *Reporter) checkOnce(c *gateway.Client) error {
 	}
 	err := r.reportStuck(c, v)
 	r.starts.forget(began)
-	return errors.Join(err, r.endAcknowledgements(c))
+	return errors.Join(err, r.endAcknowledgements(c, linksKnown))
 }
 
 // reportStuck has the stuck runs notified. A wait must have been in vain for a while, since a job may be disabled only
@@ -83,12 +88,15 @@ func (r *Reporter) reportStuck(c *gateway.Client, v survey) error {
 	return nil
 }
 
-// endAcknowledgements ends those that have expired, and those without a duration whose problem is over.
-func (r *Reporter) endAcknowledgements(c *gateway.Client) error {
+// endAcknowledgements ends those that have expired, and those without a duration whose problem is over. A new leader
+// cannot tell whether a broken link is repaired until it has tried the links, which linksKnown reports.
+func (r *Reporter) endAcknowledgements(c *gateway.Client, linksKnown bool) error {
 	known, err := c.KnownProblems()
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		a := known[id].GetAcknowledgement()
-		if time.Now().UnixNano() >= a.GetUntilNs() || (!a.GetLasting() && !r.starts.has(id)) {
+		t, _ := topicOf(api.Finding{ID: id})
+		over := !r.starts.has(id) && (t != brokenLink || linksKnown)
+		if time.Now().UnixNano() >= a.GetUntilNs() || (!a.GetLasting() && over) {
 			err = errors.Join(err, c.ForgetProblem(known[id]))
 		}
 	}

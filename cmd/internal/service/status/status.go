@@ -2,7 +2,8 @@
 // (attention.go, worded by cure.go and summary.go; jobs.go, pods.go), of its pauses, calendars and resources
 // (definitions.go), of its limits and quotas (fills.go), and what only deserves a warning (scopes.go, suspects.go). An
 // overview adds counts for the first page of the web interface. findings.go dates and acknowledges the problems that
-// are not in a job's attention, and monitor.go looks for problems while nobody asks.
+// are not in a job's attention, and monitor.go looks for problems while nobody asks. overdue.go notices that
+// scheduling has stopped, and links.go that two members cannot connect.
 package status
 
 import (
@@ -53,6 +54,9 @@ type Peers interface {
 	// Liveness returns a member's [Reporter.Liveness]. The error is [ErrExpired] if its certificate is refused
 	// for its age.
 	Liveness(ctx context.Context, member string) (api.Health, error)
+
+	// Reach returns a member's [Reporter.Reach], or nil if the member does not answer or runs an older release.
+	Reach(ctx context.Context, member string) Reach
 }
 
 // Errors of [Peers].
@@ -74,6 +78,8 @@ type Reporter struct {
 	podWaits   sharedScan[podwait.Claim]
 	starts     starts
 	monitored  atomic.Pointer[[]api.Finding] // of the latest check; nil: this member does not lead
+
+	brokenLinks atomic.Pointer[map[link]bool] // nil: this member does not lead, or has not tried the links yet
 }
 
 // New returns the reporter of a member.
@@ -156,6 +162,7 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 		withPods = absentWithPods(c)
 	}
 	r.addMembers(c, &s, standing.TooOld, withPods)
+	r.addLinks(&s)
 	var heard []complaint
 	if complaints != nil {
 		heard = <-complaints
@@ -163,7 +170,7 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 	addWorkers(&s, c.Members(), heard, withPods)
 	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
 	checks := []check{
-		addCatalog, addDropped, addUnreadable, addResources, addFills, r.addOutbox, addNext,
+		addCatalog, addDropped, addUnreadable, addResources, addFills, r.addOutbox, r.addNext,
 		addOpen, addOrphans, addEarly, addBothSides, r.addScopes, addDisplaced,
 	}
 	for _, add := range append(checks, more...) {

@@ -27,6 +27,7 @@ var troubles = []struct {
 	warning string
 }{
 	{cannotWrite, "remote workers that cannot write to their disk: %s; their logs have the cause"},
+	{cannotStart, "remote workers that cannot start jobs: %s; their logs have the cause"},
 	{func(h api.Health) bool { return h.ClockAhead != 0 }, "remote workers whose clock is wrong: %s; synchronize it"},
 	{
 		func(h api.Health) bool { return h.LinkAtRisk },

@@ -30,6 +30,11 @@ func CatchHangups(ctx context.Context) <-chan os.Signal {
 	return signals
 }
 
+// SurviveBrokenPipes keeps the process running when the reader of its log has ended, such as tee in
+// `orrery agent 2>&1 | tee log`. Further lines are lost. SIGPIPE is caught and not ignored, because child processes
+// would inherit an ignored signal.
+func SurviveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+
 // adaptToPlatform sets the agent's options that exist only outside the simulator's sandbox: the health socket, and the
 // manual for the web interface.
 func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, error) {

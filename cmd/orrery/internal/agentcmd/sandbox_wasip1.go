@@ -122,6 +122,9 @@ func SignalContext() context.Context { return context.Background() }
 // CatchHangups returns a channel that never receives, because the sandbox has no signals.
 func CatchHangups(context.Context) <-chan os.Signal { return nil }
 
+// SurviveBrokenPipes does nothing, because the sandbox has no signals.
+func SurviveBrokenPipes() {}
+
 // simulation is the agent's connection to the sandbox. It reports what the agent does through the tap, a device that
 // the simulator reads. The records are not buffered, so a simulated crash loses none.
 type simulation struct {

@@ -1,6 +1,7 @@
 package httppool
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -54,6 +55,14 @@ func (s *server) secondTry(r *http.Request) resend.Try {
 	return s.send(r, u)
 }
 
+type beforeSendKey struct{}
+
+// BeforeSend returns a context whose requests call permit when they have a connection, just before each write of the
+// request. If permit fails, the request is not written, and [Pool.Send] returns that error.
+func BeforeSend(ctx context.Context, permit func() error) context.Context {
+	return context.WithValue(ctx, beforeSendKey{}, permit)
+}
+
 // progress is how far a request has come.
 type progress struct {
 	written  atomic.Bool // its headers are complete, if only in a buffer
@@ -62,6 +71,12 @@ type progress struct {
 
 // send writes a request once at most. It releases the connection, or leaves that to the response's body.
 func (s *server) send(r *http.Request, u use) resend.Try {
+	if permit, ok := r.Context().Value(beforeSendKey{}).(func() error); ok {
+		if err := permit(); err != nil {
+			s.release(u.conn, false)
+			return resend.Try{Err: err}
+		}
+	}
 	var p progress
 	r = r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{
 		WroteHeaders:         func() { p.written.Store(true) },

@@ -22,6 +22,8 @@ var unsupported = map[scenario.Verb]string{
 	scenario.DiskSlow:    "the members share this machine's disk",
 	scenario.DiskError:   "the members share this machine's disk",
 	scenario.DiskRot:     "the members share this machine's disk",
+	scenario.DiskHang:    "the members share this machine's disk",
+	scenario.StartsFail:  "the members share this machine's limits",
 	scenario.OutOfMemory: "the members share this machine's memory",
 	scenario.Narrow:      "local connections have no packets",
 	scenario.Tear:        "the kernel does not lose a process's writes",

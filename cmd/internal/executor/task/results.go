@@ -1,0 +1,36 @@
+package task
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A script such as `echo n=5 >> $ORRERY_RESULTS; echo done` succeeds even if the disk is full. The next job would then
+// take its default for n. So an attempt fails if other jobs follow it, and its results may be incomplete.
+
+// ResultsNotStored returns the [Exit.BadResults] of an attempt whose results a full disk may have cut.
+func ResultsNotStored() error {
+	return orrery.Invalidf("results: $%s may be incomplete, because its disk was full or failed; free some space, and retry",
+		orrery.ResultsVariable)
+}
+
+// NamesResults reports whether the options of an attempt mention $ORRERY_RESULTS.
+func NamesResults(run *orrerypb.RunAttempt) bool {
+	for _, value := range run.GetExecutorConfig() {
+		if strings.Contains(value, orrery.ResultsVariable) {
+			return true
+		}
+	}
+	return false
+}
+
+// failedWritePhrase is what bash, BusyBox and coreutils print when a write finds no space, and what dash prints.
+var failedWritePhrase = regexp.MustCompile(
+	`(?m)(write error: (No space left on device|Disk quota exceeded)|(echo|printf): I/O error)$`)
+
+// ShowsFailedWrite reports whether the end of the output has a shell's complaint about a failed write. There is no other
+// trace if the job has freed the space again, or has written inside a container.
+func (o *Output) ShowsFailedWrite() bool { return failedWritePhrase.Match(o.Bytes()) }

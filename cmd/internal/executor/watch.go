@@ -1,0 +1,189 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/message"
+)
+
+// A supervisor that does not answer may hang for good, or only be short of processor time or memory. The agent cannot
+// tell which, and killing a supervisor kills all of its jobs. So silence alone only makes the member sick. The agent
+// kills a silent supervisor if a lease has expired, or if no attempt is left that may still run.
+
+// process is the agent's access to a supervisor that does not answer.
+type process interface {
+	kill(pid int) error
+	recorded(pid int) (fences map[orrery.Fence]bool, ok bool) // the attempts in its journal, if that can be trusted
+}
+
+// pingInterval is the interval of pings to a supervisor with attempts. A leased attempt must end
+// LeaseMargin before the leader's deadline: enough to notice a dead supervisor.
+const pingInterval = orrery.LeaseMargin / 4
+
+// watch watches the peer's supervisors until stop is called. The lease has a goroutine of its own, because the other
+// checks may block on the disk.
+func (p *peer) watch() (stop func()) {
+	ctx, cancel := context.WithCancel(p.c.ctx)
+	var watchers sync.WaitGroup
+	repeat := func(check func()) {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(pingInterval):
+				check()
+			}
+		}
+	}
+	var reported health.State
+	checkHealth := func() {
+		if state := p.health(); state != reported {
+			reported = state
+			p.c.deliver(message.HealthObserved{Source: health.Supervisor, State: state})
+		}
+		if reported.IsSick() {
+			p.refuseUnsent(cmp.Or(reported.Cause, "the supervisor does not respond"))
+		}
+		p.replaceIfUseless()
+	}
+	watchers.Go(func() { repeat(p.guardLease) })
+	watchers.Go(func() { repeat(checkHealth) })
+	return func() {
+		cancel()
+		watchers.Wait()
+	}
+}
+
+// silence returns how long the supervisor has owed an answer. It counts pings instead of reading a clock, so that time
+// in which the agent itself did not run is not held against the supervisor.
+func (p *peer) silence() time.Duration {
+	return time.Duration(max(0, p.unanswered.Load()-1)) * pingInterval
+}
+
+// setConnection notes the connection to the current supervisor. If there is none, err may say why.
+func (p *peer) setConnection(conn *connection, err error) {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	p.current = conn
+	p.failure = ""
+	if err != nil {
+		p.failure = cmp.Or(task.MachineCause(err), "the supervisor cannot be started")
+	}
+	if conn != nil {
+		p.unanswered.Store(0)
+	}
+}
+
+// guardLease pings a supervisor that has attempts, and kills it if it is silent although the lease of one has expired.
+func (p *peer) guardLease() {
+	p.c.mu.Lock()
+	conn := p.current
+	if conn == nil || (conn.protocol >= supervisor.ProtocolPings && p.count() > 0) {
+		p.unanswered.Add(1)
+		p.sendPing = true
+		p.notify()
+	}
+	p.c.mu.Unlock()
+	if conn != nil && p.silence() >= 2*pingInterval && p.leaseExpired() {
+		p.kill(conn, "a lease has expired")
+	}
+}
+
+// leaseExpired reports whether the lease should have ended an attempt whose end was not reported.
+func (p *peer) leaseExpired() bool {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	if host.Boot() < p.c.lease {
+		return false
+	}
+	for _, a := range p.attempts {
+		if a.running && a.leased {
+			return true
+		}
+	}
+	return false
+}
+
+// health returns whether the supervisor can start attempts. An earlier agent's supervisor need not.
+func (p *peer) health() health.State {
+	p.c.mu.Lock()
+	defer p.c.mu.Unlock()
+	switch {
+	case p.retiring:
+	case p.failure != "":
+		return health.State{Trouble: health.StartsFail, Cause: p.failure}
+	case p.silence() >= health.Stall:
+		return health.State{Trouble: health.StartsHang}
+	}
+	return health.State{}
+}
+
+// refuseUnsent gives up the attempts that wait for a supervisor to be started.
+func (p *peer) refuseUnsent(cause string) {
+	var ends []*supervisorpb.Held
+	p.c.mu.Lock()
+	for _, a := range p.attempts {
+		if p.current == nil && a.ordered && a.start != nil {
+			ends = append(ends, a.neverBegun(cause))
+			*a = attempt{run: a.run, reported: true, queued: a.queued}
+		}
+	}
+	p.c.mu.Unlock()
+	for _, h := range ends {
+		p.ended(h)
+	}
+}
+
+// replaceIfUseless kills a supervisor that has been silent for HangTimeout, if that costs no work: each of its attempts
+// has not begun, has passed its timeout, or was told to end.
+func (p *peer) replaceIfUseless() {
+	p.c.mu.Lock()
+	conn := p.current
+	p.c.mu.Unlock()
+	if conn == nil || p.silence() < p.c.cfg.HangTimeout {
+		return
+	}
+	recorded, ok := p.process.recorded(conn.pid)
+	complete := ok && p.recordsAllStarts(conn)
+	needed := false
+	p.c.mu.Lock()
+	for fence, a := range p.attempts {
+		unbegun := a.start != nil || (a.ordered && complete && !recorded[fence])
+		overdue := !a.overdueAt.IsZero() && time.Now().After(a.overdueAt)
+		if a.running && a.end == "" && !unbegun && !overdue {
+			needed = true
+		}
+	}
+	p.c.mu.Unlock()
+	if !needed && p.silence() >= p.c.cfg.HangTimeout { // it may have answered while the journal was read
+		p.kill(conn, "none of its attempts may still run")
+	}
+}
+
+// limit notes the timeout of an attempt that starts now or has started; 0 is none.
+func (a *attempt) limit(timeout, grace time.Duration) {
+	if timeout > 0 {
+		a.overdueAt = time.Now().Add(timeout).Add(grace)
+	}
+}
+
+// kill kills the supervisor of conn and its attempts. It logs afterwards, since the log may be on a hanging disk.
+func (p *peer) kill(conn *connection, why string) {
+	silent := p.silence()
+	if err := p.process.kill(conn.pid); err != nil {
+		p.c.cfg.Log.Error("cannot kill the supervisor", "dir", p.c.cfg.Dir, "error", err)
+		return
+	}
+	conn.Close()
+	p.c.cfg.Log.Error("supervisor is not responding: killing it and its attempts",
+		"dir", p.c.cfg.Dir, "silent", silent, "why", why)
+}

@@ -1,0 +1,40 @@
+package attempts
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// PassTurns handles the leader's report that due items cannot start, because the member to which member_of binds them
+// is away. The report lists all members of the execution that are away. Each such item waits again, and the first
+// waiting item of a member that is not listed becomes due instead. If there is none, the item stays due.
+//
+// PassTurns reports whether a turn has passed, and in that case saves the execution.
+func PassTurns(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) (changed bool) {
+	if !x.Progress.GetItems() || !tx.Has(feature.PassedTurns) {
+		return false
+	}
+	for _, s := range slots {
+		away := s.Place.GetAway()
+		if s.Place.GetMember() != "" || len(away) == 0 || s.N != 1 || !awaitsAttempt(tx, x, s) {
+			continue
+		}
+		for i := int(x.Progress.Next); i < int(x.Progress.Slots); i++ {
+			other := tx.Slot(x, i)
+			if other.State == uint32(orrery.StateQueued) && !slices.Contains(away, other.Item.GetHome()) {
+				deferSlot(tx, x, int(s.Slot))
+				makeDue(tx, x, i)
+				changed = true
+				break
+			}
+		}
+	}
+	if changed {
+		tx.SaveExecution(x)
+	}
+	return changed
+}
