@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -21,9 +20,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 )
 
-// clusterOnly lists the reasons that need a second member: one that stops responding, or that gets an attempt only
-// after it was cancelled. TestWhyInSimulation covers them, in the case of the same name.
-var clusterOnly = []orrery.Reason{orrery.ReasonSilent, orrery.ReasonRefused, orrery.ReasonResumed}
+// clusterOnly lists the reasons that need a second member: one that stops responding, loses its leader, or gets an
+// attempt only after it was cancelled. TestWhyInSimulation covers them, in the case of the same name.
+var clusterOnly = []orrery.Reason{orrery.ReasonSilent, orrery.ReasonCutOff, orrery.ReasonRefused, orrery.ReasonResumed}
 
 const (
 	noRetries = "\nThe default is retries: 0."
@@ -204,29 +203,9 @@ var reasonCases = map[orrery.Reason]reasonCase{
 		"Attempt 1 of 1 was lost: n1 was stopped or deleted. No retries were left." +
 			noRetries + output + "killed: this member was stopped",
 	},
-	orrery.ReasonCutOff: {
-		func(a *reasonAgent) {
-			a.stopCleanly()
-			a.cfg.Stop = "leave" // the job outlives the agent
-			a.restart()
-			a.configure(fields{"lost_after": "12s"})
-			// Without a retry, the lease would not apply.
-			job, _ := a.startProcess(fields{"kill_grace": "1s", "retries": 1})
-			a.stopCleanly()
-			a.until("the supervisor to kill the job", func() bool { return job.Signal(syscall.Signal(0)) != nil })
-			a.restart()
-			a.until("the retry", func() bool {
-				var x api.Execution
-				a.get("/v1/jobs/a/executions/1", &x)
-				return x.Attempt == 2 && x.State == "running"
-			})
-			a.execution = "1"
-		},
-		"It is running on n1, attempt 2 of 2, since TIME. It was retried because attempt 1 was lost: n1 lost contact with the leader and killed it.",
-	},
 	orrery.ReasonRestarted: {
 		func(a *reasonAgent) {
-			_, supervisor := a.startProcess(nil)
+			supervisor := a.startProcess(nil)
 			if err := supervisor.Kill(); err != nil {
 				a.t.Fatal(err)
 			}
@@ -506,24 +485,21 @@ func (a *reasonAgent) waitForImport(more fields) {
 }
 
 // startProcess runs a and waits for its process, which runs until it is killed.
-func (a *reasonAgent) startProcess(more fields) (job, supervisor *os.Process) {
+func (a *reasonAgent) startProcess(more fields) (supervisor *os.Process) {
 	file := filepath.Join(a.t.TempDir(), "pids")
-	a.putAndRun("echo $$ $PPID >> "+file+"; exec sleep 1000", more)
+	a.putAndRun("echo $PPID >> "+file+"; exec sleep 1000", more)
 	var pids []string
 	a.until("the process", func() bool {
 		written, _ := os.ReadFile(file)
 		pids = strings.Fields(string(written))
-		return len(pids) >= 2
+		return len(pids) > 0
 	})
-	find := func(pid string) *os.Process {
-		n, err := strconv.Atoi(pid)
-		if err != nil || n <= 1 || n == os.Getpid() {
-			a.t.Fatalf("the job reports the process id %q", pid)
-		}
-		p, _ := os.FindProcess(n) // never fails on Unix
-		return p
+	n, err := strconv.Atoi(pids[0])
+	if err != nil || n <= 1 || n == os.Getpid() {
+		a.t.Fatalf("the job reports the process id %q", pids[0])
 	}
-	return find(pids[0]), find(pids[1])
+	supervisor, _ = os.FindProcess(n) // never fails on Unix
+	return supervisor
 }
 
 const misfireAfter = 2 * time.Second
