@@ -35,7 +35,7 @@ func (m *member) Drain(_ context.Context, yes bool) error {
 		)
 	}
 	if err := m.setDrain(yes); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "the change could not be saved, and only lasts until %s restarts: %v",
+		return orrery.Errorf(orrery.Unavailable, "the change could not be saved, and may last only until %s restarts: %v",
 			m.name, err)
 	}
 	return nil

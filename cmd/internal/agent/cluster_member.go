@@ -113,10 +113,8 @@ func (m *clusterMember) emit(actor string, event any) {
 	switch e := event.(type) {
 	case actors.ScopesChanged:
 		m.api.Auth.SetScoped(e.Scoped)
-		m.disk.awaitWrite(func() {
-			m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) {
-				s.Scoped = e.Scoped
-			})
+		m.save("after a restart, the API may need no token until a leader is reached", func(s *memberState) {
+			s.Scoped = e.Scoped
 		})
 	case message.ServersMayJoin:
 		m.serversMayJoin.Store(e.Allowed)

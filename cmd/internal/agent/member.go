@@ -181,7 +181,11 @@ func (m *member) openDisk(context.Context) (err error) {
 		}
 	}
 	m.file, err = openMemberFile(persistentDir(m.cfg))
-	return err
+	if err != nil {
+		return err
+	}
+	m.file.disk = &m.disk
+	return nil
 }
 
 func (m *member) openHost(context.Context) error {

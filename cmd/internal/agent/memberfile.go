@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
@@ -16,7 +17,8 @@ import (
 // memberFile is what a member remembers between starts: its name, and its operator's requests. It is
 // a JSON file in the data directory.
 type memberFile struct {
-	path string // "": not persisted
+	path string      // "": not persisted
+	disk *diskHealth // nil: an update waits for a disk that hangs
 
 	writing sync.Mutex // held while the file is written; get does not wait for that
 
@@ -73,8 +75,8 @@ func (m *memberFile) get() memberState {
 	return m.state
 }
 
-// update changes the state. The change is durable when update returns; after an error it only lasts
-// until the agent stops.
+// update changes the state. The change is durable when update returns; after an error it may last only
+// until the agent stops. A disk that hangs is an error, so that an operator can still drain the member.
 func (m *memberFile) update(change func(*memberState)) error {
 	m.mu.Lock()
 	before := m.state
@@ -84,6 +86,21 @@ func (m *memberFile) update(change func(*memberState)) error {
 	if unchanged || m.path == "" {
 		return nil
 	}
+	if m.disk == nil {
+		return m.write()
+	}
+	written := make(chan error, 1)
+	m.disk.awaitWrite(func() { written <- m.write() })
+	select {
+	case err := <-written:
+		return err
+	default:
+		return fmt.Errorf("%s: %w", m.path, raftlog.ErrHangs)
+	}
+}
+
+// write stores the latest state.
+func (m *memberFile) write() error {
 	m.writing.Lock()
 	defer m.writing.Unlock()
 	data, err := json.Marshal(m.get())
