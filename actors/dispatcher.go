@@ -27,8 +27,8 @@ type SessionOpened = actor.SessionOpened
 // SessionClosed is emitted by the leader when it ends a session, usually because the member was silent for lost_after.
 type SessionClosed = actor.SessionClosed
 
-// MemberReported is emitted by the leader when a member's heartbeats report other resources, users, features or
-// problems than before. The maps must not be modified.
+// MemberReported is emitted by the leader for a member's first heartbeat, and when later ones report other resources,
+// users, features or problems than before. The maps must not be modified.
 type MemberReported = actor.MemberReported
 
 // Unwatched is emitted by the leader when it distributes the triggers on files and brokers among the members. It names

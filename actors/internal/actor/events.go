@@ -17,8 +17,8 @@ type SessionClosed struct {
 // HandingOver is emitted when the leader gives up the leadership because another server would probably do better.
 type HandingOver struct{ Why string }
 
-// MemberReported is emitted by the leader when a member's heartbeats report other resources, users, features or
-// problems than before. The maps must not be modified.
+// MemberReported is emitted by the leader for a member's first heartbeat, and when later ones report other resources,
+// users, features or problems than before. The maps must not be modified.
 type MemberReported struct {
 	Member        string
 	Resources     map[string]int64
@@ -26,6 +26,7 @@ type MemberReported struct {
 	RunAs         string
 	NoParams      bool            // the member's release cannot run jobs with parameters
 	Missing       orrery.Features // the features that the member's release lacks
+	Sick          bool            // the member's machine cannot finish its writes or start its jobs
 }
 
 // Unwatched is emitted by the leader when it distributes the triggers on files and brokers among the members. It names

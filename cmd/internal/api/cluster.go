@@ -38,6 +38,7 @@ type Member struct {
 	RunAs     string           `json:"run_as,omitempty" doc:"users that it runs jobs as, comma-separated; only the leader knows"`
 	Outdated  bool             `json:"outdated,omitempty" doc:"its release runs no job with parameters or in a defined scope; only the leader knows"`
 	Missing   []string         `json:"missing_features,omitempty" doc:"what its release cannot run, such as each or secret_results; only the leader knows"`
+	Sick      bool             `json:"sick,omitempty" doc:"it cannot write or start jobs, and gets only work that no healthy member can run; only the leader knows"`
 
 	Remote *RemoteWorker `json:"remote,omitempty" doc:"only for a remote worker, which has no address"`
 }

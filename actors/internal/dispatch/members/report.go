@@ -30,9 +30,11 @@ type Report struct {
 	runAs     string
 	resources map[string]int64
 	problems  map[string]string // why the member cannot watch a trigger, by the name of the job
+	emitted   bool              // an [actor.MemberReported] of this term describes the member
 }
 
-// TakeReport copies a heartbeat into m.Report. It emits [actor.MemberReported] if that event's content has changed.
+// TakeReport copies a heartbeat into m.Report. It emits [actor.MemberReported] if that event's content has changed, and
+// for the term's first heartbeat, because the agent may still show a report from an earlier term.
 // problems replaces the heartbeat's problems with triggers, since a remote worker is not believed about all of them.
 func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string]string) {
 	r := &m.Report
@@ -44,16 +46,18 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 	r.Server = h.GetServer()
 	r.ApplyVersion = h.GetApplyVersion()
 	r.BootID = h.GetBoot()
-	if sick := h.GetTrouble() != ""; sick != r.Sick {
-		r.Sick = sick
+	sick := h.GetTrouble() != ""
+	if sick != r.Sick {
 		t.NoteFreedCapacity() // also for a new sickness: work that has waited for this member may now try the others
 	}
 
 	missing := placement.Missing(wire.OfferedFeatures(h))
-	if r.Missing == missing && maps.Equal(r.resources, h.GetResources()) &&
+	if r.emitted && r.Sick == sick && r.Missing == missing && maps.Equal(r.resources, h.GetResources()) &&
 		maps.Equal(r.problems, problems) && r.runAs == h.GetRunAs() {
 		return
 	}
+	r.emitted = true
+	r.Sick = sick
 	r.resources = h.GetResources()
 	r.problems = problems
 	r.runAs = h.GetRunAs()
@@ -65,6 +69,7 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 		RunAs:         r.runAs,
 		NoParams:      missing&placement.Params != 0,
 		Missing:       missing,
+		Sick:          sick,
 	})
 }
 
@@ -72,9 +77,11 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 // machine that takes its name.
 func (t *Table) withdrawReport(m *Member) {
 	r := &m.Report
-	if len(r.resources) == 0 && len(r.problems) == 0 && r.runAs == "" && r.Missing == 0 {
+	if !r.emitted {
 		return
 	}
+	r.emitted = false
+	r.Sick = false
 	r.resources = nil
 	r.problems = nil
 	r.runAs = ""

@@ -46,7 +46,7 @@ func memberListCommand() *cobra.Command {
 }
 
 // memberTable returns the table of `member list`. With forPeople, a remote worker whose absence is expected has the
-// status "away". Otherwise the status is the API's, which scripts rely on.
+// status "away", and a sick member is marked. Otherwise the status is the API's, which scripts rely on.
 func memberTable(members []api.Member, forPeople bool) printer.Table {
 	t := printer.Table{
 		Columns: []string{
@@ -59,6 +59,9 @@ func memberTable(members []api.Member, forPeople bool) printer.Table {
 		status := m.StatusText
 		if remote.Expected && forPeople {
 			status = "away"
+		}
+		if m.Sick && forPeople {
+			status += ", sick"
 		}
 		if m.Draining {
 			status += ", draining"

@@ -168,6 +168,9 @@ func (c Cluster) whyUnplaced(
 		if o.Kind == placement.Draining {
 			o.Phrase = cmp.Or(paused[m.Member], o.Phrase)
 		}
+		if m.Sick {
+			o.Phrase = cmp.Or(o.Phrase, "is sick")
+		}
 		members = append(members, api.MemberWhy{Name: m.Member, Against: o.Phrase})
 	}
 	short := placement.ShortfallOf(where, c.Members)
@@ -175,7 +178,7 @@ func (c Cluster) whyUnplaced(
 		short.Summary = "every matching member is paused or draining: " + short.Members
 	}
 	return "It is waiting for a member: " +
-		cmp.Or(c.lacksWorker(where), short.Summary, "all matching members are full") + ".", members
+		cmp.Or(c.lacksWorker(where), short.Summary, whyFull(c.sickMembers(where))) + ".", members
 }
 
 // JobThen returns the version of the job that an execution was created from, or the current one if that version

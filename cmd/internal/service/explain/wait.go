@@ -16,12 +16,13 @@ import (
 )
 
 // Wait is why no member runs an execution that is ready to start. Without a shortfall and resources, all matching
-// members are full.
+// members are full or sick.
 type Wait struct {
 	Kind      gate.Wait // ForResources, ForScope or ForMember
 	Shortfall string    // why none of the members can run the job, regardless of their load; "": one can
 	Resources []string  // of the cluster, for which the job is in line; a quota of runs is one
 
+	sick    []string
 	cluster *Cluster // for Of; set by Waits
 	job     *orrery.Job
 }
@@ -34,7 +35,26 @@ func (w Wait) String() string {
 	if w.InLine() {
 		return "it is in line for " + strings.Join(w.Resources, ", ")
 	}
-	return cmp.Or(w.Shortfall, "all matching members are full")
+	return cmp.Or(w.Shortfall, whyFull(w.sick))
+}
+
+// whyFull returns the clause for an execution that waits although some members could run it. sick are those among them
+// that get no work while a healthy member matches.
+func whyFull(sick []string) string {
+	if len(sick) == 0 {
+		return "all matching members are full"
+	}
+	return "all matching members are full or sick (sick: " + api.ListNames(sick) + ")"
+}
+
+// sickMembers returns the names of the sick members that suit a placement.
+func (c Cluster) sickMembers(p orrery.Placement) (names []string) {
+	for _, m := range c.Members {
+		if m.Sick && p.Suits(m) {
+			names = append(names, m.Member)
+		}
+	}
+	return names
 }
 
 // WaitOf returns why an execution of a job would wait now.
@@ -42,6 +62,7 @@ func (c Cluster) WaitOf(job orrery.Job) Wait {
 	w := Wait{
 		Kind:      gate.ForMember,
 		Shortfall: c.shortfall(job),
+		sick:      c.sickMembers(c.placement(job)),
 		Resources: slices.DeleteFunc(slices.Sorted(maps.Keys(job.Uses)), func(name string) bool {
 			_, shared := c.Capacities[name]
 			return !shared

@@ -75,3 +75,15 @@ func TestWhyAndStatusAgreeOnASharedResource(t *testing.T) {
 		t.Errorf("status finds the shortfall %q, and why says %q", wait.Shortfall, why.Text)
 	}
 }
+
+func TestAnIdleSickMemberIsNotCalledFull(t *testing.T) {
+	cluster := Cluster{Members: []orrery.Candidate{
+		{Member: "db1"}, {Member: "db2", Sick: true}, {Member: "db3", Sick: true, Drains: true},
+	}}
+	job := orrery.Job{Executor: "shell"}
+	const want = "all matching members are full or sick (sick: db2)"
+	why := cluster.describe(&orrerypb.ExecutionRecord{State: uint32(orrery.StateQueued), Ready: true}, job)
+	if wait := cluster.WaitOf(job); wait.String() != want || why.Text != "It is waiting for a member: "+want+"." {
+		t.Errorf("status says %q, and why says %q", wait, why.Text)
+	}
+}

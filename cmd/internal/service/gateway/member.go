@@ -133,6 +133,7 @@ func (c *Client) Members() []api.Member {
 		members[i].Resources = r.Resources
 		members[i].RunAs = r.RunAs
 		members[i].Outdated = r.NoParams
+		members[i].Sick = r.Sick && m.Status == api.MemberAlive
 		members[i].Missing = placement.FeatureNames(r.Missing)
 	}
 	return slices.DeleteFunc(members, func(m api.Member) bool { return !c.SeesMember(m) })
@@ -195,6 +196,7 @@ func candidateOf(m api.Member) orrery.Candidate {
 		Executors:    m.Executors,
 		Slots:        m.Slots,
 		Drains:       m.Draining,
+		Sick:         m.Sick,
 		Has:          m.Resources,
 		Remote:       m.Remote.ToDomain(),
 		NoParams:     m.Outdated,

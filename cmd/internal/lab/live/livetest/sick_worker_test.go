@@ -82,6 +82,13 @@ func TestASickWorkersDiskHangs_soak(t *testing.T) {
 	c.runsOn("m3", "work", 10)
 	t.Logf("all runs have succeeded elsewhere after %v", time.Since(frozen))
 	c.reportsSick(sick, hangs)
+	c.says(sick, "/v1/members?resources", `"sick":true`)
+	for _, method := range []string{"POST", "DELETE"} { // the change takes effect, although it cannot be saved
+		_, _, answer, err := sick.Exchange(t.Context(), method, "/v1/members/m2/drain", nil, nil)
+		if !bytes.Contains(answer, []byte("may last only until m2 restarts")) {
+			t.Errorf("%s of a drain: %s, %v", method, answer, err)
+		}
+	}
 	select {
 	case <-live.Gone(long.PID):
 	case <-time.After(patience):
