@@ -9,13 +9,13 @@ import (
 // m1 leads and stays outside the core. Only the members that the stated limit covers need not work.
 func TestAMemberThatIsCutOffFromTheLeaderLeavesTheCore(t *testing.T) {
 	for fault, want := range map[string][]string{
-		"partition m1 | m4":     {"m2", "m3", "m5"},
-		"partition m4 > m1":     {"m2", "m3", "m5"},
+		"partition m1 | m4":     {"m2", "m3", "m4", "m5"}, // it hands over
+		"partition m4 > m1":     {"m2", "m3", "m4", "m5"}, // it hands over
 		"clog m1 | m3":          {"m2", "m4", "m5"},
 		"partition m1 | m4, m5": {"m2", "m3", "m4", "m5"}, // it hands over
 		"partition m1 | rest":   {"m2", "m3", "m4", "m5"}, // it is deposed
-		"narrow m4 > m1":        {"m2", "m3", "m5"},       // a result is too large
-		"narrow m1 > m4":        {"m2", "m3", "m4", "m5"}, // nothing is
+		"narrow m4 > m1":        {"m2", "m3", "m4", "m5"}, // a result is too large, and it hands over
+		"narrow m1 > m4":        {"m2", "m3", "m4", "m5"}, // nothing is too large
 		"slow m1 1ms":           {"m2", "m3", "m4", "m5"},
 	} {
 		t.Run(fault, func(t *testing.T) {

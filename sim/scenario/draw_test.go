@@ -58,6 +58,9 @@ func drawScenario(t *rapid.T) *Scenario {
 		drawSome(t, "faults", func(t *rapid.T) Fault { return drawFault(t, s) }),
 		drawCore(t, s),
 	)
+	if s.UsesRestores() {
+		s.Faults = slices.DeleteFunc(s.Faults, func(f Fault) bool { return f.does(Clone) || f.does(Drain) })
+	}
 	drawVerdicts(t, s)
 	return s
 }

@@ -82,6 +82,9 @@ func TestParseFaults(t *testing.T) {
 			For:     Exactly(time.Minute),
 		},
 		"disk-full m1 for 30s": {Verb: DiskFull, Targets: []Target{"m1"}, For: Exactly(30 * time.Second)},
+		"disk-hang m1 for 30s": {Verb: DiskHang, Targets: []Target{"m1"}, For: Exactly(30 * time.Second)},
+		"starts-hang m4":       {Verb: StartsHang, Targets: []Target{"m4"}},
+		"starts-fail m4":       {Verb: StartsFail, Targets: []Target{"m4"}},
 		"disk-slow follower 100ms..1s": {
 			Verb:    DiskSlow,
 			Targets: []Target{Follower},
