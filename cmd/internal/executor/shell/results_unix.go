@@ -53,6 +53,10 @@ func (r *resultFolders) remove() {
 
 // resultsFile is the path in $ORRERY_RESULTS; "" is none. The job may put anything there, such as a
 // link, so it is only opened with the permissions of the job's user.
+//
+// Scripts rely on two things that rule out a safer place. The file does not exist at the start, which > needs after
+// set -C, so no space can be reserved in it. It is in the temporary directory and not in /dev/shm, so that a temporary
+// file can be renamed onto it, as with Python's os.replace.
 type resultsFile string
 
 // takeResults reads and removes the results file of an ended command.
@@ -106,12 +110,16 @@ func (sh *Executor) resultsMayBeCut(u platform.User, c command, out *task.Output
 	}
 	var info fs.FileInfo
 	err := u.Do(func() (err error) { info, err = os.Stat(string(c.results)); return err })
-	if err == nil && info.Size()%minBlock != 0 { // the last write had room, but an earlier one may have had none
-		return check.before != anyData && out.ShowsFailedWrite()
+	usesFile := err == nil || check.named
+	switch {
+	case usesFile && out.ShowsFailedWrite(), out.ShowsNoSpaceFor(string(c.results)):
+		return true
+	case err == nil && info.Size()%minBlock != 0: // the last write had room
+		return false
 	}
 	least := min(check.before, sh.probe(u, c.results))
-	if err == nil || check.named {
-		return least != anyData || out.ShowsFailedWrite()
+	if usesFile {
+		return least != anyData
 	}
 	return least == noFile
 }

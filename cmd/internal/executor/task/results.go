@@ -34,3 +34,10 @@ var failedWritePhrase = regexp.MustCompile(
 // ShowsFailedWrite reports whether the end of the output has a shell's complaint about a failed write. There is no other
 // trace if the job has freed the space again, or has written inside a container.
 func (o *Output) ShowsFailedWrite() bool { return failedWritePhrase.Match(o.Bytes()) }
+
+// ShowsNoSpaceFor reports whether the end of the output says that a full disk has refused the file at path, as in
+// "sh: cannot create /tmp/a: No space left on device".
+func (o *Output) ShowsNoSpaceFor(path string) bool {
+	noSpacePhrase := path + ": No space left on device" // shells and coreutils write it
+	return strings.Contains(string(o.Bytes()), noSpacePhrase)
+}

@@ -1,0 +1,42 @@
+package executor_test
+
+import (
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// The disk has room before and after each job.
+func TestResultsOnABrieflyFullDisk(t *testing.T) {
+	t.Parallel()
+	disk := t.TempDir()
+	err := unix.Mount("none", disk, "tmpfs", 0, "size=256k,nr_inodes=64")
+	if err != nil {
+		longtest.Missing(t, "root", err)
+	}
+	t.Cleanup(func() { _ = unix.Unmount(disk, unix.MNT_DETACH) })
+	m := boot(t, t.TempDir(), "r1", withTmpDir(disk))
+	const fill, useInodes = "cat /dev/zero >filler 2>/dev/null; ", "touch $(seq -f filler%g 100) 2>/dev/null; "
+	const write, free = "echo n=5 >>$ORRERY_RESULTS; ", "rm filler*; "
+	for name, c := range map[string]struct {
+		script string
+		want   orrery.Reason
+	}{
+		"only the first result is lost": {fill + write + free + "echo m=6 >>$ORRERY_RESULTS", orrery.ReasonResults},
+		"the file cannot be created":    {useInodes + write + free, orrery.ReasonResults},
+		"nothing is lost":               {script: fill + free + write},
+		"the file must not exist":       {script: "set -C; echo n=5 >$ORRERY_RESULTS"},
+		"on the temporary disk":         {script: "echo n=5 >draft; ln draft $ORRERY_RESULTS"},
+	} {
+		p := startOf(nextFence(), "cd "+disk+" || exit; "+c.script)
+		p.Run.HandOver = &orrerypb.HandOver{}
+		r := m.run(p)
+		if r.Reason != c.want {
+			t.Errorf("%s: %q, want %q: %s", name, r.Reason, c.want, r.Output)
+		}
+	}
+}
