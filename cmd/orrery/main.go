@@ -16,6 +16,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/orrery-scheduler/orrery"
@@ -35,17 +36,21 @@ func main() {
 	if len(os.Args) > 2 && os.Args[1] == "-c" { // cron runs this program as the SHELL of a crontab
 		os.Exit(cronshell.Run(os.Args[1:]))
 	}
+	stderr, flush := io.Writer(os.Stderr), func() {}
 	if len(os.Args) > 1 && os.Args[1] == "agent" {
 		// Catch SIGHUP at once: a reload that is requested during startup must not kill the agent.
 		agentcmd.CatchHangups(context.Background())
 		agentcmd.SurviveBrokenPipes()
+		stderr, flush = agentcmd.BufferLog(stderr)
 	} else { // an agent writes these warnings to its log instead
 		for _, line := range proxy.Warnings(os.Getenv) {
 			fmt.Fprintln(os.Stderr, "warning:", line)
 		}
 	}
 	if _, err := zones.UseNewer(zones.Host); err != nil {
-		fmt.Fprintf(os.Stderr, "orrery: %v; using the built-in ones, release %s\n", err, orrery.ZoneRelease())
+		fmt.Fprintf(stderr, "orrery: %v; using the built-in ones, release %s\n", err, orrery.ZoneRelease())
 	}
-	os.Exit(root.Execute(agentcmd.SignalContext(), usage.Release(version), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	code := root.Execute(agentcmd.SignalContext(), usage.Release(version), os.Args[1:], os.Stdin, os.Stdout, stderr)
+	flush()
+	os.Exit(code)
 }

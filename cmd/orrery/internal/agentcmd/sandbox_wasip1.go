@@ -3,6 +3,7 @@ package agentcmd
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"reflect"
@@ -124,6 +125,9 @@ func CatchHangups(context.Context) <-chan os.Signal { return nil }
 
 // SurviveBrokenPipes does nothing, because the sandbox has no signals.
 func SurviveBrokenPipes() {}
+
+// BufferLog returns out itself. The simulator always reads the log, and needs the last lines of an agent that it kills.
+func BufferLog(out io.Writer) (buffered io.Writer, flush func()) { return out, func() {} }
 
 // simulation is the agent's connection to the sandbox. It reports what the agent does through the tap, a device that
 // the simulator reads. The records are not buffered, so a simulated crash loses none.
