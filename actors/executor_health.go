@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/message"
 )
 
@@ -34,9 +35,13 @@ func (x *Executor) reportHealth() {
 	}
 }
 
-// noteRefusal makes the member sick, because its supervisor has refused a start with the given result.
+// noteRefusal makes the member sick, because its supervisor has refused a start with the given result. A refusal
+// that concerns only containers leaves the member healthy.
 func (x *Executor) noteRefusal(result orrery.Result) {
 	x.env.Emit(probeStartRefused)
+	if bytes.HasPrefix(result.Output, []byte(health.NoEnginePhrase)) {
+		return
+	}
 	x.meter.Refused(x.env.Boot(), string(bytes.TrimSpace(result.Output)))
 	x.reportHealth()
 }

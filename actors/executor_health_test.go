@@ -47,6 +47,18 @@ func TestARefusedStartMakesAMemberSickForAWhile(t *testing.T) {
 	}
 }
 
+func TestAnUnreachableEngineMakesNoMemberSick(t *testing.T) {
+	b := newExecutorHarness(t)
+	b.lead(benchTerm)
+	b.run(1)
+	cause := health.NoEnginePhrase + ": connection refused"
+	b.Give(ProcessEnded{1, orrery.Result{Reason: orrery.ReasonRefused, Output: []byte(cause)}})
+	done := actortest.OfType[*orrerypb.AttemptDone](b.Taken())
+	if !done[0].GetRefused() || b.x.health.IsSick() {
+		t.Errorf("sent %v, and the health is %v", done, b.x.health)
+	}
+}
+
 func TestOtherUnstartedAttemptsMakeNoMemberSick(t *testing.T) {
 	for name, result := range map[string]orrery.Result{
 		"a missing program":       {Reason: orrery.ReasonStartFailed, Output: []byte("no such file")},

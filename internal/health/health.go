@@ -15,6 +15,11 @@ const Stall = 3 * time.Second
 // within seconds. Apply uses the number, so changing it needs a new feature.
 const MaxRefusals = 5
 
+// NoEnginePhrase begins the cause of a start that was refused because Docker or Podman is down. Such a refusal makes no
+// member sick: the member can still run all other jobs, and serve the API. Supervisors of other releases send these
+// words, so they must not change.
+const NoEnginePhrase = "the container engine is unreachable"
+
 // Trouble is the way in which a member is sick.
 type Trouble string
 

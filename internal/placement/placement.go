@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Placement says on which members an execution may run, and on how many.
@@ -50,6 +51,7 @@ type Candidate struct {
 	Drains    bool     // it is draining and gets no new work
 	Lags      bool     // it is overloaded, and is chosen after all others with a free slot
 	Sick      bool     // its writes or starts hang or fail, so it is chosen only if too few healthy members match
+	NoEngine  bool     // it has recently refused to start a container, so it counts as sick for the executor docker
 
 	Has, Used map[string]int64 // its resources other than slots
 	Missing   Features         // what its release cannot run, besides the following two
@@ -174,7 +176,7 @@ func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []strin
 		switch {
 		case !has || c.Drains || !p.able(c):
 			continue
-		case asked > 1, c.Sick:
+		case asked > 1, p.isSick(c):
 			return nil, false
 		case p.full(c) || (chosen != nil && c.Running > best.running && !best.lags):
 			continue
@@ -214,7 +216,7 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 		matching = append(matching, ranked{
 			member:  c.Member,
 			lags:    p.comesLast(&c),
-			sick:    c.Sick,
+			sick:    p.isSick(&c),
 			running: c.Running,
 			draw:    execution.MixText(key, c.Member),
 			full:    p.full(&c),
@@ -229,6 +231,11 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 func (p Placement) able(c *Candidate) bool {
 	return c.Remote.Takes(p) && c.offers(p.Executor) && p.unmet(c) == 0 &&
 		(len(p.Uses) == 0 || p.exceeds(c) == "") && (p.Confinement == nil || p.Confinement.Admits(*c))
+}
+
+// isSick reports whether a member would probably fail to start the work.
+func (p Placement) isSick(c *Candidate) bool {
+	return c.Sick || (c.NoEngine && p.Executor == option.ExecutorDocker)
 }
 
 func (c *Candidate) slotsFull() bool { return c.Slots > 0 && c.Running >= c.Slots }

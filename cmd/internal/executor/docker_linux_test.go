@@ -466,7 +466,7 @@ func TestEngineIsOpenedAsJobUser(t *testing.T) {
 		c.Options.RunAs = "nobody"
 	})
 	r := m.run(order(1, "docker", map[string]string{"image": "none"}))
-	if r.Reason != orrery.ReasonStartFailed || !strings.Contains(string(r.Output), "permission denied") {
+	if r.Reason != orrery.ReasonRefused || !strings.Contains(string(r.Output), "permission denied") {
 		t.Errorf("%+v: %s", r, r.Output)
 	}
 }

@@ -9,6 +9,10 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 )
 
+// engineRest is how long containers avoid a member that has refused one. It outlasts all refusals of one attempt, so
+// the attempt does not alternate between two members whose engines are down.
+const engineRest = 30 * time.Second
+
 // Eligibility decides which members may be given new attempts, whatever the job.
 type Eligibility struct {
 	lead    *leadership.State
@@ -17,13 +21,16 @@ type Eligibility struct {
 
 	absent    map[*members.Member]bool         // the members that have left too many offers unanswered
 	refusedAt map[*members.Member]actor.Uptime // when a member last refused an attempt without a known reason
+
+	noEngineUntil map[*members.Member]actor.Uptime // see engineRest
 }
 
 func newEligibility(lead *leadership.State, all *members.Table, strays *Strays) *Eligibility {
 	return &Eligibility{
 		lead: lead, members: all, strays: strays,
-		absent:    make(map[*members.Member]bool),
-		refusedAt: make(map[*members.Member]actor.Uptime),
+		absent:        make(map[*members.Member]bool),
+		refusedAt:     make(map[*members.Member]actor.Uptime),
+		noEngineUntil: make(map[*members.Member]actor.Uptime),
 	}
 }
 
@@ -59,6 +66,8 @@ func (e *Eligibility) CandidatesAround(stamp time.Time) []orrery.Candidate {
 		c := m.Candidate()
 		c.Drains = e.members.IsPaused(m, pauses)
 		c.Lags = e.members.IsSlow(m)
+		until, hasRefused := e.noEngineUntil[m]
+		c.NoEngine = hasRefused && e.lead.Uptime() < until
 		if c.Sick && e.lead.Env.Knob(actor.KnobPlaceOnSickMember) {
 			c.Sick = false
 			c.Lags = false
@@ -76,7 +85,12 @@ func (e *Eligibility) noteAbsent(m *members.Member)    { e.absent[m] = true }
 func (e *Eligibility) notePresent(m *members.Member)   { delete(e.absent, m) }
 func (e *Eligibility) noteRefusal(m *members.Member)   { e.refusedAt[m] = e.lead.Uptime() }
 
+func (e *Eligibility) noteNoEngine(m *members.Member) {
+	e.noEngineUntil[m] = e.lead.Uptime().Add(engineRest)
+}
+
 func (e *Eligibility) forget(m *members.Member) {
+	delete(e.noEngineUntil, m)
 	delete(e.absent, m)
 	delete(e.refusedAt, m)
 }

@@ -26,7 +26,10 @@ func New(lead *leadership.State, reads *leadership.Reads, all *members.Table, ke
 	losses := &Losses{lead: lead, table: table}
 	strays := newStrays(lead, reads, all, table)
 	eligibility := newEligibility(lead, all, strays)
-	results := &Results{lead: lead, members: all, table: table, strays: strays, known: make(map[resultKey]bool)}
+	results := &Results{
+		lead: lead, members: all, table: table, strays: strays, eligibility: eligibility,
+		known: make(map[resultKey]bool),
+	}
 	orders := &Orders{
 		lead: lead, members: all, clocks: keeper,
 		table: table, losses: losses, strays: strays, eligibility: eligibility, results: results,

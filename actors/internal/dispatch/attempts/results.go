@@ -34,10 +34,11 @@ func (t finishTurn) Term() uint64 { return t.term }
 // Results carries the results of attempts into the log, in one Finish command at a time. A member keeps and repeats a
 // result until the leader acknowledges it, and the leader does so only once the result is in the state.
 type Results struct {
-	lead    *leadership.State
-	members *members.Table
-	table   *Table
-	strays  *Strays
+	lead        *leadership.State
+	members     *members.Table
+	table       *Table
+	strays      *Strays
+	eligibility *Eligibility
 
 	known  map[resultKey]bool     // the results that are queued, pending or failed, so that repetitions are ignored
 	queue  []*orrerypb.FinishItem // the results for the next commands
@@ -82,6 +83,9 @@ func (r *Results) Enqueue(arrival Arrival) {
 	if a := r.table.subjectOf(done); a != nil {
 		a.ended = true
 		r.table.setHeld(a, true)
+		if done.GetRefused() && a.job != nil && a.job.Executor == orrery.ExecutorDocker {
+			r.eligibility.noteNoEngine(a.member)
+		}
 		p := a.execution.GetProgress()
 		r.urgent = r.urgent || p.GetWaiting()+p.GetDue() > 0
 	} else {

@@ -125,7 +125,7 @@ func (h fileHome) narrow(candidates []orrery.Candidate, p orrery.Placement) []or
 		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == member && p.Suits(c) })
 		switch {
 		case i < 0:
-		case !candidates[i].Sick:
+		case !candidates[i].Sick && (!candidates[i].NoEngine || p.Executor != orrery.ExecutorDocker):
 			return candidates[i : i+1]
 		case firstSick == nil:
 			firstSick = candidates[i : i+1]

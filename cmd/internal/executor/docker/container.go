@@ -2,15 +2,18 @@ package docker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net/http"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -94,6 +97,10 @@ func (c *container) run(j job) task.Exit {
 	return c.follow(output)
 }
 
+// refusalPause delays the refusal of an attempt whose engine is unreachable. The leader places an attempt only a few
+// times. If this member is the only choice, immediate refusals would use all of them up while the engine restarts.
+const refusalPause = time.Second
+
 // notStarted returns the result of a container that has certainly not run, because a step has failed with err.
 func (c *container) notStarted(step string, err error) task.Exit {
 	e := task.Exit{
@@ -103,6 +110,14 @@ func (c *container) notStarted(step string, err error) task.Exit {
 		Message: step + ": " + err.Error(),
 	}
 	cause := task.MachineCause(err)
+	errno, fromSystem := errors.AsType[syscall.Errno](err) // a cancelled dial has none
+	if cause == "" && fromSystem && isDialError(err) {
+		cause = health.NoEnginePhrase + ": " + errno.Error()
+		select {
+		case <-time.After(refusalPause):
+		case <-c.termed.Done():
+		}
+	}
 	if cause == "" {
 		return e
 	}

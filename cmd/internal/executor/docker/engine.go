@@ -65,9 +65,11 @@ func statusOf(err error) int {
 }
 
 // hadNoEffect reports whether a request that returned err was refused by the engine, or never got a connection.
-func hadNoEffect(err error) bool {
+func hadNoEffect(err error) bool { return statusOf(err) != 0 || isDialError(err) }
+
+func isDialError(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
-	return statusOf(err) != 0 || (ok && op.Op == "dial")
+	return ok && op.Op == "dial"
 }
 
 // maxAnswer bounds a JSON answer. The largest describes a container, with its environment.

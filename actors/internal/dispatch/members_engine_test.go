@@ -1,0 +1,30 @@
+package dispatch_test
+
+import (
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+func TestOnlyContainersAvoidAMemberThatHasRefusedOne(t *testing.T) {
+	k := newHarness(t, "m1", "m2")
+	k.apply(&orrerypb.Command{
+		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
+	})
+	k.put(orrery.Job{Executor: orrery.ExecutorDocker, ExecutorConfig: map[string]string{"image": "none"}})
+	k.put(orrery.Job{Name: "script"})
+	k.lead()
+	k.open("m1")
+	k.open("m2")
+	refused := k.trigger()
+	broken, working := "m1", "m2"
+	if k.runs(broken) == nil {
+		broken, working = working, broken
+	}
+	k.cannotStart(broken, k.theRun(broken))
+	k.wantSlot(refused, 0, orrery.StateRunning, 1, working)
+	k.wantSlot(k.triggerJob("script"), 0, orrery.StateRunning, 1, broken)
+	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, working)
+}

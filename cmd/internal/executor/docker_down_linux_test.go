@@ -1,0 +1,37 @@
+package executor_test
+
+import (
+	"net"
+	"net/http"
+	"testing"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+)
+
+// An attempt that cannot connect to the engine is refused. An error that the engine answers with is the job's.
+func TestEngineDown(t *testing.T) {
+	t.Parallel()
+	socket := t.TempDir() + "/engine"
+	m := boot(t, t.TempDir(), "r1", func(c *executor.Config) { c.Options.Docker = socket })
+	job := map[string]string{"image": "none"}
+	m.Start(order(1, "docker", job))
+	m.wantRefused(1, "the container engine is unreachable: no such file or directory")
+
+	engine, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket})
+	if err != nil {
+		t.Fatal(err)
+	}
+	go http.Serve(engine, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"message": "dial tcp: connection refused"}`, http.StatusInternalServerError) // a wrong registry
+	}))
+	r := m.run(order(2, "docker", job))
+	if r.Reason != orrery.ReasonStartFailed {
+		t.Errorf("%q: %s", r.Reason, r.Output)
+	}
+
+	engine.SetUnlinkOnClose(false)
+	engine.Close()
+	m.Start(order(3, "docker", job))
+	m.wantRefused(3, "the container engine is unreachable: connection refused")
+}
