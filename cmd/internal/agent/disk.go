@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/message"
 )
@@ -26,12 +27,21 @@ const (
 	// slowProbe is how long a test of the data-dir may take before a server tests its raft log too. That test syncs, so
 	// a healthy disk is spared it.
 	slowProbe = 250 * time.Millisecond
+
+	// syncInterval is how often a member syncs its data-dir. Probes only reach the page cache, so they can succeed for
+	// a long time on a device that hangs. A sync writes little more than the kernel would write soon anyway.
+	syncInterval = 10 * time.Second
+
+	// syncStall is how long that sync may take. It is far above [health.Stall], because a sync can wait for the writes
+	// of all other programs on a busy disk. Linux gives a disk the same time to answer a request.
+	syncStall = 30 * time.Second
 )
 
 // diskHealth tracks whether this member can write to its data-dir. The Executor combines that with other observations
 // into the member's health.
 type diskHealth struct {
 	writes disk.Writes // probes, and the writes of awaitWrite
+	syncs  disk.Writes // see syncInterval
 
 	mu       sync.Mutex
 	probed   error        // the result of the latest probe that has returned
@@ -44,7 +54,9 @@ func (d *diskHealth) state() health.State {
 	return d.reported
 }
 
-func (d *diskHealth) hangs() bool { return d.writes.Age() >= health.Stall }
+func (d *diskHealth) hangs() bool {
+	return d.writes.Age() >= health.Stall || d.syncs.Age() >= syncStall
+}
 
 // awaitWrite calls write, and waits until it returns or the disk hangs. In the second case the write continues in the
 // background. It is for callers that the member cannot do without, such as an actor or gossip.
@@ -71,6 +83,7 @@ func (d *diskHealth) awaitWrite(write func()) {
 func (m *member) watchDisk(ctx context.Context) {
 	if probesDisk {
 		m.loops.Go(func() { repeatEvery(ctx, probeInterval, m.runProbe) })
+		m.loops.Go(func() { repeatEvery(ctx, syncInterval, m.syncDir) })
 		repeatEvery(ctx, reportInterval, m.reportDisk)
 	}
 }
@@ -93,6 +106,12 @@ func (m *member) runProbe() {
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
 	m.disk.probed = err
+}
+
+// syncDir waits until the device has stored the data directory's entries, which each probe changes. Only the duration
+// counts: some network file systems cannot sync a directory.
+func (m *member) syncDir() {
+	_ = m.disk.syncs.Do(func() error { return durable.SyncFolder(m.cfg.DataDir) })
 }
 
 // reportDisk sends the state of the disk to the Executor, if that state has changed. It does not touch the disk.
