@@ -80,12 +80,24 @@ func TestFullDiskIsReported_long(t *testing.T) {
 	fill()
 	r.stop()
 	r.stopCleanly()
+	r = start(t, cfg)
+	r.until("the clean-up job", func() bool {
+		code, _ := r.ask("POST", "/v1/jobs", shell("clean", "@manually", "rm "+disk+"/filler"))
+		return code < http.StatusMultipleChoices
+	})
+	r.must("POST", "/v1/jobs/clean/run?wait=1m", nil)
+	r.becomesReady()
+	r.stop()
+	r.stopCleanly()
+
+	fill()
+	cfg.DataDir = filepath.Join(disk, "new")
 	err := agent.Run(context.Background(), agent.Options{
 		Config:  cfg,
 		Version: "test",
 		Log:     slog.New(slog.DiscardHandler),
 	})
 	if err == nil || !strings.Contains(err.Error(), "no space left on device: free some space") {
-		t.Errorf("a start on a full disk: %v", err)
+		t.Errorf("a first start on a full disk: %v", err)
 	}
 }

@@ -50,6 +50,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -164,8 +165,8 @@ type Config struct {
 	// means this program with `supervise --dir Dir`.
 	Command []string
 
-	// HangTimeout is how long a supervisor may be silent before it is replaced; 0 is 20 seconds. After Open,
-	// a supervisor is not replaced while it has an attempt that may still run.
+	// HangTimeout is how long a supervisor may be silent before it is replaced; 0 is 20 seconds.
+	// A supervisor is not replaced while it has an attempt that may still run.
 	HangTimeout time.Duration
 
 	// Deliver receives the supervisor's messages for the Executor, after Begin. It is never
@@ -188,6 +189,7 @@ type Client struct {
 	former    []uint64        // see Former
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
+	boot      func() time.Duration // the clock of leases and permits
 
 	deliverMu sync.Mutex // held during deliveries
 
@@ -214,7 +216,7 @@ func open(
 	ctx context.Context, cfg Config, find func(c *Client, ctx context.Context) ([]*peer, error),
 ) (*Client, []actors.ProcessFound, error) {
 	cfg.HangTimeout = cmp.Or(cfg.HangTimeout, 20*time.Second)
-	c := &Client{cfg: cfg, tests: map[orrery.Fence]chan orrery.Result{}}
+	c := &Client{cfg: cfg, boot: host.Boot, tests: map[orrery.Fence]chan orrery.Result{}}
 	c.spool = spool.Open(supervisor.SpoolDir(cfg.Dir), c.Running)
 	c.forwarder = processor.NewForwarder(cfg.Log, c.spool, cfg.Options.RunAs)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
@@ -309,7 +311,7 @@ func (c *Client) EndAll(reason orrery.Reason) {
 	for _, p := range c.peers {
 		for _, fence := range slices.Sorted(maps.Keys(p.attempts)) {
 			if a := p.attempts[fence]; a.running && a.end == "" {
-				a.end = reason
+				a.stop(reason)
 				p.markDirty(fence)
 			}
 		}
@@ -348,6 +350,7 @@ func (c *Client) Start(order actors.StartProcess) {
 	}
 	a.run = order.Run
 	a.ordered = !a.reported
+	a.orderedAt = time.Now()
 	a.running = true
 	a.leased = order.Leased
 	a.limit(order.Timeout, order.Grace)
@@ -378,7 +381,7 @@ func (c *Client) End(fence orrery.Fence, reason orrery.Reason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p, a := c.lookup(fence); a != nil && a.end == "" { // the first reason counts
-		a.end = reason
+		a.stop(reason)
 		p.markDirty(fence)
 	}
 }

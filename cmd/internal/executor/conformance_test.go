@@ -108,11 +108,8 @@ func (m *machine) Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessF
 		Dir: m.t.TempDir(), Release: "r1", Incarnation: m.agents, Log: slog.New(slog.NewTextHandler(m.t.Output(), nil)),
 		Deliver: m.inbox.Deliver,
 	}, func(c *Client, ctx context.Context) ([]*peer, error) {
-		peers, err := c.connectOnly(ctx, func(ctx context.Context) (*connection, error) { return m.connect(c, ctx) })
-		for _, p := range peers {
-			p.process = noProcess{} // so it is pinged
-		}
-		return peers, err
+		c.boot = m.Now
+		return c.connectOnly(ctx, func(ctx context.Context) (*connection, error) { return m.connect(c, ctx) })
 	})
 	if err != nil {
 		m.t.Fatal(err)
@@ -122,12 +119,6 @@ func (m *machine) Boot(hear func(msg any)) (actors.Supervisor, []actors.ProcessF
 	agent.Begin()
 	return agent, found
 }
-
-// noProcess stands for a supervisor that runs inside the test.
-type noProcess struct{}
-
-func (noProcess) kill(int) error                             { return nil }
-func (noProcess) recorded(int) (map[orrery.Fence]bool, bool) { return nil, false }
 
 func (m *machine) Crash() {
 	m.agent.Crash()

@@ -4,10 +4,13 @@ package executor
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -16,8 +19,10 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
+	"github.com/orrery-scheduler/orrery/internal/health"
 )
 
 // maxSupervisors bounds the supervisors of a member: the agent's own, and those of earlier agents
@@ -70,11 +75,17 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 	case own != nil:
 	case free != nil:
 		conn, err := free.connectOrStart(ctx)
-		if err != nil {
+		if err == nil {
+			own = free.peer(conn)
+			peers = append(peers, own)
+			break
+		}
+		if ctx.Err() != nil || len(peers) == 0 || c.checkProtocol(peers[len(peers)-1].conn) != nil {
 			return peers, err
 		}
-		own = free.peer(conn)
-		peers = append(peers, own)
+		own, shared = peers[len(peers)-1], true // on a full disk, it can still run a clean-up job
+		c.cfg.Log.Warn("cannot start a supervisor: reusing that of an earlier agent, with its environment and limits",
+			"error", err)
 	default: // earlier agents ended quickly and left long-running jobs
 		own, shared = peers[len(peers)-1], true
 		if err := c.checkProtocol(own.conn); err != nil {
@@ -93,6 +104,9 @@ func (c *Client) find(ctx context.Context) (peers []*peer, err error) {
 	}
 	for _, p := range peers {
 		p.retiring = p != own
+		if !p.conn.unansweredSince.IsZero() {
+			c.former = nil // a start from an agent of an older release needs no permit, and may still begin
+		}
 	}
 	return peers, nil
 }
@@ -105,8 +119,12 @@ func (s *supervisorDir) peer(conn *connection) *peer {
 
 func (s *supervisorDir) kill(pid int) error { return supervisor.KillWithJobs(s.dir, pid) }
 
-func (s *supervisorDir) recorded(pid int) (map[orrery.Fence]bool, bool) {
-	return supervisor.Recorded(s.dir, pid)
+func (s *supervisorDir) killJobs(pid int, fences []orrery.Fence) []orrery.Fence {
+	return supervisor.KillJobs(s.dir, pid, fences)
+}
+
+func (s *supervisorDir) recorded() (map[orrery.Fence]*supervisorpb.Held, int) {
+	return supervisor.Recorded(s.dir)
 }
 
 // connectExisting connects to an earlier agent's supervisor. It returns nil if there is none, or if it
@@ -152,15 +170,15 @@ func (c *Client) checkProtocol(conn *connection) error {
 // the previous one: it first kills the processes that were left behind.
 const openTimeout = 30 * time.Second
 
-// connect connects to the directory's supervisor, and kills it if it is silent for HangTimeout. If
-// there is no supervisor, connect starts one if start is set, and otherwise returns nil.
+// connect connects to the directory's supervisor, and kills it if it is silent for HangTimeout and cannot be adopted.
+// If there is no supervisor, connect starts one if start is set, and otherwise returns nil.
 func (s *supervisorDir) connect(ctx context.Context, start bool) (*connection, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.c.cfg.HangTimeout+openTimeout)
 	defer cancel()
 	var started *startedSupervisor
 	var wait time.Duration
 	for since := time.Now(); ; {
-		conn, err := s.dial(ctx)
+		conn, err := s.dial(ctx, !start)
 		if conn != nil || err != nil {
 			return conn, err
 		}
@@ -197,19 +215,50 @@ func (s *supervisorDir) connect(ctx context.Context, start bool) (*connection, e
 	}
 }
 
-// dial connects to the listening supervisor. It returns nil if there is none, or it is ending.
-func (s *supervisorDir) dial(ctx context.Context) (*connection, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.c.cfg.HangTimeout)
-	defer cancel()
+// dial connects to the listening supervisor. It returns nil if there is none, or it is ending. If adopt is set, the
+// journal may answer for a silent supervisor.
+func (s *supervisorDir) dial(ctx context.Context, adopt bool) (*connection, error) {
 	raw, err := supervisor.Dial(ctx, s.dir)
 	if err != nil {
 		return nil, nil
 	}
-	conn, err := s.c.hello(ctx, raw)
+	stop := context.AfterFunc(ctx, func() { raw.Close() })
+	defer stop()
+	deadline := time.Now().Add(s.c.cfg.HangTimeout)
+	_ = raw.SetDeadline(deadline)
+	defer raw.SetDeadline(time.Time{})
+	conn := s.c.sendHello(raw)
+	if adopt {
+		s.adoptIfSilent(conn)
+	}
+	if !conn.unansweredSince.IsZero() {
+		return conn, nil
+	}
+	_ = raw.SetDeadline(deadline)
+	conn, err = s.c.readWelcome(conn)
 	if conn == nil {
 		raw.Close()
 	}
 	return conn, err
+}
+
+// adoptIfSilent waits for the answer to the Hello. If none comes, it completes conn from the journal, provided that the
+// journal has attempts and can be trusted. The permits of the previous agent have expired by then.
+func (s *supervisorDir) adoptIfSilent(conn *connection) {
+	since := time.Now()
+	_ = conn.SetReadDeadline(since.Add(health.Stall))
+	if _, err := conn.r.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) {
+		return
+	}
+	attempts, pid := s.recorded()
+	if len(attempts) == 0 {
+		return
+	}
+	conn.pid = pid
+	conn.protocol = supervisor.ProtocolPermits
+	conn.found = slices.Collect(maps.Values(attempts))
+	conn.unansweredSince = since
+	s.c.cfg.Log.Warn("the supervisor of an earlier agent is silent: its attempts continue", "dir", s.dir)
 }
 
 // startedSupervisor is a supervisor process that is starting.

@@ -48,7 +48,8 @@ func TestLeaseExpired(t *testing.T) {
 		"no lease holds it":              {1, attempt{running: true}, false},
 		"it has ended":                   {1, attempt{leased: true}, false},
 	} {
-		p := &peer{c: &Client{lease: test.lease}, attempts: map[orrery.Fence]*attempt{1: &test.want}}
+		c := &Client{lease: test.lease, boot: func() time.Duration { return time.Hour }}
+		p := &peer{c: c, attempts: map[orrery.Fence]*attempt{1: &test.want}}
 		if got := p.leaseExpired(); got != test.ends {
 			t.Errorf("%s: %t", name, got)
 		}

@@ -67,14 +67,18 @@ func (p *peer) started(s *supervisorpb.Started) {
 	p.c.mu.Lock()
 	a := p.attempts[fence]
 	known := a != nil && a.progress != nil
-	if a != nil {
+	withdrawn := a != nil && a.withdrawn // a call counts as started while it connects
+	if a != nil && !withdrawn {
+		if !known {
+			a.limit(a.timeout, a.grace) // the start may have been slow
+		}
 		a.progress = s.GetProgress()
 		if a.progress.GetNeedsSecrets() {
 			p.markDirty(fence)
 		}
 	}
 	p.c.mu.Unlock()
-	if !known {
+	if !known && !withdrawn {
 		p.c.deliver(actors.ProcessStarted{Fence: fence})
 	}
 }

@@ -117,8 +117,9 @@ func pause(t *testing.T, pid int) {
 // shortHangTimeout sets the shortest HangTimeout that is safe on a busy machine.
 func shortHangTimeout(c *executor.Config) { c.HangTimeout = 2 * time.Second }
 
-// An agent that finds a suspended supervisor kills it and its attempts.
-func TestStoppedSupervisorIsReplacedOnOpen(t *testing.T) {
+// An agent that finds a suspended supervisor kills it and its attempts, if the journal cannot be trusted.
+func TestStoppedSupervisorIsReplacedOnOpen_long(t *testing.T) {
+	longtest.Only(t)
 	t.Parallel()
 	m := newMember(t)
 	pids := filepath.Join(t.TempDir(), "pid")
@@ -128,6 +129,9 @@ func TestStoppedSupervisorIsReplacedOnOpen(t *testing.T) {
 	m.Close()
 	stopped := supervisorPID(m.dir)
 	pause(t, stopped)
+	journal, _ := os.OpenFile(filepath.Join(m.dir, "supervisor", "journal"), os.O_APPEND|os.O_WRONLY, 0)
+	_, _ = journal.WriteString("torn")
+	journal.Close()
 	m = boot(t, m.dir, "r1", shortHangTimeout)
 	if slices.Contains(supervisors(m.dir), stopped) || len(m.found) != 1 ||
 		m.found[0].Ended == nil || m.found[0].Ended.Reason != orrery.ReasonRestarted {
@@ -181,16 +185,18 @@ func TestStoppedSupervisorIsReplaced(t *testing.T) {
 	limited := startOf(1, "trap '' TERM; sleep 1000")
 	limited.Timeout, limited.Grace = 3*time.Second, time.Second
 	m.Start(limited)
-	m.Start(startOf(2, "sleep 1000"))
+	cancelled := startOf(2, "sleep 1000")
+	cancelled.Grace = time.Second
+	m.Start(cancelled)
 	m.waitStarted(1)
 	m.waitStarted(2)
 	pause(t, supervisorPID(m.dir))
 	m.End(2, orrery.ReasonUser)
 	m.Start(startOf(3, "true"))
-	if r := m.wait(2); r.Reason != orrery.ReasonRestarted {
-		t.Error(r)
+	if r := m.wait(2); r.Reason != orrery.ReasonUser || m.wait(1).Reason != orrery.ReasonTimeout {
+		t.Error(r, m.wait(1))
 	}
-	m.wantRefused(3, "the supervisor has exited")
+	m.wantRefused(3, "the supervisor does not respond")
 	if r := m.run(startOf(4, "true")); !r.Succeeded {
 		t.Error(r)
 	}

@@ -251,3 +251,167 @@ func TestResultsOnAFullDisk(t *testing.T) {
 		})
 	}
 }
+
+// startSleeper starts an attempt that does not end by itself, and returns the process id of its child.
+func (m *member) startSleeper(fence uint64, timeout time.Duration) int {
+	file := filepath.Join(m.t.TempDir(), "pid")
+	p := startOf(fence, "echo began; sleep 1000 & echo $! >"+file+"; wait $!")
+	p.Timeout, p.Grace = timeout, 100*time.Millisecond
+	p.Run.Exclusive = true
+	m.Start(p)
+	m.waitStarted(orrery.Fence(fence))
+	return readPID(m.t, file)
+}
+
+// Starts that a silent supervisor has received are refused and never begin, although it is spared for another job.
+func TestStartsAreWithdrawnFromASilentSupervisor_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	m, marks := newMember(t), t.TempDir()
+	var calls atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { calls.Add(1) }))
+	defer server.Close()
+	spared := m.startSleeper(1, 0)
+	pause(t, supervisorPID(m.dir))
+	const last = 4001 // more than the socket holds
+	for fence := uint64(2); fence < last; fence += 2 {
+		m.Start(order(fence, "http", map[string]string{"method": "POST", "url": server.URL}))
+		m.Start(startOf(fence+1, "touch "+marks+"/begun"))
+	}
+	for fence := orrery.Fence(2); fence <= last; fence++ {
+		m.wantRefused(fence, "the supervisor does not respond")
+		m.Forget(fence)
+	}
+	_ = unix.Kill(supervisorPID(m.dir), unix.SIGCONT)
+	for fence := orrery.Fence(2); fence <= last; fence++ {
+		eventually(t, "the Forget", func() bool { return !m.Holds(fence) })
+	}
+	r := m.run(startOf(last+1, "test ! -e "+marks+"/begun"))
+	if !r.Succeeded || calls.Load() > 0 || !runs(spared) || m.ends()[2] != 1 {
+		t.Errorf("%d calls, %d ends of one attempt, %v", calls.Load(), m.ends()[2], r)
+	}
+}
+
+// A supervisor is suspended amid 3,000 calls a second. Each call is either made once or refused, and none is refused
+// before.
+func TestSupervisorIsSuspendedUnderLoad_long(t *testing.T) {
+	longtest.Only(t)
+	m := newMember(t)
+	var calls atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { calls.Add(1) }))
+	defer server.Close()
+	const healthy, all = 9000, 10500
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for fence := uint64(1); fence <= all; fence++ {
+		m.Start(order(fence, "http", map[string]string{"method": "POST", "url": server.URL}))
+		switch {
+		case fence == healthy:
+			eventually(t, "the first ends", func() bool { return m.Count() == 0 })
+		case fence == all-100:
+			pause(t, supervisorPID(m.dir))
+		case fence%30 == 0:
+			<-tick.C
+		}
+	}
+	m.wantRefused(all, "the supervisor does not respond")
+	_ = unix.Kill(supervisorPID(m.dir), unix.SIGCONT)
+	var succeeded int32
+	for fence := orrery.Fence(1); fence <= all; fence++ {
+		r := m.wait(fence)
+		m.Forget(fence)
+		if r.Succeeded {
+			succeeded++
+		} else if fence <= healthy || r.Reason != orrery.ReasonRefused {
+			t.Fatalf("%d: %s: %s", fence, r.Reason, r.Output)
+		}
+	}
+	eventually(t, "the last Forget", func() bool { return !m.Holds(all) })
+	if calls.Load() != succeeded {
+		t.Errorf("%d calls, but %d successes", calls.Load(), succeeded)
+	}
+}
+
+// The agent enforces timeouts and cancels for a silent supervisor. Other jobs continue.
+func TestOverdueJobsOfASilentSupervisorAreKilled_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	m, mark := newMember(t), t.TempDir()+"/paused"
+	finishing := startOf(4, "until [ -e "+mark+" ]; do sleep 0.1; done")
+	m.Start(finishing)
+	spared, cancelled, limited := m.startSleeper(1, 0), m.startSleeper(2, 0), m.startSleeper(3, 3*time.Second)
+	pause(t, supervisorPID(m.dir))
+	_ = os.WriteFile(mark, nil, 0o600)
+	m.End(2, orrery.ReasonUser)
+	waitGone(t, cancelled)
+	waitGone(t, limited)
+	_ = unix.Kill(supervisorPID(m.dir), unix.SIGCONT)
+	if r := m.wait(2); r.Reason != orrery.ReasonUser || string(r.Output) != "killed: it was cancelled\nbegan\n" {
+		t.Errorf("%q: %q", r.Reason, r.Output)
+	}
+	if r := m.wait(3); r.Reason != orrery.ReasonTimeout || !runs(spared) || !m.wait(4).Succeeded {
+		t.Error(r, m.ends())
+	}
+}
+
+// A new agent finds the jobs of a silent supervisor in its journal. Only their lease ends them.
+func TestSilentSupervisorIsAdopted_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	for _, want := range []orrery.Reason{orrery.ReasonExit, orrery.ReasonRestarted} {
+		t.Run(string(want), func(t *testing.T) {
+			t.Parallel()
+			m, mark := newMember(t), t.TempDir()+"/begun"
+			job, silent := m.startSleeper(1, 0), supervisorPID(m.dir)
+			m.run(startOf(2, "exit 4"))
+			pause(t, silent)
+			m.Start(startOf(3, "touch "+mark))
+			m.Close()
+
+			m = boot(t, m.dir, "r1")
+			if len(m.found) != 2 || m.found[0].Ended != nil || m.found[1].Ended.ExitCode != 4 {
+				t.Fatal(m.found)
+			}
+			m.Forget(2)
+			if r := m.run(startOf(4, "true")); !r.Succeeded || !runs(job) {
+				t.Fatal(r)
+			}
+			if want == orrery.ReasonRestarted {
+				m.SetLease(leaseIn(0))
+			} else {
+				_ = unix.Kill(job, unix.SIGKILL)
+				_ = unix.Kill(silent, unix.SIGCONT)
+			}
+			if r := m.wait(1); r.Reason != want {
+				t.Error(r)
+			}
+			m.Forget(1)
+			waitGone(t, silent)
+			if _, err := os.Stat(mark); err == nil {
+				t.Error("a start of the previous agent has begun")
+			}
+		})
+	}
+}
+
+// The next supervisor starts on a full disk, so that a job can free it. Results from before and after are kept.
+func TestSupervisorStartsOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	disk := t.TempDir()
+	if err := unix.Mount("none", disk, "tmpfs", 0, "size=256k"); err != nil {
+		longtest.Missing(t, "root", err)
+	}
+	t.Cleanup(func() { _ = unix.Unmount(disk, unix.MNT_DETACH) })
+	m := boot(t, disk, "r1")
+	for i, script := range []string{"! cat /dev/zero 2>/dev/null >", "rm "} {
+		m.run(startOf(uint64(i+1), script+disk+"/filler"))
+		m.Close()
+		m = boot(t, disk, "r1") // there may be no space for a second supervisor
+		m.Close()
+		m.killSupervisor()
+		m = boot(t, disk, "r1")
+		if len(m.found) != i+1 || !m.found[i].Ended.Succeeded {
+			t.Fatal(m.found)
+		}
+	}
+}

@@ -10,7 +10,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/message"
 )
@@ -22,7 +21,8 @@ import (
 // process is the agent's access to a supervisor that does not answer.
 type process interface {
 	kill(pid int) error
-	recorded(pid int) (fences map[orrery.Fence]bool, ok bool) // the attempts in its journal, if that can be trusted
+	killJobs(pid int, fences []orrery.Fence) (killed []orrery.Fence)
+	recorded() (attempts map[orrery.Fence]*supervisorpb.Held, pid int) // see supervisor.Recorded
 }
 
 // pingInterval is the interval of pings to a supervisor with attempts. A leased attempt must end
@@ -51,9 +51,13 @@ func (p *peer) watch() (stop func()) {
 			p.c.deliver(message.HealthObserved{Source: health.Supervisor, State: state})
 		}
 		if reported.IsSick() {
-			p.refuseUnsent(cmp.Or(reported.Cause, "the supervisor does not respond"))
+			p.refuseUnsent(cmp.Or(reported.Cause, supervisor.ErrSilent.Error()))
 		}
-		p.replaceIfUseless()
+		if p.process != nil && p.silence() >= health.Stall {
+			p.withdrawStarts()
+			p.killOverdue()
+			p.replaceIfUseless()
+		}
 	}
 	watchers.Go(func() { repeat(p.guardLease) })
 	watchers.Go(func() { repeat(checkHealth) })
@@ -87,13 +91,14 @@ func (p *peer) setConnection(conn *connection, err error) {
 func (p *peer) guardLease() {
 	p.c.mu.Lock()
 	conn := p.current
-	if conn == nil || (conn.protocol >= supervisor.ProtocolPings && p.count() > 0) {
+	if conn == nil || (conn.protocol >= supervisor.ProtocolPings && (p.count() > 0 || p.owesPong.Load())) {
+		p.owesPong.Store(true)
 		p.unanswered.Add(1)
 		p.sendPing = true
 		p.notify()
 	}
 	p.c.mu.Unlock()
-	if conn != nil && p.silence() >= 2*pingInterval && p.leaseExpired() {
+	if conn != nil && p.process != nil && p.silence() >= 2*pingInterval && p.leaseExpired() {
 		p.kill(conn, "a lease has expired")
 	}
 }
@@ -102,8 +107,11 @@ func (p *peer) guardLease() {
 func (p *peer) leaseExpired() bool {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
-	if host.Boot() < p.c.lease {
+	if p.c.boot() < p.c.lease {
 		return false
+	}
+	if p.c.lease == 0 && p.current != nil && time.Since(p.current.unansweredSince) < p.c.cfg.HangTimeout {
+		return false // the lease of the previous agent is unknown, and this agent needs time to get one
 	}
 	for _, a := range p.attempts {
 		if a.running && a.leased {
@@ -127,12 +135,12 @@ func (p *peer) health() health.State {
 	return health.State{}
 }
 
-// refuseUnsent gives up the attempts that wait for a supervisor to be started.
+// refuseUnsent gives up the attempts that wait for a supervisor to be started, or to read from its socket.
 func (p *peer) refuseUnsent(cause string) {
 	var ends []*supervisorpb.Held
 	p.c.mu.Lock()
 	for _, a := range p.attempts {
-		if p.current == nil && a.ordered && a.start != nil {
+		if a.ordered && a.start != nil && (p.current == nil || a.isStalled()) {
 			ends = append(ends, a.neverBegun(cause))
 			*a = attempt{run: a.run, reported: true, queued: a.queued}
 		}
@@ -144,7 +152,7 @@ func (p *peer) refuseUnsent(cause string) {
 }
 
 // replaceIfUseless kills a supervisor that has been silent for HangTimeout, if that costs no work: each of its attempts
-// has not begun, has passed its timeout, or was told to end.
+// is unsent, withdrawn or overdue.
 func (p *peer) replaceIfUseless() {
 	p.c.mu.Lock()
 	conn := p.current
@@ -152,29 +160,37 @@ func (p *peer) replaceIfUseless() {
 	if conn == nil || p.silence() < p.c.cfg.HangTimeout {
 		return
 	}
-	recorded, ok := p.process.recorded(conn.pid)
-	complete := ok && p.recordsAllStarts(conn)
 	needed := false
 	p.c.mu.Lock()
-	for fence, a := range p.attempts {
-		unbegun := a.start != nil || (a.ordered && complete && !recorded[fence])
-		overdue := !a.overdueAt.IsZero() && time.Now().After(a.overdueAt)
-		if a.running && a.end == "" && !unbegun && !overdue {
+	for _, a := range p.attempts {
+		if a.running && a.start == nil && !a.killTried {
 			needed = true
 		}
 	}
 	p.c.mu.Unlock()
-	if !needed && p.silence() >= p.c.cfg.HangTimeout { // it may have answered while the journal was read
+	if !needed {
 		p.kill(conn, "none of its attempts may still run")
 	}
 }
 
 // limit notes the timeout of an attempt that starts now or has started; 0 is none.
 func (a *attempt) limit(timeout, grace time.Duration) {
-	if timeout > 0 {
+	a.timeout, a.grace = timeout, grace
+	if timeout > 0 && a.end == "" {
 		a.overdueAt = time.Now().Add(timeout).Add(grace)
 	}
 }
+
+// stop notes that the attempt must end within its grace.
+func (a *attempt) stop(reason orrery.Reason) {
+	a.end = reason
+	by := time.Now().Add(a.grace)
+	if a.overdueAt.IsZero() || by.Before(a.overdueAt) {
+		a.overdueAt = by
+	}
+}
+
+func (a *attempt) isOverdue() bool { return !a.overdueAt.IsZero() && time.Now().After(a.overdueAt) }
 
 // kill kills the supervisor of conn and its attempts. It logs afterwards, since the log may be on a hanging disk.
 func (p *peer) kill(conn *connection, why string) {

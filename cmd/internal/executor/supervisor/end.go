@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"runtime"
@@ -148,7 +149,8 @@ func (s *Supervisor) writeResults(batch ...*process) {
 	ends := make([]*supervisorpb.Held, len(batch))
 	for i, p := range batch {
 		ends[i] = p.withResult()
-		if !p.begun { // otherwise recordStart has done it
+		// For other attempts, recordStart has done it. The file of a withdrawn attempt may belong to its replacement.
+		if !p.begun && p.refusal != ErrSilent.Error() {
 			s.writes.Add(p.out.RemoveStale)
 		}
 	}
@@ -269,6 +271,19 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 		line += "; it is still running as another user, whose processes this member cannot kill"
 	}
 	return task.OneLine(p.out.Masks.Apply(line))
+}
+
+// KilledByAgent corrects the result of an attempt that the agent has killed for a reason. Its supervisor has only seen
+// a signal, or has died.
+func KilledByAgent(r orrery.Result, reason orrery.Reason) orrery.Result {
+	if r.Reason != orrery.ReasonExit && r.Reason != orrery.ReasonRestarted {
+		return r
+	}
+	_, output, _ := bytes.Cut(r.Output, []byte("\n")) // the first line says why it has failed
+	r.Reason = reason
+	r.ExitCode = 128 + 9
+	r.Output = fmt.Appendf(nil, "killed: %s\n%s", describeReason(reason), output)
+	return r
 }
 
 // describeReason explains why an attempt was ended.

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -29,4 +30,21 @@ func TestResultIsSyncedBeforeItIsReported(t *testing.T) {
 			t.Errorf("found %v, %v", next.found, err)
 		}
 	})
+}
+
+// On a read-only disk, a supervisor can neither record a start nor delete the file of agents.
+func TestMarkedJournalIsNotTrusted(t *testing.T) {
+	dir := t.TempDir()
+	j, _ := openJournal(dir+"/journal", &supervisorpb.Life{Session: 42, Protocol: Protocol})
+	if err := j.reset(); err != nil {
+		t.Fatal(err)
+	}
+	defer j.close()
+	_, before := Recorded(dir)
+	folder, _ := os.Open(dir)
+	defer folder.Close()
+	markIncomplete(folder)
+	if _, after := Recorded(dir); before != 42 || after != 0 {
+		t.Errorf("pid %d before the mark, %d after it", before, after)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -71,7 +72,7 @@ func (j *journal) syncAll() {
 		waiting := j.waiting
 		j.waiting = nil
 		j.processesWaiting = 0
-		mostlyObsolete := j.size > rewriteAt && j.size > 4*j.rewrittenSize
+		mostlyObsolete := j.inherited || (j.size > rewriteAt && j.size > 4*j.rewrittenSize)
 		j.mu.Unlock()
 
 		err := j.sync()
@@ -113,6 +114,25 @@ func (j *journal) reset() error {
 		}
 	}
 	return j.renew()
+}
+
+// keepFile continues the intact file of the previous supervisor, after reset has failed on a full disk. Each sync tries
+// the rewrite again.
+func (j *journal) keepFile() error {
+	f, err := os.OpenFile(j.path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.file = f
+	j.inherited = true
+	j.size, err = f.Seek(0, io.SeekEnd)
+	if err != nil {
+		return err
+	}
+	_ = j.add(&supervisorpb.Note{Body: &supervisorpb.Note_Life{Life: j.current}}) // it may fit into the last block
+	return nil
 }
 
 // renew replaces the file, which may have been deleted, with one that only has current records. If that cannot be
@@ -191,5 +211,6 @@ func (j *journal) switchTo(f *os.File, size int64) error {
 	j.file = f
 	j.size = size + added
 	j.rewrittenSize = size
+	j.inherited = false
 	return nil
 }

@@ -81,9 +81,14 @@ func Run(ctx context.Context, o Options) error {
 		defer file.Close()
 		log = slog.New(slog.NewTextHandler(file, nil))
 	}
+	folder, err := os.Open(dir)
+	if err != nil {
+		return fmt.Errorf("supervise: %w", err)
+	}
+	defer folder.Close()
 	reaping, stop := context.WithCancel(context.WithoutCancel(ctx)) // until the last job has ended
 	defer stop()
-	s, sh, err := takeOver(reaping, o, log)
+	s, sh, err := takeOver(reaping, o, folder, log)
 	if err != nil {
 		return fmt.Errorf("supervise: %w", err)
 	}
@@ -101,16 +106,17 @@ func Run(ctx context.Context, o Options) error {
 
 // takeOver returns a supervisor that succeeds the previous one in its directory. It first kills the
 // processes that the previous one left, as far as it may.
-func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *shell.Executor, error) {
+func takeOver(ctx context.Context, o Options, folder *os.File, log *slog.Logger) (*Supervisor, *shell.Executor, error) {
 	session, err := unix.Getsid(0)
 	if err != nil {
 		return nil, nil, err
 	}
 	dir, sockets := Dir(o.Dir, o.Number), shell.NewSockets()
 	j, err := openJournal(filepath.Join(dir, journalFile), &supervisorpb.Life{
-		Machine: bootID(),
-		Session: int64(session),
-		Sockets: string(sockets),
+		Machine:  bootID(),
+		Session:  int64(session),
+		Sockets:  string(sockets),
+		Protocol: Protocol,
 	})
 	if err != nil {
 		return nil, nil, err
@@ -135,7 +141,12 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 	}
 	shell.Sockets(j.previous.GetSockets()).Remove()
 	var output *spool.Dir
-	if err = j.reset(); err == nil {
+	err = j.reset()
+	if j.intact && (errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT)) { // a job may free the disk
+		markIncomplete(folder)
+		err = j.keepFile()
+	}
+	if err == nil {
 		output, err = spool.Create(SpoolDir(o.Dir))
 	}
 	if err != nil {
@@ -151,7 +162,10 @@ func takeOver(ctx context.Context, o Options, log *slog.Logger) (*Supervisor, *s
 	s.survivors = survivors
 	s.planPluginCall = sh.PlanPlugin
 	s.processorTimeout = cmp.Or(o.ProcessorTimeout, s.processorTimeout)
-	s.onUnrecorded = func() { ForgetAgents(o.Dir) }
+	s.onUnrecorded = func() {
+		markIncomplete(folder)
+		ForgetAgents(o.Dir)
+	}
 	// The rest changes if the supervisor's own container restarts.
 	kernel, _, _ := strings.Cut(j.current.GetMachine(), "/")
 	resume := func(run *orrerypb.RunAttempt, settings *supervisorpb.Settings) (task.Plan, error) {
@@ -312,9 +326,9 @@ func lockDir(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("supervise: %s already has a supervisor: pid %s",
 			filepath.Dir(dir), strings.TrimSpace(string(pid)))
 	}
-	err = f.Truncate(0)
+	n, err := fmt.Fprintln(f, os.Getpid()) // overwriting needs no new block, which a full disk would not have
 	if err == nil {
-		_, err = fmt.Fprintln(f, os.Getpid())
+		err = f.Truncate(int64(n))
 	}
 	if err != nil {
 		f.Close()
@@ -409,20 +423,6 @@ func KillWithJobs(dir string, pid int) error {
 		}
 	})
 	return nil
-}
-
-// Recorded returns the attempts that have begun or ended according to the journal in dir. ok is false if the journal is
-// damaged, or is not that of the supervisor with the process id.
-func Recorded(dir string, pid int) (fences map[orrery.Fence]bool, ok bool) {
-	j, err := openJournal(filepath.Join(dir, journalFile), nil)
-	if err != nil || !j.intact || int(j.previous.GetSession()) != pid {
-		return nil, false
-	}
-	fences = map[orrery.Fence]bool{}
-	for fence := range j.records {
-		fences[fence] = true
-	}
-	return fences, true
 }
 
 // Terminate asks the supervisor in dir to end its attempts and exit. It does not wait.

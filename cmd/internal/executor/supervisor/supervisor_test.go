@@ -375,3 +375,36 @@ func TestRemoteOutlivesReboot(t *testing.T) {
 		b.over()
 	})
 }
+
+// The permit of an attempt expires while its start is written to the journal. Only a new permit lets it begin.
+func TestExpiredPermit(t *testing.T) {
+	const later = int64(time.Hour)
+	for name, test := range map[string]struct {
+		then *supervisorpb.Permit // nil: the agent crashes
+		want orrery.Reason
+	}{
+		"renewed":   {&supervisorpb.Permit{UntilBootNs: later}, "runs"},
+		"withdrawn": {&supervisorpb.Permit{UntilBootNs: later, Withdrawn: []uint64{1}}, orrery.ReasonRefused},
+		"no agent":  {nil, orrery.ReasonRefused},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBubble(t)
+			defer b.Stop()
+			agent := &session{queued: map[orrery.Fence]bool{}, permit: time.Second}
+			b.order(func() { b.agent = agent; b.setLease(time.Hour) })
+			b.writes.Add(func() { time.Sleep(2 * time.Second) })
+			b.run(1, "heeds", 0, time.Second)
+			time.Sleep(time.Minute)
+			if test.then == nil {
+				b.detach(agent)
+			} else {
+				b.order(func() { b.setPermit(agent, test.then) })
+			}
+			got, begun := b.reason(1), false
+			b.order(func() { begun = b.processes[1].begun })
+			if got != test.want || begun != (got == "runs") {
+				t.Errorf("%s: %q, begun: %t", name, got, begun)
+			}
+		})
+	}
+}

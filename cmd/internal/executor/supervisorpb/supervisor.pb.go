@@ -45,6 +45,7 @@ type Order struct {
 	//	*Order_Settings
 	//	*Order_Expect
 	//	*Order_Secrets
+	//	*Order_Permit
 	Body          isOrder_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -186,6 +187,15 @@ func (x *Order) GetSecrets() *Secrets {
 	return nil
 }
 
+func (x *Order) GetPermit() *Permit {
+	if x != nil {
+		if x, ok := x.Body.(*Order_Permit); ok {
+			return x.Permit
+		}
+	}
+	return nil
+}
+
 type isOrder_Body interface {
 	isOrder_Body()
 }
@@ -234,6 +244,10 @@ type Order_Secrets struct {
 	Secrets *Secrets `protobuf:"bytes,11,opt,name=secrets,proto3,oneof"`
 }
 
+type Order_Permit struct {
+	Permit *Permit `protobuf:"bytes,12,opt,name=permit,proto3,oneof"`
+}
+
 func (*Order_Hello) isOrder_Body() {}
 
 func (*Order_Start) isOrder_Body() {}
@@ -255,6 +269,8 @@ func (*Order_Settings) isOrder_Body() {}
 func (*Order_Expect) isOrder_Body() {}
 
 func (*Order_Secrets) isOrder_Body() {}
+
+func (*Order_Permit) isOrder_Body() {}
 
 // Answer: supervisor to agent. First comes Welcome, then a Held for each process, then
 // Ready; after that, changes as they happen.
@@ -919,6 +935,59 @@ func (x *Start) GetSecrets() map[string]string {
 	return nil
 }
 
+// Permit limits when the starts of this connection may begin, since protocol 7. Before the first, there is no limit.
+type Permit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	UntilBootNs   int64                  `protobuf:"varint,1,opt,name=until_boot_ns,json=untilBootNs,proto3" json:"until_boot_ns,omitempty"`
+	Withdrawn     []uint64               `protobuf:"varint,2,rep,packed,name=withdrawn,proto3" json:"withdrawn,omitempty"` // the fences of starts that must never begin
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Permit) Reset() {
+	*x = Permit{}
+	mi := &file_supervisor_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Permit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Permit) ProtoMessage() {}
+
+func (x *Permit) ProtoReflect() protoreflect.Message {
+	mi := &file_supervisor_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Permit.ProtoReflect.Descriptor instead.
+func (*Permit) Descriptor() ([]byte, []int) {
+	return file_supervisor_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Permit) GetUntilBootNs() int64 {
+	if x != nil {
+		return x.UntilBootNs
+	}
+	return 0
+}
+
+func (x *Permit) GetWithdrawn() []uint64 {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return nil
+}
+
 type End struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fence         uint64                 `protobuf:"varint,1,opt,name=fence,proto3" json:"fence,omitempty"`
@@ -929,7 +998,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_supervisor_proto_msgTypes[9]
+	mi := &file_supervisor_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -941,7 +1010,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[9]
+	mi := &file_supervisor_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -954,7 +1023,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{9}
+	return file_supervisor_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *End) GetFence() uint64 {
@@ -980,7 +1049,7 @@ type Lease struct {
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_supervisor_proto_msgTypes[10]
+	mi := &file_supervisor_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -992,7 +1061,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[10]
+	mi := &file_supervisor_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1005,7 +1074,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{10}
+	return file_supervisor_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Lease) GetUntilBootNs() int64 {
@@ -1025,7 +1094,7 @@ type Leased struct {
 
 func (x *Leased) Reset() {
 	*x = Leased{}
-	mi := &file_supervisor_proto_msgTypes[11]
+	mi := &file_supervisor_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1037,7 +1106,7 @@ func (x *Leased) String() string {
 func (*Leased) ProtoMessage() {}
 
 func (x *Leased) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[11]
+	mi := &file_supervisor_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1050,7 +1119,7 @@ func (x *Leased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leased.ProtoReflect.Descriptor instead.
 func (*Leased) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{11}
+	return file_supervisor_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Leased) GetFence() uint64 {
@@ -1076,7 +1145,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_supervisor_proto_msgTypes[12]
+	mi := &file_supervisor_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1088,7 +1157,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[12]
+	mi := &file_supervisor_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1101,7 +1170,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{12}
+	return file_supervisor_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Forget) GetFence() uint64 {
@@ -1120,7 +1189,7 @@ type Bye struct {
 
 func (x *Bye) Reset() {
 	*x = Bye{}
-	mi := &file_supervisor_proto_msgTypes[13]
+	mi := &file_supervisor_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1132,7 +1201,7 @@ func (x *Bye) String() string {
 func (*Bye) ProtoMessage() {}
 
 func (x *Bye) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[13]
+	mi := &file_supervisor_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1145,7 +1214,7 @@ func (x *Bye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bye.ProtoReflect.Descriptor instead.
 func (*Bye) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{13}
+	return file_supervisor_proto_rawDescGZIP(), []int{14}
 }
 
 // Ping is answered by Pong, since protocol 3.
@@ -1157,7 +1226,7 @@ type Ping struct {
 
 func (x *Ping) Reset() {
 	*x = Ping{}
-	mi := &file_supervisor_proto_msgTypes[14]
+	mi := &file_supervisor_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1169,7 +1238,7 @@ func (x *Ping) String() string {
 func (*Ping) ProtoMessage() {}
 
 func (x *Ping) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[14]
+	mi := &file_supervisor_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1182,7 +1251,7 @@ func (x *Ping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ping.ProtoReflect.Descriptor instead.
 func (*Ping) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{14}
+	return file_supervisor_proto_rawDescGZIP(), []int{15}
 }
 
 type Pong struct {
@@ -1193,7 +1262,7 @@ type Pong struct {
 
 func (x *Pong) Reset() {
 	*x = Pong{}
-	mi := &file_supervisor_proto_msgTypes[15]
+	mi := &file_supervisor_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1205,7 +1274,7 @@ func (x *Pong) String() string {
 func (*Pong) ProtoMessage() {}
 
 func (x *Pong) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[15]
+	mi := &file_supervisor_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1218,7 +1287,7 @@ func (x *Pong) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pong.ProtoReflect.Descriptor instead.
 func (*Pong) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{15}
+	return file_supervisor_proto_rawDescGZIP(), []int{16}
 }
 
 // Started is sent again when the progress changes.
@@ -1232,7 +1301,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_supervisor_proto_msgTypes[16]
+	mi := &file_supervisor_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1244,7 +1313,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[16]
+	mi := &file_supervisor_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1257,7 +1326,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{16}
+	return file_supervisor_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -1287,7 +1356,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_supervisor_proto_msgTypes[17]
+	mi := &file_supervisor_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1299,7 +1368,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[17]
+	mi := &file_supervisor_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1312,7 +1381,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{17}
+	return file_supervisor_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Progress) GetIndependent() bool {
@@ -1355,7 +1424,7 @@ type Secrets struct {
 
 func (x *Secrets) Reset() {
 	*x = Secrets{}
-	mi := &file_supervisor_proto_msgTypes[18]
+	mi := &file_supervisor_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1367,7 +1436,7 @@ func (x *Secrets) String() string {
 func (*Secrets) ProtoMessage() {}
 
 func (x *Secrets) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[18]
+	mi := &file_supervisor_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1380,7 +1449,7 @@ func (x *Secrets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Secrets.ProtoReflect.Descriptor instead.
 func (*Secrets) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{18}
+	return file_supervisor_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Secrets) GetFence() uint64 {
@@ -1421,7 +1490,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_supervisor_proto_msgTypes[19]
+	mi := &file_supervisor_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1433,7 +1502,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[19]
+	mi := &file_supervisor_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1446,7 +1515,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{19}
+	return file_supervisor_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Note) GetBody() isNote_Body {
@@ -1538,16 +1607,17 @@ func (*Note_Detached) isNote_Body() {}
 // Life is the first record of a supervisor.
 type Life struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Machine       string                 `protobuf:"bytes,1,opt,name=machine,proto3" json:"machine,omitempty"`  // boot id
-	Session       int64                  `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"` // of the supervisor and its jobs
-	Sockets       string                 `protobuf:"bytes,3,opt,name=sockets,proto3" json:"sockets,omitempty"`  // path prefix of the directories with its plugins' sockets
+	Machine       string                 `protobuf:"bytes,1,opt,name=machine,proto3" json:"machine,omitempty"`    // boot id
+	Session       int64                  `protobuf:"varint,2,opt,name=session,proto3" json:"session,omitempty"`   // of the supervisor and its jobs
+	Sockets       string                 `protobuf:"bytes,3,opt,name=sockets,proto3" json:"sockets,omitempty"`    // path prefix of the directories with its plugins' sockets
+	Protocol      uint32                 `protobuf:"varint,4,opt,name=protocol,proto3" json:"protocol,omitempty"` // of the supervisor, since protocol 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Life) Reset() {
 	*x = Life{}
-	mi := &file_supervisor_proto_msgTypes[20]
+	mi := &file_supervisor_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1559,7 +1629,7 @@ func (x *Life) String() string {
 func (*Life) ProtoMessage() {}
 
 func (x *Life) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[20]
+	mi := &file_supervisor_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1572,7 +1642,7 @@ func (x *Life) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Life.ProtoReflect.Descriptor instead.
 func (*Life) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{20}
+	return file_supervisor_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Life) GetMachine() string {
@@ -1596,6 +1666,13 @@ func (x *Life) GetSockets() string {
 	return ""
 }
 
+func (x *Life) GetProtocol() uint32 {
+	if x != nil {
+		return x.Protocol
+	}
+	return 0
+}
+
 // Group is the process group of an attempt, so that the next supervisor can kill what
 // remains in it.
 type Group struct {
@@ -1608,7 +1685,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_supervisor_proto_msgTypes[21]
+	mi := &file_supervisor_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1620,7 +1697,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[21]
+	mi := &file_supervisor_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1633,7 +1710,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{21}
+	return file_supervisor_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Group) GetFence() uint64 {
@@ -1671,7 +1748,7 @@ type Detached struct {
 
 func (x *Detached) Reset() {
 	*x = Detached{}
-	mi := &file_supervisor_proto_msgTypes[22]
+	mi := &file_supervisor_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1683,7 +1760,7 @@ func (x *Detached) String() string {
 func (*Detached) ProtoMessage() {}
 
 func (x *Detached) ProtoReflect() protoreflect.Message {
-	mi := &file_supervisor_proto_msgTypes[22]
+	mi := &file_supervisor_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1696,7 +1773,7 @@ func (x *Detached) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detached.ProtoReflect.Descriptor instead.
 func (*Detached) Descriptor() ([]byte, []int) {
-	return file_supervisor_proto_rawDescGZIP(), []int{22}
+	return file_supervisor_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Detached) GetFence() uint64 {
@@ -1780,7 +1857,7 @@ var File_supervisor_proto protoreflect.FileDescriptor
 
 const file_supervisor_proto_rawDesc = "" +
 	"\n" +
-	"\x10supervisor.proto\x12\x14orrery.supervisor.v1\x1a\forrery.proto\"\xd9\x04\n" +
+	"\x10supervisor.proto\x12\x14orrery.supervisor.v1\x1a\forrery.proto\"\x91\x05\n" +
 	"\x05Order\x123\n" +
 	"\x05hello\x18\x01 \x01(\v2\x1b.orrery.supervisor.v1.HelloH\x00R\x05hello\x123\n" +
 	"\x05start\x18\x02 \x01(\v2\x1b.orrery.supervisor.v1.StartH\x00R\x05start\x12-\n" +
@@ -1793,7 +1870,8 @@ const file_supervisor_proto_rawDesc = "" +
 	"\bsettings\x18\t \x01(\v2\x1e.orrery.supervisor.v1.SettingsH\x00R\bsettings\x120\n" +
 	"\x06expect\x18\n" +
 	" \x01(\v2\x16.orrery.v1.ExpectCallsH\x00R\x06expect\x129\n" +
-	"\asecrets\x18\v \x01(\v2\x1d.orrery.supervisor.v1.SecretsH\x00R\asecretsB\x06\n" +
+	"\asecrets\x18\v \x01(\v2\x1d.orrery.supervisor.v1.SecretsH\x00R\asecrets\x126\n" +
+	"\x06permit\x18\f \x01(\v2\x1c.orrery.supervisor.v1.PermitH\x00R\x06permitB\x06\n" +
 	"\x04body\"\x91\x03\n" +
 	"\x06Answer\x129\n" +
 	"\awelcome\x18\x01 \x01(\v2\x1d.orrery.supervisor.v1.WelcomeH\x00R\awelcome\x120\n" +
@@ -1851,7 +1929,10 @@ const file_supervisor_proto_rawDesc = "" +
 	"\asecrets\x18\x05 \x03(\v2(.orrery.supervisor.v1.Start.SecretsEntryR\asecrets\x1a:\n" +
 	"\fSecretsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"3\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"J\n" +
+	"\x06Permit\x12\"\n" +
+	"\runtil_boot_ns\x18\x01 \x01(\x03R\vuntilBootNs\x12\x1c\n" +
+	"\twithdrawn\x18\x02 \x03(\x04R\twithdrawn\"3\n" +
 	"\x03End\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"+\n" +
@@ -1886,11 +1967,12 @@ const file_supervisor_proto_rawDesc = "" +
 	"\x05ended\x18\x03 \x01(\v2\x1a.orrery.supervisor.v1.HeldH\x00R\x05ended\x126\n" +
 	"\x06forget\x18\x04 \x01(\v2\x1c.orrery.supervisor.v1.ForgetH\x00R\x06forget\x12<\n" +
 	"\bdetached\x18\x05 \x01(\v2\x1e.orrery.supervisor.v1.DetachedH\x00R\bdetachedB\x06\n" +
-	"\x04body\"T\n" +
+	"\x04body\"p\n" +
 	"\x04Life\x12\x18\n" +
 	"\amachine\x18\x01 \x01(\tR\amachine\x12\x18\n" +
 	"\asession\x18\x02 \x01(\x03R\asession\x12\x18\n" +
-	"\asockets\x18\x03 \x01(\tR\asockets\"1\n" +
+	"\asockets\x18\x03 \x01(\tR\asockets\x12\x1a\n" +
+	"\bprotocol\x18\x04 \x01(\rR\bprotocol\"1\n" +
 	"\x05Group\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x12\n" +
 	"\x04pgid\x18\x02 \x01(\x03R\x04pgid\"\xe3\x02\n" +
@@ -1924,7 +2006,7 @@ func file_supervisor_proto_rawDescGZIP() []byte {
 	return file_supervisor_proto_rawDescData
 }
 
-var file_supervisor_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_supervisor_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_supervisor_proto_goTypes = []any{
 	(*Order)(nil),                // 0: orrery.supervisor.v1.Order
 	(*Answer)(nil),               // 1: orrery.supervisor.v1.Answer
@@ -1935,63 +2017,65 @@ var file_supervisor_proto_goTypes = []any{
 	(*Ready)(nil),                // 6: orrery.supervisor.v1.Ready
 	(*Replaced)(nil),             // 7: orrery.supervisor.v1.Replaced
 	(*Start)(nil),                // 8: orrery.supervisor.v1.Start
-	(*End)(nil),                  // 9: orrery.supervisor.v1.End
-	(*Lease)(nil),                // 10: orrery.supervisor.v1.Lease
-	(*Leased)(nil),               // 11: orrery.supervisor.v1.Leased
-	(*Forget)(nil),               // 12: orrery.supervisor.v1.Forget
-	(*Bye)(nil),                  // 13: orrery.supervisor.v1.Bye
-	(*Ping)(nil),                 // 14: orrery.supervisor.v1.Ping
-	(*Pong)(nil),                 // 15: orrery.supervisor.v1.Pong
-	(*Started)(nil),              // 16: orrery.supervisor.v1.Started
-	(*Progress)(nil),             // 17: orrery.supervisor.v1.Progress
-	(*Secrets)(nil),              // 18: orrery.supervisor.v1.Secrets
-	(*Note)(nil),                 // 19: orrery.supervisor.v1.Note
-	(*Life)(nil),                 // 20: orrery.supervisor.v1.Life
-	(*Group)(nil),                // 21: orrery.supervisor.v1.Group
-	(*Detached)(nil),             // 22: orrery.supervisor.v1.Detached
-	nil,                          // 23: orrery.supervisor.v1.Start.SecretsEntry
-	nil,                          // 24: orrery.supervisor.v1.Secrets.ValuesEntry
-	(*orrerypb.ExpectCalls)(nil), // 25: orrery.v1.ExpectCalls
-	(*orrerypb.RunAttempt)(nil),  // 26: orrery.v1.RunAttempt
-	(*orrerypb.Result)(nil),      // 27: orrery.v1.Result
+	(*Permit)(nil),               // 9: orrery.supervisor.v1.Permit
+	(*End)(nil),                  // 10: orrery.supervisor.v1.End
+	(*Lease)(nil),                // 11: orrery.supervisor.v1.Lease
+	(*Leased)(nil),               // 12: orrery.supervisor.v1.Leased
+	(*Forget)(nil),               // 13: orrery.supervisor.v1.Forget
+	(*Bye)(nil),                  // 14: orrery.supervisor.v1.Bye
+	(*Ping)(nil),                 // 15: orrery.supervisor.v1.Ping
+	(*Pong)(nil),                 // 16: orrery.supervisor.v1.Pong
+	(*Started)(nil),              // 17: orrery.supervisor.v1.Started
+	(*Progress)(nil),             // 18: orrery.supervisor.v1.Progress
+	(*Secrets)(nil),              // 19: orrery.supervisor.v1.Secrets
+	(*Note)(nil),                 // 20: orrery.supervisor.v1.Note
+	(*Life)(nil),                 // 21: orrery.supervisor.v1.Life
+	(*Group)(nil),                // 22: orrery.supervisor.v1.Group
+	(*Detached)(nil),             // 23: orrery.supervisor.v1.Detached
+	nil,                          // 24: orrery.supervisor.v1.Start.SecretsEntry
+	nil,                          // 25: orrery.supervisor.v1.Secrets.ValuesEntry
+	(*orrerypb.ExpectCalls)(nil), // 26: orrery.v1.ExpectCalls
+	(*orrerypb.RunAttempt)(nil),  // 27: orrery.v1.RunAttempt
+	(*orrerypb.Result)(nil),      // 28: orrery.v1.Result
 }
 var file_supervisor_proto_depIdxs = []int32{
 	2,  // 0: orrery.supervisor.v1.Order.hello:type_name -> orrery.supervisor.v1.Hello
 	8,  // 1: orrery.supervisor.v1.Order.start:type_name -> orrery.supervisor.v1.Start
-	9,  // 2: orrery.supervisor.v1.Order.end:type_name -> orrery.supervisor.v1.End
-	10, // 3: orrery.supervisor.v1.Order.lease:type_name -> orrery.supervisor.v1.Lease
-	11, // 4: orrery.supervisor.v1.Order.leased:type_name -> orrery.supervisor.v1.Leased
-	12, // 5: orrery.supervisor.v1.Order.forget:type_name -> orrery.supervisor.v1.Forget
-	13, // 6: orrery.supervisor.v1.Order.bye:type_name -> orrery.supervisor.v1.Bye
-	14, // 7: orrery.supervisor.v1.Order.ping:type_name -> orrery.supervisor.v1.Ping
+	10, // 2: orrery.supervisor.v1.Order.end:type_name -> orrery.supervisor.v1.End
+	11, // 3: orrery.supervisor.v1.Order.lease:type_name -> orrery.supervisor.v1.Lease
+	12, // 4: orrery.supervisor.v1.Order.leased:type_name -> orrery.supervisor.v1.Leased
+	13, // 5: orrery.supervisor.v1.Order.forget:type_name -> orrery.supervisor.v1.Forget
+	14, // 6: orrery.supervisor.v1.Order.bye:type_name -> orrery.supervisor.v1.Bye
+	15, // 7: orrery.supervisor.v1.Order.ping:type_name -> orrery.supervisor.v1.Ping
 	3,  // 8: orrery.supervisor.v1.Order.settings:type_name -> orrery.supervisor.v1.Settings
-	25, // 9: orrery.supervisor.v1.Order.expect:type_name -> orrery.v1.ExpectCalls
-	18, // 10: orrery.supervisor.v1.Order.secrets:type_name -> orrery.supervisor.v1.Secrets
-	4,  // 11: orrery.supervisor.v1.Answer.welcome:type_name -> orrery.supervisor.v1.Welcome
-	5,  // 12: orrery.supervisor.v1.Answer.held:type_name -> orrery.supervisor.v1.Held
-	6,  // 13: orrery.supervisor.v1.Answer.ready:type_name -> orrery.supervisor.v1.Ready
-	16, // 14: orrery.supervisor.v1.Answer.started:type_name -> orrery.supervisor.v1.Started
-	5,  // 15: orrery.supervisor.v1.Answer.ended:type_name -> orrery.supervisor.v1.Held
-	7,  // 16: orrery.supervisor.v1.Answer.replaced:type_name -> orrery.supervisor.v1.Replaced
-	15, // 17: orrery.supervisor.v1.Answer.pong:type_name -> orrery.supervisor.v1.Pong
-	3,  // 18: orrery.supervisor.v1.Hello.settings:type_name -> orrery.supervisor.v1.Settings
-	26, // 19: orrery.supervisor.v1.Held.run:type_name -> orrery.v1.RunAttempt
-	27, // 20: orrery.supervisor.v1.Held.ended:type_name -> orrery.v1.Result
-	26, // 21: orrery.supervisor.v1.Start.run:type_name -> orrery.v1.RunAttempt
-	23, // 22: orrery.supervisor.v1.Start.secrets:type_name -> orrery.supervisor.v1.Start.SecretsEntry
-	17, // 23: orrery.supervisor.v1.Started.progress:type_name -> orrery.supervisor.v1.Progress
-	24, // 24: orrery.supervisor.v1.Secrets.values:type_name -> orrery.supervisor.v1.Secrets.ValuesEntry
-	20, // 25: orrery.supervisor.v1.Note.life:type_name -> orrery.supervisor.v1.Life
-	21, // 26: orrery.supervisor.v1.Note.group:type_name -> orrery.supervisor.v1.Group
-	5,  // 27: orrery.supervisor.v1.Note.ended:type_name -> orrery.supervisor.v1.Held
-	12, // 28: orrery.supervisor.v1.Note.forget:type_name -> orrery.supervisor.v1.Forget
-	22, // 29: orrery.supervisor.v1.Note.detached:type_name -> orrery.supervisor.v1.Detached
-	3,  // 30: orrery.supervisor.v1.Detached.settings:type_name -> orrery.supervisor.v1.Settings
-	31, // [31:31] is the sub-list for method output_type
-	31, // [31:31] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	26, // 9: orrery.supervisor.v1.Order.expect:type_name -> orrery.v1.ExpectCalls
+	19, // 10: orrery.supervisor.v1.Order.secrets:type_name -> orrery.supervisor.v1.Secrets
+	9,  // 11: orrery.supervisor.v1.Order.permit:type_name -> orrery.supervisor.v1.Permit
+	4,  // 12: orrery.supervisor.v1.Answer.welcome:type_name -> orrery.supervisor.v1.Welcome
+	5,  // 13: orrery.supervisor.v1.Answer.held:type_name -> orrery.supervisor.v1.Held
+	6,  // 14: orrery.supervisor.v1.Answer.ready:type_name -> orrery.supervisor.v1.Ready
+	17, // 15: orrery.supervisor.v1.Answer.started:type_name -> orrery.supervisor.v1.Started
+	5,  // 16: orrery.supervisor.v1.Answer.ended:type_name -> orrery.supervisor.v1.Held
+	7,  // 17: orrery.supervisor.v1.Answer.replaced:type_name -> orrery.supervisor.v1.Replaced
+	16, // 18: orrery.supervisor.v1.Answer.pong:type_name -> orrery.supervisor.v1.Pong
+	3,  // 19: orrery.supervisor.v1.Hello.settings:type_name -> orrery.supervisor.v1.Settings
+	27, // 20: orrery.supervisor.v1.Held.run:type_name -> orrery.v1.RunAttempt
+	28, // 21: orrery.supervisor.v1.Held.ended:type_name -> orrery.v1.Result
+	27, // 22: orrery.supervisor.v1.Start.run:type_name -> orrery.v1.RunAttempt
+	24, // 23: orrery.supervisor.v1.Start.secrets:type_name -> orrery.supervisor.v1.Start.SecretsEntry
+	18, // 24: orrery.supervisor.v1.Started.progress:type_name -> orrery.supervisor.v1.Progress
+	25, // 25: orrery.supervisor.v1.Secrets.values:type_name -> orrery.supervisor.v1.Secrets.ValuesEntry
+	21, // 26: orrery.supervisor.v1.Note.life:type_name -> orrery.supervisor.v1.Life
+	22, // 27: orrery.supervisor.v1.Note.group:type_name -> orrery.supervisor.v1.Group
+	5,  // 28: orrery.supervisor.v1.Note.ended:type_name -> orrery.supervisor.v1.Held
+	13, // 29: orrery.supervisor.v1.Note.forget:type_name -> orrery.supervisor.v1.Forget
+	23, // 30: orrery.supervisor.v1.Note.detached:type_name -> orrery.supervisor.v1.Detached
+	3,  // 31: orrery.supervisor.v1.Detached.settings:type_name -> orrery.supervisor.v1.Settings
+	32, // [32:32] is the sub-list for method output_type
+	32, // [32:32] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_supervisor_proto_init() }
@@ -2011,6 +2095,7 @@ func file_supervisor_proto_init() {
 		(*Order_Settings)(nil),
 		(*Order_Expect)(nil),
 		(*Order_Secrets)(nil),
+		(*Order_Permit)(nil),
 	}
 	file_supervisor_proto_msgTypes[1].OneofWrappers = []any{
 		(*Answer_Welcome)(nil),
@@ -2021,7 +2106,7 @@ func file_supervisor_proto_init() {
 		(*Answer_Replaced)(nil),
 		(*Answer_Pong)(nil),
 	}
-	file_supervisor_proto_msgTypes[19].OneofWrappers = []any{
+	file_supervisor_proto_msgTypes[20].OneofWrappers = []any{
 		(*Note_Life)(nil),
 		(*Note_Group)(nil),
 		(*Note_Ended)(nil),
@@ -2034,7 +2119,7 @@ func file_supervisor_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_supervisor_proto_rawDesc), len(file_supervisor_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -8,6 +8,7 @@ import (
 	orrerypb "github.com/orrery-scheduler/orrery/proto/orrerypb"
 	protowire "google.golang.org/protobuf/encoding/protowire"
 	proto "google.golang.org/protobuf/proto"
+	slices "slices"
 )
 
 var unknownOrder = field.UnknownOf[Order]()
@@ -70,6 +71,10 @@ func sizeOrder(m *Order) int {
 		if o != nil {
 			n += 1 + protowire.SizeBytes(sizeSecrets(o.Secrets))
 		}
+	case *Order_Permit:
+		if o != nil {
+			n += 1 + protowire.SizeBytes(sizePermit(o.Permit))
+		}
 	}
 	return n
 }
@@ -125,6 +130,10 @@ func putOrder(w field.Writer, m *Order) field.Writer {
 	case *Order_Secrets:
 		if o != nil {
 			w = putSecrets(w, o.Secrets).Wrap(90, w.Free())
+		}
+	case *Order_Permit:
+		if o != nil {
+			w = putPermit(w, o.Permit).Wrap(98, w.Free())
 		}
 	}
 	return w
@@ -245,6 +254,16 @@ func mergeOrder(m *Order, b []byte, depth int) bool {
 				o.Secrets = new(Secrets)
 			}
 			r.Require(mergeSecrets(o.Secrets, r.Bytes(), depth-1))
+		case 98:
+			o, ok := m.Body.(*Order_Permit)
+			if !ok {
+				o = new(Order_Permit)
+				m.Body = o
+			}
+			if o.Permit == nil {
+				o.Permit = new(Permit)
+			}
+			r.Require(mergePermit(o.Permit, r.Bytes(), depth-1))
 		default:
 			return false
 		}
@@ -301,6 +320,10 @@ func cloneOrder(m *Order) *Order {
 	case *Order_Secrets:
 		if o != nil {
 			c.Body = &Order_Secrets{Secrets: field.OrNew(cloneSecrets(o.Secrets))}
+		}
+	case *Order_Permit:
+		if o != nil {
+			c.Body = &Order_Permit{Permit: field.OrNew(clonePermit(o.Permit))}
 		}
 	}
 	if b := *unknownOrder.In(m); len(b) > 0 {
@@ -1211,6 +1234,91 @@ func cloneStart(m *Start) *Start {
 	return c
 }
 
+var unknownPermit = field.UnknownOf[Permit]()
+
+func (m *Permit) CodecSize() int { return sizePermit(m) }
+
+func (m *Permit) CodecPut(w field.Writer) field.Writer { return putPermit(w, m) }
+
+func (m *Permit) CodecMerge(b []byte, depth int) bool { return mergePermit(m, b, depth) }
+
+func (m *Permit) CodecClone() proto.Message { return clonePermit(m) }
+
+func sizePermit(m *Permit) int {
+	if m == nil {
+		return 0
+	}
+	n := len(*unknownPermit.In(m))
+	if m.UntilBootNs != 0 {
+		n += 1 + protowire.SizeVarint(uint64(m.UntilBootNs))
+	}
+	if len(m.Withdrawn) > 0 {
+		packed := 0
+		for _, v := range m.Withdrawn {
+			packed += protowire.SizeVarint(uint64(v))
+		}
+		n += 1 + protowire.SizeBytes(packed)
+	}
+	return n
+}
+
+func putPermit(w field.Writer, m *Permit) field.Writer {
+	if m == nil {
+		return w
+	}
+	if b := *unknownPermit.In(m); len(b) > 0 {
+		w = w.Raw(b)
+	}
+	if len(m.Withdrawn) > 0 {
+		end := w.Free()
+		for i := len(m.Withdrawn) - 1; i >= 0; i-- {
+			w = w.RawVarint(uint64(m.Withdrawn[i]))
+		}
+		w = w.Wrap(18, end)
+	}
+	if m.UntilBootNs != 0 {
+		w = w.Varint(8, uint64(m.UntilBootNs))
+	}
+	return w
+}
+
+func mergePermit(m *Permit, b []byte, depth int) bool {
+	r := field.NewReader(b)
+	r.Require(depth > 0)
+	for r.More() {
+		switch r.Varint() {
+		case 8:
+			m.UntilBootNs = int64(r.Varint())
+		case 18:
+			list := r.Bytes()
+			m.Withdrawn = slices.Grow(m.Withdrawn, min(len(list), 64))
+			packed := field.NewReader(list)
+			for packed.More() {
+				m.Withdrawn = append(m.Withdrawn, uint64(packed.Varint()))
+			}
+			r.Require(packed.Done())
+		default:
+			return false
+		}
+	}
+	return r.Done()
+}
+
+func clonePermit(m *Permit) *Permit {
+	if m == nil {
+		return nil
+	}
+	c := new(Permit)
+	c.UntilBootNs = m.UntilBootNs
+	if len(m.Withdrawn) > 0 {
+		c.Withdrawn = append(c.Withdrawn, m.Withdrawn...)
+	}
+	if b := *unknownPermit.In(m); len(b) > 0 {
+		*unknownPermit.In(c) = append([]byte{}, b...)
+	}
+	return c
+}
+
 var unknownEnd = field.UnknownOf[End]()
 
 func (m *End) CodecSize() int { return sizeEnd(m) }
@@ -2073,6 +2181,9 @@ func sizeLife(m *Life) int {
 	if len(m.Sockets) > 0 {
 		n += 1 + protowire.SizeBytes(len(m.Sockets))
 	}
+	if m.Protocol != 0 {
+		n += 1 + protowire.SizeVarint(uint64(m.Protocol))
+	}
 	return n
 }
 
@@ -2082,6 +2193,9 @@ func putLife(w field.Writer, m *Life) field.Writer {
 	}
 	if b := *unknownLife.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Protocol != 0 {
+		w = w.Varint(32, uint64(m.Protocol))
 	}
 	if len(m.Sockets) > 0 {
 		w = w.Text(26, m.Sockets)
@@ -2106,6 +2220,8 @@ func mergeLife(m *Life, b []byte, depth int) bool {
 			m.Session = int64(r.Varint())
 		case 26:
 			m.Sockets = r.Text()
+		case 32:
+			m.Protocol = uint32(r.Varint())
 		default:
 			return false
 		}
@@ -2121,6 +2237,7 @@ func cloneLife(m *Life) *Life {
 	c.Machine = m.Machine
 	c.Session = m.Session
 	c.Sockets = m.Sockets
+	c.Protocol = m.Protocol
 	if b := *unknownLife.In(m); len(b) > 0 {
 		*unknownLife.In(c) = append([]byte{}, b...)
 	}
