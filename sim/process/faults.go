@@ -11,7 +11,7 @@ import (
 // Faults are the faults of a machine that keep its supervisor from starting processes. Running processes continue.
 type Faults struct {
 	DiskHangs  bool // a start waits for the disk, and is refused after 3 s
-	StartsHang bool // a start gets no answer. It is refused after 20 s, but only once no other process runs
+	StartsHang bool // a start gets no answer, and is refused after 3.5 s
 	StartsFail bool // a start is refused at once
 }
 
@@ -19,9 +19,9 @@ const (
 	// recheckEvery is how often a start that hangs looks whether its fault is over.
 	recheckEvery = 100 * time.Millisecond
 
-	// hangTimeout is how long a real agent waits before it kills a silent supervisor that runs nothing. Only that makes
-	// it certain that the starts which it has ordered will never happen.
-	hangTimeout = 20 * time.Second
+	// withdrawAfter is when a real agent takes a start back from a silent supervisor. It counts the silence from its
+	// next ping.
+	withdrawAfter = health.Stall + 500*time.Millisecond
 )
 
 // SetFaults replaces the faults of the machine. Starts that hang and were not refused continue when their fault ends.
@@ -32,6 +32,9 @@ func (s *Supervisor) SetFaults(f Faults) {
 		s.send(message.HealthObserved{Source: health.Supervisor})
 	}
 }
+
+// Faults returns the current faults of the machine.
+func (s *Supervisor) Faults() Faults { return s.faults }
 
 // obstruct refuses or delays the start of p, as the machine's faults demand.
 func (s *Supervisor) obstruct(p *Process) {
@@ -45,7 +48,7 @@ func (s *Supervisor) obstruct(p *Process) {
 		s.refuse(p, "too many open files")
 	case s.faults.DiskHangs && stalled:
 		s.refuse(p, "a write does not return")
-	case p.stuckFor >= hangTimeout && len(s.Jobs()) == 0:
+	case p.stuckFor >= withdrawAfter:
 		s.refuse(p, "the supervisor does not respond")
 	default:
 		p.stuckFor += recheckEvery

@@ -29,7 +29,6 @@ func (s *Scenario) NeedsModel(engine string) error {
 	}
 	for _, f := range s.Faults {
 		refuse(f.Verb == Diverge, f.Line, "make a state diverge")
-		refuse(f.does(StartsHang), f.Line, "make starts hang")
 		refuse(f.does(Clone), f.Line, "clone a remote worker")
 		refuse(f.does(Drain), f.Line, "drain a remote worker")
 	}

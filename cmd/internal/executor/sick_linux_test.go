@@ -339,7 +339,9 @@ func TestOverdueJobsOfASilentSupervisorAreKilled_long(t *testing.T) {
 	m, mark := newMember(t), t.TempDir()+"/paused"
 	finishing := startOf(4, "until [ -e "+mark+" ]; do sleep 0.1; done")
 	m.Start(finishing)
-	spared, cancelled, limited := m.startSleeper(1, 0), m.startSleeper(2, 0), m.startSleeper(3, 3*time.Second)
+	spared := m.startSleeper(1, 0)
+	cancelled := m.startSleeper(2, 0)
+	limited := m.startSleeper(3, 3*time.Second)
 	pause(t, supervisorPID(m.dir))
 	_ = os.WriteFile(mark, nil, 0o600)
 	m.End(2, orrery.ReasonUser)

@@ -23,6 +23,7 @@ var unsupported = map[scenario.Verb]string{
 	scenario.DiskError:   "the members share this machine's disk",
 	scenario.DiskRot:     "the members share this machine's disk",
 	scenario.DiskHang:    "the members share this machine's disk",
+	scenario.StartsHang:  "a supervisor can only be paused as a whole",
 	scenario.StartsFail:  "the members share this machine's limits",
 	scenario.OutOfMemory: "the members share this machine's memory",
 	scenario.Narrow:      "local connections have no packets",

@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/sim/process"
 )
@@ -115,6 +116,9 @@ func (p *Port) handle(order *supervisorpb.Order) error {
 	case *supervisorpb.Order_Forget:
 		p.processes.Forget(orrery.Fence(o.Forget.GetFence()))
 	case *supervisorpb.Order_Ping:
+		if p.processes.Faults().StartsHang {
+			break
+		}
 		var b bytes.Buffer
 		add(&b, &supervisorpb.Answer{Body: &supervisorpb.Answer_Pong{Pong: &supervisorpb.Pong{}}})
 		p.sendAll(b.Bytes())
@@ -179,6 +183,7 @@ func (p *Port) Deliver(msg any) {
 		}
 		held := &supervisorpb.Held{Run: run, Ended: wire.FromResult(m.Result)}
 		add(&b, &supervisorpb.Answer{Body: &supervisorpb.Answer_Ended{Ended: held}})
+	case message.HealthObserved: // a real agent notices for itself that its pings get no answer
 	default:
 		panic(fmt.Sprintf("supervisor: %T is not a message of a supervisor", msg))
 	}
