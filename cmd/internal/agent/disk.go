@@ -61,10 +61,6 @@ func (d *diskHealth) hangs() bool {
 // awaitWrite calls write, and waits until it returns or the disk hangs. In the second case the write continues in the
 // background. It is for callers that the member cannot do without, such as an actor or gossip.
 func (d *diskHealth) awaitWrite(write func()) {
-	if !probesDisk {
-		write()
-		return
-	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -81,11 +77,9 @@ func (d *diskHealth) awaitWrite(write func()) {
 
 // watchDisk probes the disk and reports its state, until ctx ends. A probe may never return, so each has its own loop.
 func (m *member) watchDisk(ctx context.Context) {
-	if probesDisk {
-		m.loops.Go(func() { repeatEvery(ctx, probeInterval, m.runProbe) })
-		m.loops.Go(func() { repeatEvery(ctx, syncInterval, m.syncDir) })
-		repeatEvery(ctx, reportInterval, m.reportDisk)
-	}
+	m.loops.Go(func() { repeatEvery(ctx, probeInterval, m.runProbe) })
+	m.loops.Go(func() { repeatEvery(ctx, syncInterval, m.syncDir) })
+	repeatEvery(ctx, reportInterval, m.reportDisk)
 }
 
 // repeatEvery calls do now, and then at each interval until ctx ends.
@@ -132,7 +126,10 @@ func (m *member) reportDisk() {
 }
 
 // probeDir tests whether the data directory is intact and writable.
-func (m *member) probeDir() error { return cmp.Or(m.dir.Intact(), disk.Writable(m.cfg.DataDir)) }
+func (m *member) probeDir() error {
+	awaitSandboxDisk()
+	return cmp.Or(m.dir.Intact(), disk.Writable(m.cfg.DataDir))
+}
 
 func (m *remoteWorker) probeDisk() error { return m.probeDir() }
 

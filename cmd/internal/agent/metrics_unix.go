@@ -4,9 +4,6 @@ package agent
 
 import "golang.org/x/sys/unix"
 
-// probesDisk says whether a member tests its data-dir on this system.
-const probesDisk = true
-
 // diskSpace returns the bytes available to users other than root, and the disk's size; ok is false
 // if they cannot be read.
 func diskSpace(folder string) (free, size uint64, ok bool) {

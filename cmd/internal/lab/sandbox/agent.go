@@ -27,6 +27,7 @@ type machine struct {
 	cluster *cluster
 	at      *sim.Place
 	disk    *files.Disk
+	hangs   bool // its disk does
 	sockets *socket.Stack
 	nat     nat        // in front of a remote worker
 	chance  *rand.Rand // random numbers of the operating system
@@ -77,7 +78,10 @@ func (m *machine) PowerLoss() {
 }
 
 // Configure implements [sim.Machine].
-func (m *machine) Configure(c disk.Config) { m.disk.Configure(c) }
+func (m *machine) Configure(c disk.Config) {
+	m.hangs = c.Hangs
+	m.disk.Configure(c)
+}
 
 // DuringNextSync implements [sim.Machine].
 func (m *machine) DuringNextSync(f func()) { m.disk.DuringNextSync(f) }

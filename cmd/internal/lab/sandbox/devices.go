@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
@@ -15,6 +16,7 @@ import (
 // The devices of an agent's machine.
 const (
 	deviceControl    = "control"    // commands for the agent
+	deviceDisk       = "disk"       // ends as soon as the disk does not hang
 	deviceSupervisor = "supervisor" // the processes of its jobs
 	deviceTap        = "tap"        // records for the promise checkers
 )
@@ -34,6 +36,9 @@ func (a *agent) Device(name string) (kernel.Device, error) {
 	case deviceControl:
 		d.opened = a.flushOrders
 		d.receive = func([]byte) {}
+	case deviceDisk:
+		d.opened = func() { a.endWhenDiskResponds(d) }
+		d.receive = func([]byte) {}
 	case deviceTap:
 		d.receive = a.tapped
 	case deviceSupervisor:
@@ -48,6 +53,16 @@ func (a *agent) Device(name string) (kernel.Device, error) {
 	}
 	a.devices[name] = d
 	return d, nil
+}
+
+func (a *agent) endWhenDiskResponds(d *device) {
+	switch {
+	case d.send == nil: // closed by the agent
+	case a.machine.hangs:
+		a.process.After(100*time.Millisecond, func() { a.endWhenDiskResponds(d) })
+	default:
+		d.send(nil)
+	}
 }
 
 // Attach implements [kernel.Device].

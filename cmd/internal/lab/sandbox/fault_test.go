@@ -93,6 +93,16 @@ func TestFaults_long(t *testing.T) {
 			}
 			again(t, r, "m4", 3*time.Second)
 		},
+		"at 3s disk-hang m4 for 6s": func(t *testing.T, r finished) {
+			if len(r.moments("m4", sim.Said, "disk: a write does not return", faultStart, faultEnd)) == 0 {
+				t.Error("the agent has not noticed it")
+			}
+		},
+		"at 3s starts-hang m4 for 6s": func(t *testing.T, r finished) {
+			if len(r.moments("m4", sim.Said, "its supervisor does not answer", faultStart, faultEnd)) == 0 {
+				t.Error("the agent has not noticed it")
+			}
+		},
 		"at 6s disk-slow leader 1s for 3s": func(t *testing.T, r finished) {
 			if len(r.moments(r.hit(), sim.Said, "this server's disk is slow", faultStart, faultEnd)) == 0 {
 				t.Error("it does not say why it hands over")
