@@ -146,7 +146,6 @@ func (m *clusterMember) reconcile(ctx context.Context) {
 	reported := map[string]bool{}
 	for {
 		if m.raft != nil {
-			m.reportDisk() // the log can fail also on systems where watchDisk does nothing
 			bootstrapped := m.raft.Bootstrapped()
 			if bootstrapped {
 				m.gossip.SetInternal(bootstrappedTag, "1")

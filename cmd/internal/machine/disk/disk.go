@@ -268,7 +268,9 @@ const probeSize = 64 << 10
 func Writable(dir string) error {
 	f, err := os.CreateTemp(dir, "probe-")
 	if err == nil {
-		_ = os.Remove(f.Name())
+		if err := os.Remove(f.Name()); err != nil { // Windows removes no open file
+			defer os.Remove(f.Name())
+		}
 		_, err = f.Write(make([]byte, probeSize))
 		err = errors.Join(err, f.Close())
 	}
