@@ -45,7 +45,8 @@ type modelAgent struct {
 	stalled     map[string]*lane  // see streamStalled
 	strayAt     uint64            // the entry that has made its state diverge; 0: none
 	chosen      bool              // by the operator, and not all servers have had its state since
-	stopProbe   func()            // cancels the report that the disk hangs; nil while the disk works
+	diskHealth  health.State      // the latest state of the disk
+	stopProbe   func()            // cancels the report of diskHealth; nil if there was none
 }
 
 func newModelAgent(m *member, d *disk.Disk, p *Process, release uint32, incarnation uint64) *modelAgent {
@@ -286,20 +287,26 @@ func (l *modelAgent) Supervised(msg any) {
 // probeEvery is how often a real agent makes a test write, and so the longest time until a write meets a hanging disk.
 const probeEvery = time.Second
 
-// watchDisk reports to the Executor when the disk has hung for too long, and when it has recovered.
-func (l *modelAgent) watchDisk(hangs bool) {
-	report := func(trouble health.Trouble) {
-		observed := message.HealthObserved{Source: health.Disk, State: health.State{Trouble: trouble}}
-		l.host.post(actors.ExecutorName, observed)
-	}
+// watchDisk reports to the Executor when the disk is full or has hung for too long, and when it has recovered.
+func (l *modelAgent) watchDisk(c disk.Config) {
+	var state health.State
+	var noticedAfter time.Duration
 	switch {
-	case hangs && l.stopProbe == nil:
-		l.stopProbe = l.lane.after(probeEvery+health.Stall, func() { report(health.DiskHangs) })
-	case !hangs && l.stopProbe != nil:
-		l.stopProbe()
-		l.stopProbe = nil
-		l.lane.run(func() { report("") })
+	case c.Hangs:
+		state.Trouble, noticedAfter = health.DiskHangs, probeEvery+health.Stall
+	case c.Full:
+		state.Trouble, noticedAfter = health.DiskFails, probeEvery
 	}
+	if state == l.diskHealth {
+		return
+	}
+	l.diskHealth = state
+	if l.stopProbe != nil {
+		l.stopProbe()
+	}
+	l.stopProbe = l.lane.after(noticedAfter, func() {
+		l.host.post(actors.ExecutorName, message.HealthObserved{Source: health.Disk, State: state})
+	})
 }
 
 // Awake queues the mailboxes again.

@@ -182,7 +182,7 @@ func (m *modelMachine) PowerLoss() { m.disk.PowerLoss() }
 func (m *modelMachine) Configure(c disk.Config) {
 	m.disk.Configure(c)
 	if m.agent != nil {
-		m.agent.watchDisk(c.Hangs)
+		m.agent.watchDisk(c)
 	}
 }
 
