@@ -316,6 +316,11 @@ var Probes = orrery.Probes{
 		Marks:     "a run on several members waits for those that are not back yet",
 	},
 	{
+		Name:      string(actor.ProbeLateSlot),
+		Component: "Dispatcher",
+		Marks:     "a run on all members keeps a slot for a member that has just lost touch",
+	},
+	{
 		Name:      string(actor.ProbeTurnPassed),
 		Component: "Dispatcher",
 		Marks:     "an item whose member is away offers its turn to another item",

@@ -37,3 +37,16 @@ func TestARunForOneMemberStaysOnIt(t *testing.T) {
 	p.failing = nil
 	p.expect("retry 1", "sweep@m3")
 }
+
+func TestARepairKeepsTheTotalOfARunWithALateMember(t *testing.T) {
+	p := newPipeline(t, "put sweep everywhere", "run sweep")
+	p.failing = []string{"sweep"}
+	p.expect("assign 1 on=m1,m2 away=m3 expected=m3", "sweep! sweep@m2! sweep@m3!")
+	p.expect("retry 1", "sweep! sweep@m2! sweep@m3!")
+	x := p.wholeExecution(2)
+	for i, slot := range x.Slots {
+		if index, total := PositionOf(x, i, slot.Item); int(index) != i || total != 2 {
+			t.Errorf("%s has position %d of %d", slot.Member, index, total)
+		}
+	}
+}

@@ -2605,6 +2605,11 @@ func sizePlace(m *orrerypb.Place) int {
 			n += 2 + protowire.SizeBytes(len(v))
 		}
 	}
+	if len(m.Expected) > 0 {
+		for _, v := range m.Expected {
+			n += 2 + protowire.SizeBytes(len(v))
+		}
+	}
 	return n
 }
 
@@ -2614,6 +2619,11 @@ func putPlace(w field.Writer, m *orrerypb.Place) field.Writer {
 	}
 	if b := *unknownPlace.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.Expected) > 0 {
+		for i := len(m.Expected) - 1; i >= 0; i-- {
+			w = w.Text(3202, m.Expected[i])
+		}
 	}
 	if len(m.Away) > 0 {
 		for i := len(m.Away) - 1; i >= 0; i-- {
@@ -2646,6 +2656,9 @@ func mergePlace(m *orrerypb.Place, b []byte, depth int) bool {
 		case 2882:
 			v := r.Text()
 			m.Away = append(m.Away, v)
+		case 3202:
+			v := r.Text()
+			m.Expected = append(m.Expected, v)
 		default:
 			return false
 		}
@@ -2663,6 +2676,9 @@ func clonePlace(m *orrerypb.Place) *orrerypb.Place {
 	c.Admission = m.Admission
 	if len(m.Away) > 0 {
 		c.Away = append(c.Away, m.Away...)
+	}
+	if len(m.Expected) > 0 {
+		c.Expected = append(c.Expected, m.Expected...)
 	}
 	if b := *unknownPlace.In(m); len(b) > 0 {
 		*unknownPlace.In(c) = append([]byte{}, b...)
@@ -3051,6 +3067,9 @@ func sizeFinishItem(m *orrerypb.FinishItem) int {
 	if m.Refused {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Refused))
 	}
+	if m.Avoidable {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Avoidable))
+	}
 	return n
 }
 
@@ -3060,6 +3079,9 @@ func putFinishItem(w field.Writer, m *orrerypb.FinishItem) field.Writer {
 	}
 	if b := *unknownFinishItem.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Avoidable {
+		w = w.Varint(3208, protowire.EncodeBool(m.Avoidable))
 	}
 	if m.Refused {
 		w = w.Varint(3200, protowire.EncodeBool(m.Refused))
@@ -3100,6 +3122,8 @@ func mergeFinishItem(m *orrerypb.FinishItem, b []byte, depth int) bool {
 			m.Admission = uint64(r.Varint())
 		case 3200:
 			m.Refused = r.Varint() != 0
+		case 3208:
+			m.Avoidable = r.Varint() != 0
 		default:
 			return false
 		}
@@ -3121,6 +3145,7 @@ func cloneFinishItem(m *orrerypb.FinishItem) *orrerypb.FinishItem {
 	c.Member = m.Member
 	c.Admission = m.Admission
 	c.Refused = m.Refused
+	c.Avoidable = m.Avoidable
 	if b := *unknownFinishItem.In(m); len(b) > 0 {
 		*unknownFinishItem.In(c) = append([]byte{}, b...)
 	}
@@ -6892,6 +6917,9 @@ func sizeExecutionRecord(m *orrerypb.ExecutionRecord) int {
 	if m.Refusals != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Refusals))
 	}
+	if m.StartNotified {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.StartNotified))
+	}
 	if m.FirstCreatedNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.FirstCreatedNs))
 	}
@@ -6923,6 +6951,9 @@ func putExecutionRecord(w field.Writer, m *orrerypb.ExecutionRecord) field.Write
 	}
 	if m.FirstCreatedNs != 0 {
 		w = w.Varint(3264, uint64(m.FirstCreatedNs))
+	}
+	if m.StartNotified {
+		w = w.Varint(3208, protowire.EncodeBool(m.StartNotified))
 	}
 	if m.Refusals != 0 {
 		w = w.Varint(3200, uint64(m.Refusals))
@@ -7531,6 +7562,8 @@ func mergeExecutionRecord(m *orrerypb.ExecutionRecord, b []byte, depth int) bool
 			m.PartOfList = r.Varint() != 0
 		case 3200:
 			m.Refusals = uint32(r.Varint())
+		case 3208:
+			m.StartNotified = r.Varint() != 0
 		default:
 			return false
 		}
@@ -7712,6 +7745,7 @@ func cloneExecutionRecord(m *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord
 	c.PartOfList = m.PartOfList
 	c.Overtaken = m.Overtaken
 	c.Refusals = m.Refusals
+	c.StartNotified = m.StartNotified
 	c.FirstCreatedNs = m.FirstCreatedNs
 	if len(m.Absent) > 0 {
 		c.Absent = append(c.Absent, m.Absent...)
@@ -7797,6 +7831,12 @@ func sizeSlotRecord(m *orrerypb.SlotRecord) int {
 	if m.Refusals != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Refusals))
 	}
+	if m.Late {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Late))
+	}
+	if m.PassedTurn {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.PassedTurn))
+	}
 	if m.Cost != nil {
 		n += 2 + protowire.SizeBytes(sizeCost(m.Cost))
 	}
@@ -7812,6 +7852,12 @@ func putSlotRecord(w field.Writer, m *orrerypb.SlotRecord) field.Writer {
 	}
 	if m.Cost != nil {
 		w = putCost(w, m.Cost).Wrap(3442, w.Free())
+	}
+	if m.PassedTurn {
+		w = w.Varint(3216, protowire.EncodeBool(m.PassedTurn))
+	}
+	if m.Late {
+		w = w.Varint(3208, protowire.EncodeBool(m.Late))
 	}
 	if m.Refusals != 0 {
 		w = w.Varint(3200, uint64(m.Refusals))
@@ -7921,6 +7967,10 @@ func mergeSlotRecord(m *orrerypb.SlotRecord, b []byte, depth int) bool {
 			r.Require(mergeCost(m.Cost, r.Bytes(), depth-1))
 		case 3200:
 			m.Refusals = uint32(r.Varint())
+		case 3208:
+			m.Late = r.Varint() != 0
+		case 3216:
+			m.PassedTurn = r.Varint() != 0
 		default:
 			return false
 		}
@@ -7959,6 +8009,8 @@ func cloneSlotRecord(m *orrerypb.SlotRecord) *orrerypb.SlotRecord {
 	c.ResultsCut = m.ResultsCut
 	c.Cancelling = m.Cancelling
 	c.Refusals = m.Refusals
+	c.Late = m.Late
+	c.PassedTurn = m.PassedTurn
 	if m.Cost != nil {
 		c.Cost = field.OrNew(cloneCost(m.Cost))
 	}

@@ -177,4 +177,6 @@ const (
 	ShortOutput // before rules 8, output that is too long for a parameter is cut instead of failing the run
 	Refusals    // an attempt that its machine could not start is placed again, a bounded number of times
 	PassedTurns // with member_of, an item whose member is away passes its turn to an item of another member
+	LateSlots   // a run on all members keeps a slot for a member that has only just lost touch
+	OneStart    // an execution whose attempts were withdrawn does not notify its start again
 )

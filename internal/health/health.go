@@ -12,7 +12,8 @@ const Stall = 3 * time.Second
 
 // MaxRefusals is how often an attempt goes back to the queue because a machine could not start it. The next refusal
 // fails the attempt. That is enough to get past several sick members, and a job that no member can start still fails
-// within seconds. Apply uses the number, so changing it needs a new feature.
+// within seconds. The leader exempts refusals that a healthy member makes avoidable. Apply uses the number, so
+// changing it needs a new feature.
 const MaxRefusals = 5
 
 // NoEnginePhrase begins the cause of a start that was refused because Docker or Podman is down. Such a refusal makes no

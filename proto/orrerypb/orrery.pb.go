@@ -4530,6 +4530,7 @@ type Place struct {
 	// Version 8, in the first place of a roll: the matching members that get no slot. Version 9, in a place without a
 	// member: the absent members, whose items cannot take the turn that an item passes on.
 	Away          []string `protobuf:"bytes,360,rep,name=away,proto3" json:"away,omitempty"`
+	Expected      []string `protobuf:"bytes,400,rep,name=expected,proto3" json:"expected,omitempty"` // version 9: those in away that have only just lost touch, and get a late slot
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4588,6 +4589,13 @@ func (x *Place) GetAdmission() uint64 {
 func (x *Place) GetAway() []string {
 	if x != nil {
 		return x.Away
+	}
+	return nil
+}
+
+func (x *Place) GetExpected() []string {
+	if x != nil {
+		return x.Expected
 	}
 	return nil
 }
@@ -5752,7 +5760,8 @@ type FinishItem struct {
 	Result        *Result                `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
 	Member        string                 `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"` // version 7, as is the following: that sent it; "": an older leader has not checked
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`
-	Refused       bool                   `protobuf:"varint,400,opt,name=refused,proto3" json:"refused,omitempty"` // version 9: see AttemptDone
+	Refused       bool                   `protobuf:"varint,400,opt,name=refused,proto3" json:"refused,omitempty"`     // version 9: see AttemptDone
+	Avoidable     bool                   `protobuf:"varint,401,opt,name=avoidable,proto3" json:"avoidable,omitempty"` // with refused: a healthy member could run the attempt, so the refusal does not count
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5818,6 +5827,13 @@ func (x *FinishItem) GetAdmission() uint64 {
 func (x *FinishItem) GetRefused() bool {
 	if x != nil {
 		return x.Refused
+	}
+	return false
+}
+
+func (x *FinishItem) GetAvoidable() bool {
+	if x != nil {
+		return x.Avoidable
 	}
 	return false
 }
@@ -10902,6 +10918,7 @@ type ExecutionRecord struct {
 	SharedGiven   *Values           `protobuf:"bytes,367,opt,name=shared_given,json=sharedGiven,proto3" json:"shared_given,omitempty"`                                                // what later repairs are given, if its own values were only for its chosen items
 	PartOfList    bool              `protobuf:"varint,368,opt,name=part_of_list,json=partOfList,proto3" json:"part_of_list,omitempty"`                                                // its root was started for chosen items, so its end is not that of its date
 	Refusals      uint32            `protobuf:"varint,400,opt,name=refusals,proto3" json:"refusals,omitempty"`                                                                        // version 9: while it has no slots, the refusals that its next slots begin with
+	StartNotified bool              `protobuf:"varint,401,opt,name=start_notified,json=startNotified,proto3" json:"start_notified,omitempty"`                                         // version 9: its start was notified, and then all its attempts were withdrawn
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11615,6 +11632,13 @@ func (x *ExecutionRecord) GetRefusals() uint32 {
 	return 0
 }
 
+func (x *ExecutionRecord) GetStartNotified() bool {
+	if x != nil {
+		return x.StartNotified
+	}
+	return false
+}
+
 // Waiver is what a person has released a run from. A pause or a disabled job leaves it when it ends.
 type Waiver struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -11691,6 +11715,7 @@ type Item struct {
 	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`       // a string without quotes, or compact JSON; "" for a member
 	Source        *ItemRow               `protobuf:"bytes,360,opt,name=source,proto3" json:"source,omitempty"` // version 8, as is the following, in a slot: the item in the job that it follows
 	Home          string                 `protobuf:"bytes,361,opt,name=home,proto3" json:"home,omitempty"`     // it runs on no other member; "": any
+	Total         uint32                 `protobuf:"varint,400,opt,name=total,proto3" json:"total,omitempty"`  // version 9: in the repair of a run with late slots, the ORRERY_TOTAL of that run
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11751,6 +11776,13 @@ func (x *Item) GetHome() string {
 		return x.Home
 	}
 	return ""
+}
+
+func (x *Item) GetTotal() uint32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
 }
 
 // ItemRow says where one item or member of a run stands. Version 8.
@@ -12654,6 +12686,8 @@ type SlotRecord struct {
 	Cancelling    bool   `protobuf:"varint,360,opt,name=cancelling,proto3" json:"cancelling,omitempty"`                   // version 8: a person has cancelled this slot alone
 	Cost          *Cost  `protobuf:"bytes,430,opt,name=cost,proto3" json:"cost,omitempty"`                                // version 8: of all its attempts; absent: none was measured
 	Refusals      uint32 `protobuf:"varint,400,opt,name=refusals,proto3" json:"refusals,omitempty"`                       // version 9: how often machines have refused to start its current attempt
+	Late          bool   `protobuf:"varint,401,opt,name=late,proto3" json:"late,omitempty"`                               // version 9: its member was out of touch at the start, and the slot is removed if that lasts
+	PassedTurn    bool   `protobuf:"varint,402,opt,name=passed_turn,json=passedTurn,proto3" json:"passed_turn,omitempty"` // version 9: it has given up its turn while a retry waited for its member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12812,6 +12846,20 @@ func (x *SlotRecord) GetRefusals() uint32 {
 		return x.Refusals
 	}
 	return 0
+}
+
+func (x *SlotRecord) GetLate() bool {
+	if x != nil {
+		return x.Late
+	}
+	return false
+}
+
+func (x *SlotRecord) GetPassedTurn() bool {
+	if x != nil {
+		return x.PassedTurn
+	}
+	return false
 }
 
 type AttemptRecord struct {
@@ -26043,12 +26091,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12/\n" +
 	"\bdecision\x18\x03 \x01(\v2\x13.orrery.v1.DecisionR\bdecision\x12*\n" +
 	"\amembers\x18\x04 \x03(\v2\x10.orrery.v1.PlaceR\amembers\x12\x1a\n" +
-	"\bbookings\x18\x05 \x01(\rR\bbookings\"u\n" +
+	"\bbookings\x18\x05 \x01(\rR\bbookings\"\x92\x01\n" +
 	"\x05Place\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1d\n" +
 	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x13\n" +
-	"\x04away\x18\xe8\x02 \x03(\tR\x04away\"\xc7\x01\n" +
+	"\x04away\x18\xe8\x02 \x03(\tR\x04away\x12\x1b\n" +
+	"\bexpected\x18\x90\x03 \x03(\tR\bexpected\"\xc7\x01\n" +
 	"\aTrigger\x12+\n" +
 	"\x06manual\x18\x01 \x01(\v2\x11.orrery.v1.ManualH\x00R\x06manual\x12,\n" +
 	"\x05chain\x18\x02 \x01(\v2\x14.orrery.v1.OutboxKeyH\x00R\x05chain\x121\n" +
@@ -26135,14 +26184,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x01n\x18\x02 \x01(\rR\x01n\x12&\n" +
 	"\x05place\x18\x03 \x01(\v2\x10.orrery.v1.PlaceR\x05place\"5\n" +
 	"\x06Finish\x12+\n" +
-	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.FinishItemR\x05items\"\xba\x01\n" +
+	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.FinishItemR\x05items\"\xd9\x01\n" +
 	"\n" +
 	"FinishItem\x12/\n" +
 	"\aattempt\x18\x01 \x01(\v2\x15.orrery.v1.AttemptRefR\aattempt\x12)\n" +
 	"\x06result\x18\x02 \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x1d\n" +
 	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x19\n" +
-	"\arefused\x18\x90\x03 \x01(\bR\arefused\"1\n" +
+	"\arefused\x18\x90\x03 \x01(\bR\arefused\x12\x1d\n" +
+	"\tavoidable\x18\x91\x03 \x01(\bR\tavoidable\"1\n" +
 	"\x04Lost\x12)\n" +
 	"\x05items\x18\x01 \x03(\v2\x13.orrery.v1.LostItemR\x05items\"q\n" +
 	"\bLostItem\x12/\n" +
@@ -26630,7 +26680,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xbe\x1a\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xe6\x1a\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -26741,7 +26791,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\fshared_given\x18\xef\x02 \x01(\v2\x11.orrery.v1.ValuesR\vsharedGiven\x12!\n" +
 	"\fpart_of_list\x18\xf0\x02 \x01(\bR\n" +
 	"partOfList\x12\x1b\n" +
-	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\x1aM\n" +
+	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\x12&\n" +
+	"\x0estart_notified\x18\x91\x03 \x01(\bR\rstartNotified\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -26758,12 +26809,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04jobs\x18\x01 \x03(\x04R\x04jobs\x12\x16\n" +
 	"\x06pauses\x18\x02 \x03(\tR\x06pauses\x12\x1a\n" +
 	"\bdisabled\x18\x03 \x01(\bR\bdisabled\x12'\n" +
-	"\x0fschedule_paused\x18\x04 \x01(\bR\x0eschedulePaused\"r\n" +
+	"\x0fschedule_paused\x18\x04 \x01(\bR\x0eschedulePaused\"\x89\x01\n" +
 	"\x04Item\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12+\n" +
 	"\x06source\x18\xe8\x02 \x01(\v2\x12.orrery.v1.ItemRowR\x06source\x12\x13\n" +
-	"\x04home\x18\xe9\x02 \x01(\tR\x04home\"\xfe\x01\n" +
+	"\x04home\x18\xe9\x02 \x01(\tR\x04home\x12\x15\n" +
+	"\x05total\x18\x90\x03 \x01(\rR\x05total\"\xfe\x01\n" +
 	"\aItemRow\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x14\n" +
@@ -26863,7 +26915,7 @@ const file_orrery_proto_rawDesc = "" +
 	"mayShorten\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xff\x04\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -26887,7 +26939,10 @@ const file_orrery_proto_rawDesc = "" +
 	"cancelling\x18\xe8\x02 \x01(\bR\n" +
 	"cancelling\x12$\n" +
 	"\x04cost\x18\xae\x03 \x01(\v2\x0f.orrery.v1.CostR\x04cost\x12\x1b\n" +
-	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\"\xb1\x02\n" +
+	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\x12\x13\n" +
+	"\x04late\x18\x91\x03 \x01(\bR\x04late\x12 \n" +
+	"\vpassed_turn\x18\x92\x03 \x01(\bR\n" +
+	"passedTurn\"\xb1\x02\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +

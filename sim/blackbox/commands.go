@@ -373,7 +373,7 @@ func (e *effects) waitsAgain(id uint64) bool {
 
 // start takes the first attempts of a run.
 func (j *judge) start(r *reference.Run, e *effects) {
-	var members, away []string
+	var members, away, expected []string
 	var attempts []*orrerypb.AttemptRef
 	for !r.FansOut() || len(attempts) < r.StartsWith(len(members)) {
 		event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
@@ -387,6 +387,9 @@ func (j *judge) start(r *reference.Run, e *effects) {
 			members, away = e.commit.MembersOf(event), e.commit.AwayOf(event)
 		} else {
 			members = append(members, event.GetMember())
+			if r.Def.Everywhere {
+				expected = e.commit.ExpectedOf(event)
+			}
 		}
 	}
 	if members == nil {
@@ -400,6 +403,7 @@ func (j *judge) start(r *reference.Run, e *effects) {
 	prompt := j.mustBePrompt(step, members...)
 	j.check(j.ref.Assign(r, members), "%s was given to %v", j.startOf(r), members)
 	j.check(j.ref.NoteAway(r, away), "%s has listed %v as away", j.name(r), away)
+	j.check(j.ref.Expect(r, expected), "%s has expected %v back", j.name(r), expected)
 	for i := 0; i < len(attempts) && j.going(); i++ {
 		if slot := int(attempts[i].GetSlot()); slot < len(r.Parts) && r.Parts[slot].State == reference.Assigned {
 			j.expectProcess(r.Parts[slot], attempts[i].GetFence(), prompt(members[i]))
@@ -421,17 +425,28 @@ func (j *judge) retry(p *reference.Part, slot *orrerypb.SlotAssignment, e *effec
 		j.check(j.ref.PassTurn(p, away), "item %d of %s passed its turn", p.Index, j.name(r))
 	} else if givesUp(slot, p) && r.FansOut() {
 		j.check(j.ref.GiveUp(p), "%s was given up on %s", j.name(r), p.Member)
+	} else if givesUp(slot, p) && p.AwaitsLateMember() {
+		j.check(j.ref.LeaveOut(r), "%s has left out its late members", j.name(r))
 	} else if givesUp(slot, p) {
 		j.ref.Take(reference.Subject{Kind: reference.Strand, Job: r.Job, Run: r, Part: p})
 	}
+	position := slot.GetSlot()
+	joins := p.AwaitsLateMember() && p.Member == slot.GetPlace().GetMember()
+	if joins {
+		position = uint32(r.NextToJoin().Index)
+	}
 	event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
 		return e.GetExecution() == j.ids[r] &&
-			e.GetAttempt().GetSlot() == slot.GetSlot() &&
+			e.GetAttempt().GetSlot() == position &&
 			e.GetAttempt().GetN() == slot.GetN() &&
 			e.GetMember() == slot.GetPlace().GetMember()
 	})
 	if event == nil {
 		return
+	}
+	if joins {
+		p.Join(r.NextToJoin())
+		p = r.NextToJoin()
 	}
 	if p.N > 0 { // a first attempt has no back-off
 		j.notBefore(p.RetryAt(), r, reference.Retry)

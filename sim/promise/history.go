@@ -148,6 +148,14 @@ func (c *Commit) AwayOf(e *orrerypb.Event) []string {
 	return nil
 }
 
+// ExpectedOf is like [Commit.AwayOf], for the absent members that a run on all members expects back.
+func (c *Commit) ExpectedOf(e *orrerypb.Event) []string {
+	if places := c.placesOf(e); len(places) > 0 {
+		return places[0].GetExpected()
+	}
+	return nil
+}
+
 // FollowsUp reports whether an event creates a repair that nobody has asked for. Those that a retry creates are the
 // first things that happen in their tree, and a follow-up comes after an end.
 func (c *Commit) FollowsUp(e *orrerypb.Event) bool {

@@ -46,3 +46,6 @@ const ProbeTurnPassed Probe = "dispatcher-turn-passed"
 
 // ProbeSilenceInherited marks that a new leader continues its predecessor's wait for a silent member.
 const ProbeSilenceInherited Probe = "dispatcher-silence-inherited"
+
+// ProbeLateSlot marks that a run on all members keeps a slot for a member that has just lost touch.
+const ProbeLateSlot Probe = "dispatcher-late-slot"

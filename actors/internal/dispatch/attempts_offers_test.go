@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -85,7 +86,7 @@ func TestAbsentMembersCostNoAttempt(t *testing.T) {
 				k.answering(1600*time.Millisecond, there)
 				k.wantSlot(id, 0, orrery.StateRunning, 1, there)
 				all := len(k.runs("m1")) + len(k.runs("m2")) + len(k.runs("m3"))
-				if all != 1 || len(k.execution(id).GetSlots()) != 1 {
+				if all != 1 || items.FirstAwaited(k.execution(id)) != 1 {
 					t.Errorf("%d orders were sent for %v, want one to %s", all, k.execution(id), there)
 				}
 			}

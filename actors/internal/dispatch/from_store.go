@@ -35,7 +35,7 @@ func (d *Dispatcher) happened(m actor.Happened) {
 			d.placing.Tracker.Remove(execution)
 
 		case store.EventSlotDue:
-			d.placing.Slots.AddDue(execution, int(e.GetAttempt().GetSlot()))
+			d.placing.Slots.AddDue(execution, int(e.GetAttempt().GetSlot()), int(e.GetAttempt().GetN()))
 		case store.EventSlotsHeld, store.EventSlotsStopped:
 			d.placing.Slots.Reread(execution)
 

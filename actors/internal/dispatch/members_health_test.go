@@ -13,11 +13,15 @@ import (
 // harnessWithRefusals is a harness with the one member m1, and a state that places refused attempts again.
 func harnessWithRefusals(t *testing.T) *harness {
 	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k.raiseToLatest()
+	return k
+}
+
+func (k *harness) raiseToLatest() {
 	k.apply(&orrerypb.Command{
 		Body: &orrerypb.Command_RaiseVersion{RaiseVersion: &orrerypb.RaiseVersion{Version: store.Version}},
 	})
 	k.settle()
-	return k
 }
 
 // beatSick is a heartbeat of a member that cannot start attempts.

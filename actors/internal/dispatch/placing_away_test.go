@@ -33,7 +33,7 @@ func TestARunOnAllMembersNamesThoseThatItLeavesOut(t *testing.T) {
 			}})
 		}
 		k.Give(message.MemberForgotten{Name: "deleted"})
-		k.passing(10*time.Second, "m1", "present")
+		k.passing(15*time.Second, "m1", "present") // until "away" is no longer expected back
 		start(k)
 		x := k.execution(orrery.ExecutionID(k.state.Meta().GetLastExecution()))
 		if len(x.GetSlots()) != 1 || !slices.Equal(x.Absent, []string{"away", "failed"}) || x.AbsentCount != 2 {
@@ -50,4 +50,21 @@ func TestALeaderThatWasFrozenLeavesNoMemberOut(t *testing.T) {
 	id := k.trigger()
 	k.passing(time.Second, "m1", "m2")
 	k.wantSlot(id, 1, orrery.StateRunning, 1, "m2")
+}
+
+func TestAMemberThatIsBackInTimeJoinsARunOnAll(t *testing.T) {
+	k := harnessWithSessions(t, orrery.Job{Targets: orrery.TargetsAll}, "m1", "m2", "m3")
+	k.raiseToLatest()
+	k.passing(5*time.Second, "m1")
+	id := k.trigger()
+	k.wantSlot(id, 0, orrery.StateRunning, 1, "m1")
+	k.passing(2*time.Second, "m1", "m3")
+	k.wantSlot(id, 1, orrery.StateRunning, 1, "m3")
+	if run := k.runs("m3")[0]; run.Index != 1 || run.Total != 1 {
+		t.Errorf("the late member has position %d of %d", run.Index, run.Total)
+	}
+	k.passing(10*time.Second, "m1", "m3")
+	if x := k.execution(id); len(x.Slots) != 2 || !slices.Equal(x.Absent, []string{"m2"}) {
+		t.Errorf("the execution is %v", x)
+	}
 }

@@ -21,6 +21,7 @@ type Part struct {
 	assigned, launched, exited time.Duration
 	retryAt, retryBy           time.Duration
 	stranded                   bool   // the member that its retry needs is gone
+	passed                     bool   // its retry has passed its turn, and has not begun since
 	retried                    bool   // an attempt did not succeed
 	resumed                    bool   // its latest attempt had been lost
 	final                      bool   // and had ended it, so no other follows
@@ -132,6 +133,7 @@ func (s *Scheduler) Retry(p *Part, member string) error {
 	p.State = Assigned
 	p.assigned = s.Now
 	p.stranded = false
+	p.passed = false
 	p.resumed = false
 	return err
 }
@@ -234,6 +236,9 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 	switch {
 	case p.stopping() != "":
 		s.endPart(p, stopOutcome(p.stopping()), p.stopping())
+	case r.retries(p, outcome) && p.passed:
+		p.State = Pending
+		s.makePartsDue(r)
 	case r.retries(p, outcome) && p.resumed: // the back-off after its loss continues
 		p.State = Idle
 		p.retryBy = max(p.retryBy, s.Now)
@@ -320,6 +325,8 @@ func (s *Scheduler) Withdraw(p *Part) {
 	p.retryBy = s.Now
 	p.Member = cmp.Or(p.former, p.Member)
 	switch {
+	case p.AwaitsLateMember() && (p.stopping() != "" || r.Job.deleted):
+		s.dropLate(r)
 	case p.stopping() != "":
 		s.endPart(p, stopOutcome(p.stopping()), p.stopping())
 	case r.Job.deleted:
@@ -379,6 +386,7 @@ func stopOutcome(reason string) Outcome {
 }
 
 func (s *Scheduler) endIdleParts(r *Run, outcome Outcome, reason string) {
+	s.dropLate(r)
 	for _, p := range where(r.Parts, (*Part).waits) {
 		s.endPart(p, outcome, reason)
 	}

@@ -17,7 +17,8 @@ type Item struct {
 	Index, Total int
 	Text         string // "" for a member
 
-	key string // of its results; "" for a member
+	key  string // of its results; "" for a member
+	late bool   // its member was out of touch at the start, and does not count in Total
 }
 
 // maxItems is the length of the longest list.
@@ -93,7 +94,7 @@ func rowsOf(texts []string) []*Part {
 	distinct := len(slices.Compact(slices.Sorted(slices.Values(texts)))) == len(texts)
 	var rows []*Part
 	for i, text := range texts {
-		rows = append(rows, &Part{Item: Item{i, len(texts), text, text}})
+		rows = append(rows, &Part{Item: Item{Index: i, Total: len(texts), Text: text, key: text}})
 		if !distinct {
 			rows[i].key = strconv.Itoa(i)
 		}
@@ -247,9 +248,10 @@ func (s *Scheduler) Holds(r *Run) bool {
 	return r.Phase <= Held || slices.ContainsFunc(r.Parts, s.holdsPart)
 }
 
-// holdsPart reports whether a part must not start, as its run could not now. Retries go on.
+// holdsPart reports whether a part must not start, as its run could not now. Retries go on, unless they have
+// passed their turn.
 func (s *Scheduler) holdsPart(p *Part) bool {
-	return p.unstarted() && p.Run.FansOut() && s.mustHold(p.Run)
+	return (p.unstarted() || (p.passed && p.waits())) && p.Run.FansOut() && s.mustHold(p.Run)
 }
 
 // holdDeadline stops the deadline of a run while parts of it are held, and lets it continue afterwards.

@@ -52,16 +52,18 @@ func (r *Run) firstAtHome(member string) int {
 }
 
 // PassTurn lets a due item wait again, in favor of the first waiting item whose member is not among those that are
-// away. It fails if the item has started, or its own member could run it.
+// away. It fails if the item's own member could run it. A canary that has had an attempt keeps its turn.
 func (s *Scheduler) PassTurn(p *Part, away []string) error {
 	r := p.Run
 	defer s.settle(r.Job)
 	isAway := func(p *Part) bool { return len(r.homes(p)) == 1 && slices.Contains(away, r.homes(p)[0]) }
-	if p.N > 0 || !isAway(p) || s.knownToBeThere(&Part{Run: r, Member: r.homes(p)[0]}) {
+	if !isAway(p) || s.knownToBeThere(&Part{Run: r, Member: r.homes(p)[0]}) {
 		return errors.New("it was not waiting to start on a member that is away")
 	}
 	i := slices.IndexFunc(r.Parts, func(other *Part) bool { return other.State == Pending && !isAway(other) })
-	if i >= 0 && !s.holdsPart(p) {
+	_, canary := r.width(p.Total)
+	if i >= 0 && !s.mustHold(r) && (p.N == 0 || !canary) {
+		p.passed = p.N > 0
 		p.State = Pending
 		r.Parts[i].State = Idle
 		r.Parts[i].retryAt = s.Now

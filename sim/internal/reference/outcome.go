@@ -17,6 +17,9 @@ func (s *Scheduler) endPart(p *Part, outcome Outcome, reason string) {
 // moveOn passes turns on. With its last part a run ends, as badly as the worst one.
 func (s *Scheduler) moveOn(r *Run) {
 	s.makePartsDue(r)
+	if r.awaitsOnlyLate() && slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.Phase == Queued }) {
+		r.Parts = r.Parts[:r.firstAwaited()]
+	}
 	if slices.ContainsFunc(r.Parts, func(o *Part) bool { return o.State != Ended }) {
 		return
 	}

@@ -124,6 +124,9 @@ func (j *Job) owedWaiting() int {
 func (s *Scheduler) makeWay(r *Run) {
 	j := r.Job
 	if !r.hasRoom() {
+		for _, done := range where(j.open, (*Run).awaitsOnlyLate) {
+			s.dropLate(done)
+		}
 		for _, stranded := range where(j.open, (*Run).onlyStranded) {
 			s.giveUpParts(stranded)
 		}

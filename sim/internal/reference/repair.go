@@ -136,6 +136,8 @@ func (r *Run) takeRows(rows []*Part) {
 		}
 	}
 	for i := range r.again { // members that were away come last, and count from their turn on
-		r.again[i].Total = max(totalOf(rows), r.again[len(r.again)-1].Index+1)
+		if last := r.again[len(r.again)-1]; !last.late {
+			r.again[i].Total = max(totalOf(rows), last.Index+1)
+		}
 	}
 }

@@ -143,7 +143,7 @@ func (s *Scheduler) outdated(r *Run) bool {
 func (s *Scheduler) ReclaimTurn(r *Run) {
 	excess := -r.freeTurns()
 	for _, p := range slices.Backward(r.Parts) {
-		if r.FansOut() && excess > 0 && p.State == Idle && p.N == 0 {
+		if r.FansOut() && excess > 0 && p.State == Idle && (p.N == 0 || p.passed) {
 			p.State = Pending
 			excess--
 		}

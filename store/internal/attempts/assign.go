@@ -32,11 +32,11 @@ func CreateSlots(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
 	if x.FansOut() {
 		startFanOut(tx, x, places)
 	} else {
-		recordAbsent(tx, x, places[0].Away)
 		for i, place := range places {
 			x.Slots = append(x.Slots, &orrerypb.SlotRecord{Refusals: x.Refusals})
 			beginAttempt(tx, x, i, place)
 		}
+		recordAbsent(tx, x, addLateSlots(tx, x, places[0]))
 	}
 	x.Refusals = 0
 	markStarted(tx, x)
@@ -80,7 +80,14 @@ func AssignNext(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) 
 		if home := tx.Slot(x, int(s.Slot)).Item.GetHome(); home != "" && home != s.Place.Member {
 			continue
 		}
-		beginAttempt(tx, x, int(s.Slot), s.Place)
+		i := int(s.Slot)
+		if tx.Slot(x, i).Late && s.N == 1 {
+			if s.Place.Member != x.Slots[i].Member {
+				continue
+			}
+			i = moveLateSlotForward(x, i)
+		}
+		beginAttempt(tx, x, i, s.Place)
 		changed = true
 		if x.Progress != nil {
 			tx.SaveExecution(x) // updates the resources in use, which ResourcesFit reads for the next slot
@@ -117,6 +124,7 @@ func beginAttempt(tx *txn.Tx, x *txn.Execution, i int, place *orrerypb.Place) {
 	slot.ResultsCut = false
 	slot.State = uint32(orrery.StateRunning)
 	slot.Orphaned = false
+	slot.PassedTurn = false
 	slot.Fence = nextFence(tx, slot)
 	slot.Member = place.Member
 	slot.Incarnation = place.Incarnation
@@ -155,12 +163,14 @@ func nextFence(tx *txn.Tx, slot *orrerypb.SlotRecord) uint64 {
 }
 
 // markStarted records the start of an execution whose first attempts have just been assigned, sets the timer of its
-// slow alert, and queues the notification of its start.
+// slow alert, and queues the notification of its start, unless attempts that were withdrawn have done so.
 func markStarted(tx *txn.Tx, x *txn.Execution) {
 	x.StartedNs = tx.At
 	keepResourcesForRoll(tx, x)
 	alerts.StartSlowTimer(tx, x)
-	alerts.NotifyStart(tx, x)
+	if !x.StartNotified {
+		alerts.NotifyStart(tx, x)
+	}
 }
 
 // recordAbsent records the members that match a job for all members, but were absent and got no slot. The execution can

@@ -21,5 +21,5 @@
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
 //	Absent AbsentCount ByIndex HandOver OfMembers Others Progress Ready ReadyNs
-//	Reason Refusals Rerun Revision Slots StartedNs Total Watch
+//	Reason Refusals Rerun Revision Slots StartNotified StartedNs Total Watch
 package attempts

@@ -15,6 +15,11 @@ import (
 // end, so a new leader with a different clock at most doubles the wait.
 func BackOff(tx *txn.Tx, x *txn.Execution, i int) {
 	slot := tx.Slot(x, i)
+	if slot.PassedTurn { // the attempt was lost and resumed, and meanwhile another item has got the turn
+		deferSlot(tx, x, i)
+		AdvanceSlots(tx, x)
+		return
+	}
 	slot.State = uint32(orrery.StateBackoff)
 	last := facts.LastAttempt(slot)
 	// A resumed attempt was declared lost earlier. The back-off that began with that loss continues.
@@ -46,8 +51,9 @@ func CloseSlot(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
 }
 
 // CloseWaiting closes all slots that wait for a first attempt or a retry, with the given outcome. Running slots stay
-// open.
+// open, and late slots that wait are removed.
 func CloseWaiting(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome) {
+	DropLateSlots(x)
 	for i, slot := range tx.Slots(x) {
 		if slot.State == uint32(orrery.StateBackoff) || slot.State == uint32(orrery.StateQueued) {
 			CloseSlot(tx, x, i, outcome)
@@ -72,8 +78,9 @@ func CancelSlot(tx *txn.Tx, x *txn.Execution, i int) {
 }
 
 // GiveUpWaiting closes the slots in back-off of an execution that does not fan out. Each slot gets the outcome of its
-// last attempt, or counts as lost if it had no attempt.
+// last attempt, or counts as lost if it had no attempt. Late slots that wait are removed.
 func GiveUpWaiting(tx *txn.Tx, x *txn.Execution) {
+	DropLateSlots(x)
 	for i, slot := range x.Slots {
 		if slot.State == uint32(orrery.StateBackoff) {
 			giveUpSlot(tx, x, i)

@@ -55,9 +55,9 @@ func AdvanceSlots(tx *txn.Tx, x *txn.Execution) {
 	if p.Canary {
 		setWindow(tx, x)
 	}
-	if p.Waiting+p.Due > 0 && failedTooOften(tx, x) {
+	if p.Waiting+p.Due > 0 && failedTooOften(tx, x) && slices.ContainsFunc(tx.Slots(x), AwaitsFirstAttempt) {
 		for i, slot := range tx.Slots(x) {
-			if slot.N == 0 && slot.State != uint32(orrery.StateClosed) {
+			if AwaitsFirstAttempt(slot) {
 				CloseSlot(tx, x, i, orrery.OutcomeSkipped)
 			}
 		}
@@ -71,6 +71,11 @@ func AdvanceSlots(tx *txn.Tx, x *txn.Execution) {
 		}
 	}
 	syncDeadlineWithHold(tx, x)
+}
+
+// AwaitsFirstAttempt reports whether a slot is open and has had no attempt.
+func AwaitsFirstAttempt(slot *orrerypb.SlotRecord) bool {
+	return slot.N == 0 && slot.State != uint32(orrery.StateClosed)
 }
 
 // setWindow sets how many slots of a fan-out may be in progress at once. With a canary, a few slots run first, and the
@@ -95,7 +100,7 @@ func failedTooOften(tx *txn.Tx, x *txn.Execution) bool {
 	return limit > 0 && int(x.Progress.Failed) >= limit && !tx.Knob("ignore-stop-after")
 }
 
-// makeDue asks the leader to place a slot that has no attempt yet.
+// makeDue asks the leader to place a slot that has no attempt yet, or that has passed its turn.
 func makeDue(tx *txn.Tx, x *txn.Execution, i int) {
 	slot := tx.Slot(x, i)
 	slot.State = uint32(orrery.StateBackoff)
@@ -103,7 +108,7 @@ func makeDue(tx *txn.Tx, x *txn.Execution, i int) {
 	slot.BackoffForNs = 0
 	slot.BackoffTerm = tx.State.Term
 	tx.SaveSlot(x, i)
-	tx.EmitAttempt(x, i, &orrerypb.AttemptRecord{Member: slot.Member}, &orrerypb.Event{Kind: event.SlotDue})
+	tx.EmitAttempt(x, i, &orrerypb.AttemptRecord{N: slot.N, Member: slot.Member}, &orrerypb.Event{Kind: event.SlotDue})
 }
 
 // deferSlot is the inverse of [makeDue]: the slot waits until [AdvanceSlots] makes it due again.
@@ -121,7 +126,7 @@ func deferSlot(tx *txn.Tx, x *txn.Execution, i int) {
 func DeferSurplus(tx *txn.Tx, x *txn.Execution) {
 	p := x.Progress
 	for i, slot := range slices.Backward(tx.Slots(x)) {
-		if slot.N == 0 && slot.State == uint32(orrery.StateBackoff) && p.Due+p.Running+p.Backoff > p.Parallel {
+		if hasUnusedTurn(slot) && p.Due+p.Running+p.Backoff > p.Parallel {
 			deferSlot(tx, x, i)
 		}
 	}
@@ -154,9 +159,9 @@ func SetHold(tx *txn.Tx, x *txn.Execution, wait gate.Wait, pause string) {
 	if p.Waiting+p.Due > 0 {
 		tx.EmitExecution(x, &orrerypb.Event{Kind: event.SlotsHeld, Reason: p.Held, Name: pause})
 	}
-	if wait != "" && p.Due > 0 {
+	if wait != "" && p.Due+p.Backoff > 0 {
 		for i, slot := range tx.Slots(x) {
-			if slot.N == 0 && slot.State == uint32(orrery.StateBackoff) {
+			if hasUnusedTurn(slot) {
 				deferSlot(tx, x, i)
 			}
 		}

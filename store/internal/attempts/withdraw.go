@@ -37,6 +37,7 @@ func Withdraw(tx *txn.Tx, x *txn.Execution, i int, reason string) (since int64) 
 	since = lacksMemberSince(tx, x) // reads StartedNs, which may be cleared next
 	if !facts.HasStarted(x.ExecutionRecord) {
 		x.StartedNs = 0
+		x.StartNotified = tx.Has(feature.OneStart)
 		if !x.Watch.GetSlow() { // a slow alert stays until the execution ends
 			x.Watch = nil
 		}

@@ -151,9 +151,17 @@ func rerunFailed(tx *txn.Tx, x *txn.Execution, old *orrerypb.ExecutionRecord) {
 			x.Members = append(x.Members, slot.Member)
 		}
 		index, total := values.PositionOf(old, i, slot.Item)
-		if tx.Has(feature.FanOut) && (total > 1 || slot.Item != nil) {
-			x.Rerun = append(x.Rerun, &orrerypb.Item{Index: index, Text: slot.Item.GetText()})
-			x.Total = total
+		withLate := old.Total
+		if slot.Item == nil {
+			withLate = uint32(facts.CountSlots(old))
+		}
+		if tx.Has(feature.FanOut) && (withLate > 1 || slot.Item != nil) {
+			item := &orrerypb.Item{Index: index, Text: slot.Item.GetText()}
+			if total != withLate {
+				item.Total = total
+			}
+			x.Rerun = append(x.Rerun, item)
+			x.Total = withLate
 		}
 	}
 }

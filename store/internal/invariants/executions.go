@@ -72,7 +72,7 @@ func (c *checker) checkProgress(x *orrerypb.ExecutionRecord, def *defs.Definitio
 		txn.SlotCountOf(slot).AddTo(rest, -1)
 		c.must(slot.Item.GetIndex() < x.Total && (i == 0 || slot.Item.GetIndex() > x.Slots[i-1].Item.GetIndex()),
 			"slot %d of execution %d has a wrong index", i, x.Id)
-		c.must(slot.State != uint32(orrery.StateQueued) || (slot.N == 0 && i >= int(p.Next)),
+		c.must(slot.State != uint32(orrery.StateQueued) || ((slot.N == 0 || slot.PassedTurn) && i >= int(p.Next)),
 			"slot %d of execution %d will never be due", i, x.Id)
 		c.must(chains.RowAt(x.Others, slot.Item.GetIndex()) == nil,
 			"slot %d of execution %d is also among its others", i, x.Id)
@@ -93,14 +93,16 @@ func (c *checker) checkProgress(x *orrerypb.ExecutionRecord, def *defs.Definitio
 	c.must(p.Waiting == 0 || p.Held != "" || inProgress >= limit || p.Due >= attempts.MaxDue,
 		"execution %d: slots wait although they may start", x.Id)
 	c.must(p.Held == "" || p.Due == 0, "execution %d: slots are due although it is held", x.Id)
-	c.must(!stopped || p.Waiting+p.Due == 0, "execution %d: slots may still start although it was stopped", x.Id)
+	c.must(!stopped || !slices.ContainsFunc(x.Slots, attempts.AwaitsFirstAttempt),
+		"execution %d: slots may still start although it was stopped", x.Id)
 }
 
-// countResumedSlots returns how many slots of x are running again after they had ended, because an attempt that counted
-// as lost has resumed. Other slots may have started in their place, so x may exceed parallel by this number.
+// countResumedSlots returns how many slots of x are running again after they had ended or passed their turn, because an
+// attempt that counted as lost has resumed. Other slots may have started in their place, so x may exceed parallel by
+// this number.
 func countResumedSlots(x *orrerypb.ExecutionRecord) (n uint32) {
 	for _, slot := range x.Slots {
-		if slot.Final && slot.State == uint32(orrery.StateRunning) {
+		if (slot.Final || slot.PassedTurn) && slot.State == uint32(orrery.StateRunning) {
 			n++
 		}
 	}

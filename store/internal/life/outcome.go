@@ -21,6 +21,9 @@ func CloseIfDone(tx *txn.Tx, x *txn.Execution) {
 		}
 		attempts.FinishFanOut(tx, x)
 	}
+	if attempts.AwaitsOnlyLate(x) && hasQueued(tx.Job(x.Uid)) {
+		attempts.DropLateSlots(x)
+	}
 	var worst *orrerypb.SlotRecord // stays nil if every slot was cancelled individually
 	for _, slot := range x.Slots {
 		if slot.State != uint32(orrery.StateClosed) {

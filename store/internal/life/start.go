@@ -74,6 +74,10 @@ func Assign(tx *txn.Tx, x *txn.Execution, item *orrerypb.AssignItem) bool {
 	if attempts.PassTurns(tx, x, item.Slots) {
 		return true
 	}
+	if attempts.GiveUpLate(x, item.Slots) {
+		CloseIfDone(tx, x)
+		return true
+	}
 	if attempts.GiveUpAbsent(tx, x, item.Slots) {
 		CloseIfDone(tx, x)
 		return true

@@ -22,10 +22,8 @@ func strand(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment, paus
 	if !tx.Has(feature.Stranding) || !namesOpenSlots(x, slots) {
 		return false
 	}
-	j := tx.Job(x.Uid)
-	othersQueued := j.Waiting > countBeforeOverlap(j)
 	giveUpAt := facts.AddCapped(facts.BackoffEnd(x.ExecutionRecord), int64(x.Def.Job.Retry.Patience()))
-	if othersQueued || (!paused && tx.At >= giveUpAt) {
+	if hasQueued(tx.Job(x.Uid)) || (!paused && tx.At >= giveUpAt) {
 		giveUp(tx, x)
 		return true
 	}
@@ -36,6 +34,9 @@ func strand(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment, paus
 	tx.SaveExecution(x)
 	return true
 }
+
+// hasQueued reports whether executions of a job wait for the turn that the overlap policy gives.
+func hasQueued(j *txn.Job) bool { return j.Waiting > countBeforeOverlap(j) }
 
 // namesOpenSlots reports whether a report of absent members is still current: it names no member, lists exactly the
 // open slots of the execution, and each of these slots waits for the listed attempt.
@@ -66,13 +67,13 @@ func isStranded(x *txn.Execution) bool {
 }
 
 // endStranded closes the stranded executions of a job, if the overlap policy would otherwise keep a new execution in
-// the given lane from starting.
+// the given lane from starting. It also closes those that wait only for late slots.
 func endStranded(tx *txn.Tx, j *txn.Job, lane string) {
 	if !tx.Has(feature.Stranding) || mayStartAnother(tx, j, lane) {
 		return
 	}
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
-		if x := tx.Execution(id); x != nil && !x.Closed() && isStranded(x) {
+		if x := tx.Execution(id); x != nil && !x.Closed() && (isStranded(x) || attempts.AwaitsOnlyLate(x)) {
 			giveUp(tx, x)
 		}
 	}

@@ -41,7 +41,9 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 		}
 		switch {
 		case attempt.Outcome == uint32(orrery.OutcomeNone) && goesBackToQueue(tx, item, tx.Slot(x, i)):
-			tx.Slot(x, i).Refusals++
+			if !item.Avoidable {
+				tx.Slot(x, i).Refusals++
+			}
 			life.WithdrawAttempt(tx, x, i, string(orrery.ReasonRefused))
 			answer.Changed = true
 		case attempt.Outcome == uint32(orrery.OutcomeNone):
@@ -59,9 +61,10 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 }
 
 // goesBackToQueue reports whether the running attempt of a slot is withdrawn, because its machine could not start it.
-// After [health.MaxRefusals] withdrawals, the result counts like any other failed start.
+// After [health.MaxRefusals] withdrawals, the result counts like any other failed start. An avoidable refusal is
+// always withdrawn, and is not counted.
 func goesBackToQueue(tx *txn.Tx, item *orrerypb.FinishItem, slot *orrerypb.SlotRecord) bool {
-	if !item.Refused || !tx.Has(feature.Refusals) || slot.Refusals >= health.MaxRefusals {
+	if !item.Refused || !tx.Has(feature.Refusals) || (slot.Refusals >= health.MaxRefusals && !item.Avoidable) {
 		return false
 	}
 	result := item.Result

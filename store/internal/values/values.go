@@ -94,10 +94,16 @@ func Check(def *defs.Definition, values *orrerypb.Values) error {
 // repair keeps the original numbers: if it reruns only the last of ten items, its slot 0 has index 9 and total 10. If
 // item is nil, the results are the slot's number and the number of slots.
 func PositionOf(x *orrerypb.ExecutionRecord, slot int, item *orrerypb.Item) (index, total uint32) {
-	if item == nil {
-		return uint32(slot), uint32(facts.CountSlots(x))
+	if item != nil {
+		return item.Index, cmp.Or(item.Total, x.Total)
 	}
-	return item.Index, x.Total
+	// Late slots do not count, because they may never run. A script that divides its work by the total thus leaves
+	// nothing undone, and does nothing twice.
+	onTime := facts.CountSlots(x)
+	for i := len(x.Slots) - 1; i >= 0 && x.Slots[i].GetLate(); i-- {
+		onTime--
+	}
+	return uint32(slot), uint32(onTime)
 }
 
 // ForClients returns the values of an execution, without the text of secret values. def is the execution's version of

@@ -33,6 +33,8 @@ type Attempt struct {
 	// attempts.
 	pacedUntil actor.Uptime
 
+	seemedHealthy bool // nothing spoke against the member when it got the attempt; see refusals.go
+
 	// See [Offers].
 	offer          actor.Uptime // the offer that the member must answer before the attempt is sent; 0 if there is none
 	blocksSiblings bool         // the other attempts of the execution wait for that answer too

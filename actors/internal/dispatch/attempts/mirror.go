@@ -36,6 +36,7 @@ func (r *Mirror) ExecutionRead(je store.JobExecution) {
 		a := r.table.add(id, orrery.Fence(slot.GetFence()), slot.GetMember(), slot.GetIncarnation())
 		if a.job == nil {
 			r.table.describe(a, je, slot)
+			a.seemedHealthy = seemsHealthy(r.lead, a.member)
 			if slot.GetRefusals() > 0 {
 				a.pacedUntil = r.lead.Uptime().Add(refusalPause)
 			}

@@ -80,7 +80,13 @@ func (r *Results) Receive(done *orrerypb.AttemptDone) (arrival Arrival, unblocke
 // means.
 func (r *Results) Enqueue(arrival Arrival) {
 	done := arrival.done
+	refused := done.GetRefused() && r.lead.Has(feature.Refusals)
+	avoidable := false
 	if a := r.table.subjectOf(done); a != nil {
+		if refused {
+			a.member.FailedStartAt = r.lead.Uptime()
+			avoidable = r.eligibility.isRefusalAvoidable(a)
+		}
 		a.ended = true
 		r.table.setHeld(a, true)
 		if done.GetRefused() && a.job != nil && a.job.Executor == orrery.ExecutorDocker {
@@ -104,7 +110,7 @@ func (r *Results) Enqueue(arrival Arrival) {
 	r.arrived++
 	r.queue = append(r.queue, &orrerypb.FinishItem{
 		Attempt: done.GetAttempt(), Result: done.GetResult(), Member: done.GetMember(), Admission: done.GetAdmission(),
-		Refused: done.GetRefused() && r.lead.Has(feature.Refusals),
+		Refused: refused, Avoidable: avoidable,
 	})
 }
 

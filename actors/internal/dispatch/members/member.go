@@ -24,6 +24,9 @@ type Member struct {
 	Load     int // the total cost of the attempts that are assigned to the member; written by package attempts
 	Reserved int // the total cost that pending proposals reserve on the member; written by package placing
 
+	// FailedStartAt is when the member's machine last refused a start, or 0. Package attempts writes it.
+	FailedStartAt actor.Uptime
+
 	// RecordedBootID is the member's boot id that the state is known to have, or "". Package duties writes it.
 	RecordedBootID string
 

@@ -15,6 +15,10 @@ import (
 // the same outage. Each worker pauses for up to 2 s between dials, and then needs a session.
 const stragglerBeats = 5
 
+// lateBeats is for how many heartbeat intervals a silent member is expected back. That is enough for a remote worker to
+// replace a link that has stalled, for example because it leads through a frozen server.
+const lateBeats = 15
+
 // Attendance keeps a run on several members from silently leaving some out. The run gets the members that are eligible
 // at that moment. So it waits briefly for members that are about to become eligible, and names those that it goes
 // without.
@@ -70,6 +74,13 @@ func (t *Attendance) mayFollow(m *members.Member) bool {
 	return m.SeemsAlive() && m.HasSession()
 }
 
+// expects reports whether a member has lost touch so recently that a run on all members keeps a late slot for it.
+func (t *Attendance) expects(m *members.Member) bool {
+	isRecent := t.lead.Since(max(t.lead.BeganAt, m.Session.GrantSeenAt)) < t.lead.Beats(lateBeats)
+	mayBeHealthy := m.SeemsAlive() || (m.IsRemote() && !m.IsRemoved())
+	return isRecent && mayBeHealthy && !m.Drains() && !t.members.IsPaused(m, t.members.Pauses())
+}
+
 // awaitsTags reports whether a member that has just appeared might miss the work only because its tags are unknown.
 func (t *Attendance) awaitsTags(p orrery.Placement) bool {
 	return slices.ContainsFunc(t.members.All(), func(m *members.Member) bool {
@@ -103,6 +114,9 @@ func (t *Attendance) listAway(p orrery.Placement, reserved []reservation) {
 	for _, m := range t.members.All() {
 		if !placed[m.Name] && m.Listed && !m.HasLeft() && mayEverSuit(m, p) {
 			first.Away = append(first.Away, m.Name)
+			if t.lead.Has(feature.LateSlots) && !t.eligibility.Includes(m) && t.expects(m) {
+				first.Expected = append(first.Expected, m.Name)
+			}
 		}
 	}
 }

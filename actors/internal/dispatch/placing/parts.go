@@ -44,7 +44,7 @@ func New(
 	p.Affinity = &Affinity{lead: lead, members: all, queue: waiting}
 	p.Slots = &Slots{
 		lead: lead, reads: reads, members: all, attempts: open.Table, eligibility: open.Eligibility,
-		queue: waiting, assigns: p.Assigns, affinity: p.Affinity,
+		queue: waiting, assigns: p.Assigns, attendance: p.Attendance, affinity: p.Affinity,
 	}
 	p.Unplaced = &Unplaced{
 		lead: lead, reads: reads, clocks: keeper, queue: waiting, resources: p.Resources, assigns: p.Assigns,

@@ -27,6 +27,7 @@ type Slots struct {
 	eligibility *attempts.Eligibility
 	queue       *waitQueue
 	assigns     *Assigns
+	attendance  *Attendance
 	affinity    *Affinity
 }
 
@@ -42,9 +43,13 @@ func (s *Slots) BackoffElapsed(m actor.BackoffElapsed) {
 	s.reads.WantSlot(m.Execution, m.Slot)
 }
 
-// AddDue adds a slot of a fan-out whose turn has come.
-func (s *Slots) AddDue(id orrery.ExecutionID, slot int) {
-	s.queue.PutSlot(&waiter{Kind: queue.Item, Turn: queue.Turn{Execution: id}, Slot: slot, Attempt: 1})
+// AddDue adds a slot of a fan-out whose turn has come. n is the number of attempts that the slot has had.
+func (s *Slots) AddDue(id orrery.ExecutionID, slot, n int) {
+	kind := queue.Item
+	if n > 0 {
+		kind = queue.Retry
+	}
+	s.queue.PutSlot(&waiter{Kind: kind, Turn: queue.Turn{Execution: id}, Slot: slot, Attempt: n + 1})
 	s.reads.WantSlot(id, slot)
 }
 
@@ -55,7 +60,7 @@ func (s *Slots) addInherited(je store.JobExecution) {
 	}
 	for i, slot := range je.Slots() {
 		if slot.GetN() == 0 && orrery.State(slot.GetState()) == orrery.StateBackoff {
-			s.AddDue(orrery.ExecutionID(je.Execution.GetId()), i)
+			s.AddDue(orrery.ExecutionID(je.Execution.GetId()), i, 0)
 		}
 	}
 }
@@ -78,6 +83,7 @@ func (s *Slots) removeAll(id orrery.ExecutionID) {
 // executionRead updates the waiting slots of an execution from its current record, and removes those that no longer
 // wait.
 func (s *Slots) executionRead(id orrery.ExecutionID, je store.JobExecution) {
+	s.addLate(id, je)
 	if s.queue.Slots(id) == nil {
 		return
 	}
@@ -160,6 +166,7 @@ func (s *Slots) Tick() {
 		if s.lead.Placing {
 			s.trackAbsence(slots, present)
 			s.skipAbsentInFanOut(slots)
+			s.giveUpLate(slots)
 			s.passTurns(slots)
 			s.reportStranded(slots)
 		}

@@ -75,6 +75,9 @@ func (s *Slots) needsStrandedReport(slots []*waiter) bool {
 			return false
 		}
 	}
+	if slices.ContainsFunc(slots, isLate) {
+		return false
+	}
 	je, open := slots[0].Work.read, 0
 	for _, slot := range je.Execution.GetSlots() {
 		if orrery.State(slot.GetState()) != orrery.StateClosed {

@@ -21,11 +21,15 @@ func (s *Slots) passTurns(slots []*waiter) {
 		return
 	}
 	for _, w := range slots {
-		if w.State != queue.Waiting || w.Home == "" || w.Attempt > 1 {
+		if w.State != queue.Waiting || w.Home == "" {
 			continue
 		}
 		x := w.Work.read.Execution
-		if x.GetProgress().GetWaiting() == 0 || !s.isAway(w.Home, w) {
+		p := x.GetProgress()
+		if w.Attempt > 1 && (p.GetCanary() || p.GetHeld() != "") {
+			continue // the state would ignore the report
+		}
+		if p.GetWaiting() == 0 || !s.isAway(w.Home, w) {
 			continue
 		}
 		away := slices.DeleteFunc(slices.Clone(x.GetSeenBy()), func(home string) bool { return !s.isAway(home, w) })

@@ -144,7 +144,7 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 		w.Text = "A user cancelled it alone, and it is being stopped on " + s.GetMember() + "."
 	case s.GetCancelling() && outcome == orrery.OutcomeCancelled:
 		w.Text = "A user cancelled it alone." + toRetryItem(r, row, "To run it")
-	case len(s.GetAttempts()) > 0:
+	case len(s.GetAttempts()) > 0 && orrery.State(s.GetState()) != orrery.StateQueued:
 		c = c.withPods(r, job)
 		w.Text, decided = c.whySlot(r, s, job)
 		w.Text = strings.Join(append([]string{w.Text}, whyRetried(s, job)...), " ")
