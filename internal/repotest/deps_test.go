@@ -94,8 +94,9 @@ var mayImport = map[string][]string{
 	"actors/internal/dispatch/clocks":     forDispatch("leadership", "members"),
 	"actors/internal/dispatch/succession": forDispatch("leadership", "members"),
 	"actors/internal/dispatch/attempts":   append(forDispatch("leadership", "members", "clocks"), "internal/codec"),
-	"actors/internal/dispatch/placing":    forDispatch("leadership", "members", "clocks", "attempts"),
-	"actors/internal/dispatch/duties":     forDispatch("leadership", "members", "clocks", "attempts"),
+	"actors/internal/dispatch/placing": append(
+		forDispatch("leadership", "members", "clocks", "attempts"), "internal/items"),
+	"actors/internal/dispatch/duties": forDispatch("leadership", "members", "clocks", "attempts"),
 	"actors/internal/dispatch/sessions": append(
 		forDispatch("leadership", "members", "clocks", "attempts", "duties"), "internal/message"),
 	"actors/internal/dispatch": append(

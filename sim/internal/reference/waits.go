@@ -290,6 +290,9 @@ func (s *Scheduler) reviewHolds(jobs ...*Job) {
 		for _, r := range j.open {
 			s.expireWaivers(r)
 			s.holdDeadline(r)
+			if r.followsMembers() && slices.ContainsFunc(r.Parts, s.holdsPart) {
+				s.makePartsDue(r) // a hold returns the turns that were passed
+			}
 		}
 	}
 	if s.recalling {
