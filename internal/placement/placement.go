@@ -176,7 +176,7 @@ func (p Placement) chooseOne(candidates []Candidate, key uint64) (chosen []strin
 		switch {
 		case !has || c.Drains || !p.able(c):
 			continue
-		case asked > 1, p.isSick(c):
+		case asked > 1, IsSickFor(&p, c):
 			return nil, false
 		case p.full(c) || (chosen != nil && c.Running > best.running && !best.lags):
 			continue
@@ -216,7 +216,7 @@ func (p Placement) rank(candidates []Candidate, key uint64, avoid []string) []ra
 		matching = append(matching, ranked{
 			member:  c.Member,
 			lags:    p.comesLast(&c),
-			sick:    p.isSick(&c),
+			sick:    IsSickFor(&p, &c),
 			running: c.Running,
 			draw:    execution.MixText(key, c.Member),
 			full:    p.full(&c),
@@ -233,8 +233,8 @@ func (p Placement) able(c *Candidate) bool {
 		(len(p.Uses) == 0 || p.exceeds(c) == "") && (p.Confinement == nil || p.Confinement.Admits(*c))
 }
 
-// isSick reports whether a member would probably fail to start the work.
-func (p Placement) isSick(c *Candidate) bool {
+// IsSickFor reports whether a member would probably fail to start the work.
+func IsSickFor(p *Placement, c *Candidate) bool {
 	return c.Sick || (c.NoEngine && p.Executor == option.ExecutorDocker)
 }
 

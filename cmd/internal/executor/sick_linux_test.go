@@ -68,7 +68,7 @@ func (m *member) wantRefused(fence orrery.Fence, cause string) {
 
 // While the disk hangs, jobs continue, and leases, timeouts and cancels end them. New attempts are refused, and do not
 // begin after the thaw.
-func TestFrozenDisk_long(t *testing.T) {
+func TestFrozenDisk_soak(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	disk, marks := loopMount(t), t.TempDir()

@@ -1209,6 +1209,8 @@ export interface Member {
   outdated?: boolean;
   /** what its release cannot run, such as each or secret_results; only the leader knows */
   missing_features?: Array<string>;
+  /** it cannot write or start jobs, and gets only work that no healthy member can run; only the leader knows */
+  sick?: boolean;
   /** only for a remote worker, which has no address */
   remote?: RemoteWorker | null;
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -125,7 +126,7 @@ func (h fileHome) narrow(candidates []orrery.Candidate, p orrery.Placement) []or
 		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == member && p.Suits(c) })
 		switch {
 		case i < 0:
-		case !candidates[i].Sick && (!candidates[i].NoEngine || p.Executor != orrery.ExecutorDocker):
+		case !placement.IsSickFor(&p, &candidates[i]):
 			return candidates[i : i+1]
 		case firstSick == nil:
 			firstSick = candidates[i : i+1]
