@@ -58,7 +58,7 @@ func TestMemberOfSetsAllFields(t *testing.T) {
 		Cluster:     "two",
 	}, "one")
 	names := unset(reflect.ValueOf(shown))
-	if !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Missing", "Remote"}) {
+	if !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Missing", "Sick", "Remote"}) {
 		// Which heartbeats carry, not gossip.
 		t.Errorf("not shown: %q", names)
 	}

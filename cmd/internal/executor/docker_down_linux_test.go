@@ -9,7 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 )
 
-// An attempt that cannot connect to the engine is refused. An error that the engine answers with is the job's.
+// An attempt that cannot reach the engine is refused. An error that the engine answers with is the job's.
 func TestEngineDown(t *testing.T) {
 	t.Parallel()
 	socket := t.TempDir() + "/engine"
@@ -22,16 +22,21 @@ func TestEngineDown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go http.Serve(engine, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, `{"message": "dial tcp: connection refused"}`, http.StatusInternalServerError) // a wrong registry
-	}))
-	r := m.run(order(2, "docker", job))
+	defer engine.Close()
+	go func() {
+		if conn, err := engine.Accept(); err == nil { // closing it with an unread request resets it
+			_, _ = conn.Read(make([]byte, 1))
+			conn.Close()
+		}
+		_ = http.Serve(engine, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, `{"message": "dial tcp: connection refused"}`, http.StatusInternalServerError) // a wrong registry
+		}))
+	}()
+	m.Start(order(2, "docker", job))
+	m.wantRefused(2, "the container engine is unreachable: connection reset by peer")
+
+	r := m.run(order(3, "docker", job))
 	if r.Reason != orrery.ReasonStartFailed {
 		t.Errorf("%q: %s", r.Reason, r.Output)
 	}
-
-	engine.SetUnlinkOnClose(false)
-	engine.Close()
-	m.Start(order(3, "docker", job))
-	m.wantRefused(3, "the container engine is unreachable: connection refused")
 }

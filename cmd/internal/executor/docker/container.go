@@ -2,13 +2,11 @@ package docker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net/http"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -110,9 +108,8 @@ func (c *container) notStarted(step string, err error) task.Exit {
 		Message: step + ": " + err.Error(),
 	}
 	cause := task.MachineCause(err)
-	errno, fromSystem := errors.AsType[syscall.Errno](err) // a cancelled dial has none
-	if cause == "" && fromSystem && isDialError(err) {
-		cause = health.NoEnginePhrase + ": " + errno.Error()
+	if lost := connectionFailure(err); cause == "" && lost != nil {
+		cause = health.NoEnginePhrase + ": " + lost.Error()
 		select {
 		case <-time.After(refusalPause):
 		case <-c.termed.Done():

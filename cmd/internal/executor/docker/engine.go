@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"syscall"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
@@ -65,11 +66,22 @@ func statusOf(err error) int {
 }
 
 // hadNoEffect reports whether a request that returned err was refused by the engine, or never got a connection.
-func hadNoEffect(err error) bool { return statusOf(err) != 0 || isDialError(err) }
-
-func isDialError(err error) bool {
+func hadNoEffect(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial"
+	return statusOf(err) != 0 || (ok && op.Op == "dial")
+}
+
+// connectionFailure returns the system's error if a request has failed because the connection to the engine could not
+// be made, or has broken. It returns nil for any other error, and for a cancelled request.
+func connectionFailure(err error) error {
+	op, ok := errors.AsType[*net.OpError](err)
+	if !ok {
+		return nil
+	}
+	if errno, ok := errors.AsType[syscall.Errno](op); ok {
+		return errno
+	}
+	return nil
 }
 
 // maxAnswer bounds a JSON answer. The largest describes a container, with its environment.
