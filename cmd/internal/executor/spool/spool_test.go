@@ -215,6 +215,9 @@ func TestDiskFull(t *testing.T) {
 	if truncated, err := w.Close(); !truncated || err == nil {
 		t.Error(truncated, err)
 	}
+	if _, err := os.Lstat(filepath.Join(path, attempt(1).String())); err == nil {
+		t.Error("an empty file hides the end of the output that the state has")
+	}
 }
 
 func TestOldestAreDeletedFirst(t *testing.T) {

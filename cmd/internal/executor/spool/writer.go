@@ -250,6 +250,11 @@ func (w *Writer) append(r Record) bool {
 	if _, err := w.file.WriteAt(r.Encode(), w.size); err != nil {
 		w.err = err
 		_ = w.file.Truncate(w.size) // the disk is full: shrinking still works
+		if w.size == 0 {            // without a file, readers get the end of the output from the state, and a warning
+			_ = os.Remove(w.file.Name())
+			_ = w.file.Close()
+			w.file = nil
+		}
 		return false
 	}
 	w.size += int64(header + len(r.Data))
