@@ -509,6 +509,8 @@ func (c Cluster) whySlot(
 		}
 		if c.silent(s) {
 			sentence, decided = c.whySilent(s, job)
+		} else if c.isSick(s.GetMember()) {
+			return whyOnSickMember(s), rule{}
 		}
 		return fmt.Sprintf("It is running on %s%s, since %s%s.",
 			s.GetMember(), attempt.format(", attempt", ""), formatNanos(last.GetAssignedNs()), sentence), decided

@@ -38,25 +38,6 @@ func (w Wait) String() string {
 	return cmp.Or(w.Shortfall, whyFull(w.sick))
 }
 
-// whyFull returns the clause for an execution that waits although some members could run it. sick are those among them
-// that get no work while a healthy member matches.
-func whyFull(sick []string) string {
-	if len(sick) == 0 {
-		return "all matching members are full"
-	}
-	return "all matching members are full or sick (sick: " + api.ListNames(sick) + ")"
-}
-
-// sickMembers returns the names of the sick members that suit a placement.
-func (c Cluster) sickMembers(p orrery.Placement) (names []string) {
-	for _, m := range c.Members {
-		if m.Sick && p.Suits(m) {
-			names = append(names, m.Member)
-		}
-	}
-	return names
-}
-
 // WaitOf returns why an execution of a job would wait now.
 func (c Cluster) WaitOf(job orrery.Job) Wait {
 	w := Wait{

@@ -87,3 +87,17 @@ func TestAnIdleSickMemberIsNotCalledFull(t *testing.T) {
 		t.Errorf("status says %q, and why says %q", wait, why.Text)
 	}
 }
+
+func TestARefusedStartIsNotSimplyRunning(t *testing.T) {
+	const running = uint32(orrery.StateRunning)
+	slot := &orrerypb.SlotRecord{
+		State: running, Member: "db2", N: 1, Refusals: 2, Attempts: []*orrerypb.AttemptRecord{{N: 1}},
+	}
+	cluster := Cluster{Members: []orrery.Candidate{{Member: "db2", Sick: true}}}
+	why := cluster.describe(&orrerypb.ExecutionRecord{State: running, Slots: []*orrerypb.SlotRecord{slot}}, orrery.Job{})
+	const want = "It counts as running on db2, but that member is sick, and the start was refused in 2 of at most " +
+		"6 tries. For the cause: orrery status."
+	if why.Text != want {
+		t.Errorf("why says %q", why.Text)
+	}
+}
