@@ -156,6 +156,9 @@ func (m *member) fail(err error) {
 // awaited or ended, as configured. Pods that have started are not awaited: the next agent takes them over.
 func (m *member) stop() {
 	m.log.Info("stopping")
+	if m.disk.hangs() {
+		m.log.Warn("the agent can exit only when its disk responds, since no signal interrupts a write that hangs")
+	}
 	m.drain()
 	m.kind.handOver()
 	if m.cfg.ConnectEphemeral {

@@ -35,8 +35,8 @@ func (m *member) Drain(_ context.Context, yes bool) error {
 		)
 	}
 	if err := m.setDrain(yes); err != nil {
-		return orrery.Errorf(orrery.Unavailable, "the change could not be saved, and may last only until %s restarts: %v",
-			m.name, err)
+		return orrery.Errorf(orrery.Unavailable,
+			"the change is in force, but could not be saved yet, so a restart of %s may undo it: %v", m.name, err)
 	}
 	return nil
 }

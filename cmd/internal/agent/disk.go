@@ -97,6 +97,9 @@ func repeatEvery(ctx context.Context, interval time.Duration, do func()) {
 
 func (m *member) runProbe() {
 	err := m.disk.writes.Do(m.kind.probeDisk)
+	if err == nil {
+		_ = m.disk.writes.Do(m.file.flush) // a change that the disk has refused, such as a drain; it was reported then
+	}
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
 	m.disk.probed = err

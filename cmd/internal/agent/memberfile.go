@@ -20,7 +20,8 @@ type memberFile struct {
 	path string      // "": not persisted
 	disk *diskHealth // nil: an update waits for a disk that hangs
 
-	writing sync.Mutex // held while the file is written; get does not wait for that
+	writing sync.Mutex  // held while the file is written; get does not wait for that
+	saved   memberState // what the file has; guarded by writing
 
 	mu    sync.Mutex
 	state memberState
@@ -66,6 +67,7 @@ func openMemberFile(dir string) (*memberFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf(`%s: %w: expected JSON such as {"name": "s1"}: fix or remove the file`, m.path, err)
 	}
+	m.saved = m.state
 	return m, nil
 }
 
@@ -75,22 +77,17 @@ func (m *memberFile) get() memberState {
 	return m.state
 }
 
-// update changes the state. The change is durable when update returns; after an error it may last only
-// until the agent stops. A disk that hangs is an error, so that an operator can still drain the member.
+// update changes the state. The change is durable when update returns; after an error, the next update or
+// flush tries again. A disk that hangs is an error, so that an operator can still drain the member.
 func (m *memberFile) update(change func(*memberState)) error {
 	m.mu.Lock()
-	before := m.state
 	change(&m.state)
-	unchanged := m.state == before
 	m.mu.Unlock()
-	if unchanged || m.path == "" {
-		return nil
-	}
-	if m.disk == nil {
-		return m.write()
+	if m.disk == nil || m.path == "" {
+		return m.flush()
 	}
 	written := make(chan error, 1)
-	m.disk.awaitWrite(func() { written <- m.write() })
+	m.disk.awaitWrite(func() { written <- m.flush() })
 	select {
 	case err := <-written:
 		return err
@@ -99,17 +96,22 @@ func (m *memberFile) update(change func(*memberState)) error {
 	}
 }
 
-// write stores the latest state.
-func (m *memberFile) write() error {
+// flush stores the latest state, unless the file has it already.
+func (m *memberFile) flush() error {
 	m.writing.Lock()
 	defer m.writing.Unlock()
-	data, err := json.Marshal(m.get())
+	state := m.get()
+	if state == m.saved || m.path == "" {
+		return nil
+	}
+	data, err := json.Marshal(state)
 	if err == nil {
 		err = replaceFile(m.path, append(data, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", m.path, err)
 	}
+	m.saved = state
 	return nil
 }
 

@@ -85,7 +85,7 @@ func TestASickWorkersDiskHangs_soak(t *testing.T) {
 	c.says(sick, "/v1/members?resources", `"sick":true`)
 	for _, method := range []string{"POST", "DELETE"} { // the change takes effect, although it cannot be saved
 		_, _, answer, err := sick.Exchange(t.Context(), method, "/v1/members/m2/drain", nil, nil)
-		if !bytes.Contains(answer, []byte("may last only until m2 restarts")) {
+		if !bytes.Contains(answer, []byte("the change is in force")) {
 			t.Errorf("%s of a drain: %s, %v", method, answer, err)
 		}
 	}
