@@ -203,7 +203,7 @@ func TestStoppedSupervisorIsReplaced(t *testing.T) {
 }
 
 // With a hung supervisor on a frozen disk, no next supervisor can start. The lease still ends all of a job's processes.
-func TestLeaseKillsAttemptsOfStoppedSupervisorOnAFrozenDisk_long(t *testing.T) {
+func TestLeaseKillsAttemptsOfStoppedSupervisorOnAFrozenDisk_soak(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	m := boot(t, loopMount(t), "r1")
