@@ -11,15 +11,19 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A run on all members starts at once on the members that are present. A member that has only just lost touch gets a
-// late slot, which the leader places like a retry. If the member stays away, or the wait would cost the job anything
-// but time, the slot is removed, and the member is listed as absent like any other.
+// A run on all members starts at once on the members that are present, with one slot for each. A member that has only
+// just lost touch gets a late slot, which waits for the member's return, and which the leader places like a retry.
+//
+// A late slot that still waits is removed, and its member is listed as absent, if the member stays away or the run is
+// stopped. The slot is also removed if it would hold up the job's next execution: for example, the run has ended on all
+// other members, and the overlap policy keeps the next execution from starting while this one is open.
 //
 // The id of an attempt contains the index of its slot, so only the last slots can be removed. The late slots that
 // still wait are therefore kept at the end.
 
-// addLateSlots adds a slot for each member that the first place of a run expects back. It returns the members that are
-// away and have got no slot.
+// addLateSlots adds a late slot to x for each member that is away but expected back. first is the placement of the
+// run's first slot, in which the leader lists these members. The result names the members that are away and got no late
+// slot.
 func addLateSlots(tx *txn.Tx, x *txn.Execution, first *orrerypb.Place) (absent []string) {
 	if len(first.Expected) == 0 || !tx.Has(feature.LateSlots) || !takesLateMembers(tx, &x.Def.Job) {
 		return first.Away
@@ -37,14 +41,16 @@ func addLateSlots(tx *txn.Tx, x *txn.Execution, first *orrerypb.Place) (absent [
 	return absent
 }
 
-// takesLateMembers reports whether a member may join a run of a job after its start. A job that names ORRERY_INDEX or
-// ORRERY_TOTAL has by then divided its work among the others. An ephemeral job is removed by its success, which must
-// not happen while the run makes way for another.
+// takesLateMembers reports whether a member may join a run of the job after the run has started. That is ruled out for
+// a job that uses ORRERY_INDEX or ORRERY_TOTAL, because the run has already divided its work among the members that
+// were present. It is also ruled out for an ephemeral job, which is removed when a run succeeds: dropping late slots to
+// let the next execution start could close the run as a success, and so remove the job at that moment.
 func takesLateMembers(tx *txn.Tx, job *orrery.Job) bool {
 	return !job.Ephemeral && job.Placement(tx.State.Config()).Needs&placement.IndexVariables == 0
 }
 
-// moveLateSlotForward puts a late slot that is about to start ahead of those that still wait, and returns its index.
+// moveLateSlotForward swaps the late slot i, which is about to start, with the first late slot that waits, so that the
+// waiting slots stay at the end. It returns the new index of the slot that was at i.
 func moveLateSlotForward(x *txn.Execution, i int) int {
 	first := min(i, items.FirstAwaited(x.ExecutionRecord))
 	x.Slots[first], x.Slots[i] = x.Slots[i], x.Slots[first]
@@ -64,8 +70,9 @@ func DropLateSlots(x *txn.Execution) {
 	x.Slots = x.Slots[:first]
 }
 
-// GiveUpLate handles the leader's report that the members of the late slots have stayed away. It reports whether it has
-// removed the slots. The caller must then call [life.CloseIfDone].
+// GiveUpLate handles the leader's report that the members of x's late slots have stayed away. If the first of slots
+// names a late slot that still waits, and assigns no member to it, GiveUpLate removes all waiting late slots and
+// returns true. The caller must then call [life.CloseIfDone].
 func GiveUpLate(x *txn.Execution, slots []*orrerypb.SlotAssignment) (changed bool) {
 	s := slots[0]
 	if s.Place != nil || s.N != 1 || int(s.Slot) < items.FirstAwaited(x.ExecutionRecord) || int(s.Slot) >= len(x.Slots) {

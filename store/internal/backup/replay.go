@@ -22,9 +22,13 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// An execution that was open in the backup may have ended since, and a failed execution may have been repaired. If a
-// witness has seen the outcome, the restore replays it: it closes the execution with that outcome. Chains, backfills
-// and the list of problems then follow as usual, and nobody is asked to do the work again.
+// An execution that was open in the backup may have ended since, and a failed execution may have been repaired. Two
+// sources, called witnesses, can know what happened after the backup: the archive, and the state that the restore
+// replaces. If a witness has recorded the outcome, the restore replays the outcome: it closes the restored execution
+// with that outcome. Chains, backfills and the list of problems are then updated as usual, and nobody is asked to do
+// the work again.
+//
+// In this file, the parameter named seen is always a witness's record of a closed execution.
 
 // replayEnds replays the known outcomes of the backup's executions, of their repairs and of the jobs downstream. It
 // then replays the unfinished chains that began after the backup.
@@ -38,8 +42,8 @@ func (r *restorer) replayEnds(tx *txn.Tx) {
 	r.replayChains(tx)
 }
 
-// replayEnd closes the execution that corresponds to seen, a witness's record, with the outcome in that record. It does
-// nothing if the restored state has no place for the execution: see standIn.
+// replayEnd closes the restored execution that corresponds to the record seen, with the outcome in that record, and
+// adds the execution to the restore's report. It does nothing if standIn can neither find nor create such an execution.
 func (r *restorer) replayEnd(tx *txn.Tx, seen *orrerypb.ExecutionRecord) {
 	x := r.standIn(tx, seen)
 	if x == nil {
@@ -56,10 +60,10 @@ func (r *restorer) replayEnd(tx *txn.Tx, seen *orrerypb.ExecutionRecord) {
 
 // standIn returns the open execution of the restored state that corresponds to seen, a witness's record, or nil.
 //
-// If the backup has the same execution, that is the result, unless it has closed for good. Otherwise standIn creates an
-// execution with the id of seen, provided that seen repairs an execution of the restored state or is the next job in
-// one of its chains. A repair whose original is unknown takes the original's place in the chain. The caller must save a
-// new execution.
+// If the backup has the same execution, standIn returns that execution if it is open or must be reopened (see
+// wasResumedSince), and otherwise nil. If the backup lacks the execution, standIn creates one with the id seen.Id,
+// provided that the record is of a repair of a restored execution, or of the next job in a restored chain. A repair
+// whose original is unknown takes the original's place in the chain. The caller must save a newly created execution.
 func (r *restorer) standIn(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Execution {
 	if x := tx.Execution(seen.Id); x != nil {
 		if !restore.IsSameRun(x.ExecutionRecord, seen) || x.Uid != seen.Uid {
@@ -92,9 +96,12 @@ func (r *restorer) standIn(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Exec
 	return nil
 }
 
-// originalOf returns the execution of the restored state that seen repairs, or nil if there is none or seen is no
-// repair. This may be an earlier execution than the one that seen names: if 12 repairs 11, which repaired 10, and no
-// witness knows 11, the result is 10.
+// originalOf finds the execution that a repair was meant to fix. The parameter seen is the record of the repair, from
+// the archive or the replaced state, and the result is an execution of the restored state. The result is nil if the
+// record is not of a repair, or if the restored state has no matching execution that still needs one.
+//
+// The result may be an earlier execution than seen.Repairs. For example, execution 12 repairs 11, which was a repair of
+// 10. If the backup has only 10, and neither the archive nor the replaced state knows 11, the original of 12 is 10.
 func originalOf(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Execution {
 	if seen.Repairs == 0 {
 		return nil

@@ -13,15 +13,17 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A tree is the record of one run of a chain of jobs. It lists its broken executions: those that have neither
-// succeeded nor been repaired.
+// A tree ([orrerypb.TreeRecord]) is the record of one run of a chain of jobs: a first execution, called the root, and
+// the executions of the jobs that depend on the root's job. An execution is broken if it has ended without success, and
+// no retry has repaired it. The tree's list Broken has the ids of the broken executions that are still in the history.
 //
-// Each job trims its own history. In the chain extract → load, the failed run of load may thus be dropped while the
-// run of extract stays, and a retry of extract's run must still repair load. So the tree keeps a reduced copy of the
-// failure in its list Forgotten, as long as the history has any run of the tree that a user could retry.
+// Each job trims its own history. In the chain extract → load, the failed run of load may thus be dropped while the run
+// of extract stays, and a retry of extract's run must still repair load. So the tree keeps a reduced copy of load's
+// failed run in the list Forgotten, as long as the history has any run of the tree that a user could retry.
 
-// BrokenIn returns the executions of a tree that need a repair. An execution that has left the history is rebuilt from
-// the tree's reduced copy and marked as Gone, or omitted if its job's record is gone too. tree may be nil.
+// BrokenIn returns the broken executions of a tree, which are those that need a repair. An execution that has left the
+// history is rebuilt from its reduced copy in tree.Forgotten and marked as Gone, or omitted if the record of its job no
+// longer exists. tree may be nil.
 func BrokenIn(tx *txn.Tx, tree *orrerypb.TreeRecord) (broken []*txn.Execution) {
 	for _, record := range tree.GetForgotten() {
 		record = proto.CloneOf(record) // the caller may save the tree, whose copy must stay reduced
@@ -41,8 +43,14 @@ func BrokenIn(tx *txn.Tx, tree *orrerypb.TreeRecord) (broken []*txn.Execution) {
 	return broken
 }
 
-// ForgetBroken takes x off its tree's list of broken executions, because x leaves the history or another execution has
-// taken over its work. If x ran after other jobs and still needs a repair, the tree keeps a reduced copy of x.
+// ForgetBroken removes x from the list Broken of its tree, which names the unsuccessful executions of one run of a
+// chain, and saves the tree. Call it when x is dropped from the history, or when another execution has taken over x's
+// work.
+//
+// If x was on that list, has not been repaired and has parent executions (in the chain extract → load, a run of load
+// has one), a reduced copy of x is added to the list Forgotten, so that a retry of the parent can still repair x.
+// Whether or not x was broken, ForgetBroken drops all the reduced copies if x was the last execution of the tree that a
+// user could retry: see [PruneForgotten].
 func ForgetBroken(tx *txn.Tx, x *txn.Execution) {
 	if !tx.Has(feature.Values) {
 		return
@@ -61,9 +69,9 @@ func ForgetBroken(tx *txn.Tx, x *txn.Execution) {
 	tx.SaveTree(tree)
 }
 
-// PruneForgotten drops a tree's copies of failures once nobody can retry them: the chain has ended, and none of its
-// executions is left in the history. leaving is the id of an execution to treat as already gone, or 0. The caller
-// saves the tree.
+// PruneForgotten empties tree.Forgotten, the reduced copies of dropped failures, once no retry can reach them: the
+// chain has ended, and none of the chain's executions is left in the history. leaving is the id of an execution to
+// treat as already dropped, or 0. The caller saves the tree.
 func PruneForgotten(tx *txn.Tx, tree *orrerypb.TreeRecord, leaving uint64) {
 	isKept := func(p *orrerypb.Parent) bool {
 		x := tx.Execution(p.Execution)

@@ -13,6 +13,14 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
+// A cut ([orrerypb.HistoryCut]) records from which creation time on a history is complete: executions that were created
+// earlier may have been dropped. A cut has one time for each of three kinds of executions, because each kind has its
+// own retention: notable executions (failures, misses and repairs), other skips, and other runs. A time of 0 means that
+// no execution of that kind was dropped.
+//
+// Each job has a cut. The cluster has two: Meta.Cut covers all executions, and Meta.UnownedCut covers the executions of
+// jobs that were deleted or have moved to another scope.
+
 // IsNotable reports whether a closed execution is a failure, a miss or a repair. Such executions are kept longer than
 // routine ones. The arguments are the fields of the same names in an ExecutionRecord.
 func IsNotable(outcome uint32, missed bool, cause uint32) bool {
@@ -22,9 +30,12 @@ func IsNotable(outcome uint32, missed bool, cause uint32) bool {
 // notable is [IsNotable] for a decoded execution.
 func notable(x *txn.Execution) bool { return IsNotable(x.Outcome, x.Missed, x.Cause) }
 
-// advanceCuts moves the cuts of the job and of the cluster past an execution that is about to leave the history. A cut
-// has separate times for notable executions, other skips and other runs, because each kind is kept for a different
-// time.
+// advanceCuts records that x, an execution of the job j, is about to be dropped from the history. In the job's cut and
+// in the cluster's, it raises the time for x's kind to just after x's creation. For example, dropping a successful run
+// that was created at 09:00 records that successful runs are complete only after 09:00, and leaves the times for
+// failures and skips unchanged.
+//
+// If j is deleted or is no longer in x's scope, Meta.UnownedCut is raised too. advanceCuts saves j.
 func advanceCuts(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if !tx.Has(feature.KeptByAge) || tx.State.NoHistory {
 		return
@@ -50,9 +61,8 @@ func advanceCuts(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	tx.SaveJob(j)
 }
 
-// DisownCut merges the cut of a job that is deleted, or leaves its scope, into the cluster's cut for history that no
-// job accounts for. The lists of the job's former team can then still warn that executions are missing. A nil cut is
-// ignored.
+// DisownCut merges the cut of a job into Meta.UnownedCut, when the job is deleted or leaves its scope. A list of the
+// executions in the job's former scope can then still warn that executions are missing. A nil cut is ignored.
 func DisownCut(tx *txn.Tx, cut *orrerypb.HistoryCut) {
 	if cut != nil && tx.Has(feature.ArchiveGaps) {
 		tx.Meta.UnownedCut = LaterCut(tx.Meta.UnownedCut, cut)
@@ -79,9 +89,11 @@ func endOfCut(cut *orrerypb.HistoryCut) int64 {
 	return max(cut.GetNotableNs(), cut.GetRunsNs(), cut.GetSkipsNs())
 }
 
-// PresumedCut infers the cut of a job from before version 7, when cuts were not recorded. If the job has counted more
-// runs than its history holds, some were dropped, and the history is taken to be complete from its oldest run. Skips
-// are treated in the same way. record loads an execution by id. def may be nil, and the result never is.
+// PresumedCut estimates the cut of a job that was stored before version 7 of the state, when cuts were not recorded. If
+// the job's counters show more runs than its history holds, some runs were dropped, and the history is assumed to be
+// complete from the oldest remaining run on. Skips are treated in the same way.
+//
+// The function record loads an execution by id. def may be nil. The result is never nil.
 func PresumedCut(
 	t *kv.Tx, j *orrerypb.JobState, def *defs.Definition, record func(id uint64) *orrerypb.ExecutionRecord,
 ) *orrerypb.HistoryCut {
@@ -91,7 +103,8 @@ func PresumedCut(
 	}
 	if j.SuccessCount+j.ErrorCount > j.Kept-j.SkipsKept {
 		cut.RunsNs = max(j.LastSuccessNs, j.LastErrorNs)
-		// The latest failure outlives the runs around it, so it does not show where the complete history begins.
+		// The latest failure is kept longer than the runs around it, so its creation time does not show where the
+		// complete history begins.
 		runs := slices.DeleteFunc(records.AllIDs(t, records.Runs.Of(j.Uid)), func(id uint64) bool {
 			return id == j.LastFailure
 		})

@@ -11,12 +11,15 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A state can fall behind its own archive, when a snapshot is restored or a cluster is recovered from a server that
-// lacks the end of the log. The archive then has ids that the state must not issue again.
+// The archive can be ahead of the state: after a snapshot is restored, or after a cluster is recovered from a server
+// that lacks the end of the log. The archive then contains ids that the state's counters have not reached yet. For
+// example, the state's last execution is 100, but the archive has executions up to 120. The state must not issue the
+// ids 101 to 120 a second time.
 
-// MarkRecovered records that log entries after the state's last entry may have been lost. [FinishRecovery] then skips
-// the ids that the lost entries may have issued. A state that never had an archive is not marked. Marking is
-// idempotent, so servers stay equal even if one of them is marked twice.
+// MarkRecovered sets the flag Recovered in the state, which says that log entries after the state's last entry may have
+// been lost. [FinishRecovery] later raises the id counters past any id that the lost entries may have issued.
+// MarkRecovered does nothing if the state never had an archive, or predates [feature.ArchiveGaps]. Setting the flag is
+// idempotent, so the servers' states stay equal even if one server sets the flag twice.
 func MarkRecovered(s *txn.State) {
 	if s.Meta.Archive == nil || !s.Has(feature.ArchiveGaps) {
 		return
@@ -26,8 +29,12 @@ func MarkRecovered(s *txn.State) {
 	s.KV.Update(func(t *kv.Tx) { t.Put(records.Meta.Key(), records.Encode(s.Meta)) })
 }
 
-// FinishRecovery runs before each command. If [MarkRecovered] has marked the state, it skips the ids that lost log
-// entries may have issued. A command without a timestamp issues no ids, and leaves the mark for the next command.
+// FinishRecovery runs before each command, and does nothing unless [MarkRecovered] has set the flag Recovered. If the
+// flag is set, FinishRecovery clears it, and raises the counters for job uids, execution ids, audit entries and archive
+// rows far above any value that the lost log entries may have issued. It also records a gap in the archive, which is a
+// period for which the archive may be incomplete, and adds an audit entry about the recovery.
+//
+// A command without a timestamp issues no ids, so the flag then stays set for the next command.
 func FinishRecovery(tx *txn.Tx) {
 	if tx.Meta.Archive.GetRecovered() && tx.At != 0 {
 		ArchiveWriter(tx).FinishRecovery()

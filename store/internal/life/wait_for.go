@@ -18,12 +18,14 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// Each execution is for a date, which the leader computes and a chain inherits. A job's wait_for names other jobs that
-// must have ended on the same date. Until they have, the execution is a waiter: it stays in a lane that the overlap
-// policy ignores.
+// Each execution is for a calendar date. The leader computes the date, and the later executions of a chain inherit it.
+// A job's wait_for names other jobs that must have ended for the same date. Until those jobs have ended, the execution
+// is a waiter: it stays in index.LaneAwaiting, a part of its job's queue that the overlap policy ignores.
 
-// awaitJobs makes a new execution wait if its wait_for is not met, and reports whether it waits. Outside backfills, it
-// replaces the rivals that wait for the same date, so the executions of a frequent schedule do not pile up.
+// awaitJobs makes the new execution x wait if its job's wait_for is not met, and reports whether x waits. Unless x
+// belongs to a backfill, x replaces the job's earlier waiters for the same date, so that the executions of a frequent
+// schedule do not pile up. The replaced waiters are skipped. Waiters of backfills are never replaced, nor are those
+// that [owed.AreRivals] rules out.
 func awaitJobs(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	names := unmetWaits(tx, j, x)
 	if len(names) == 0 {
@@ -42,9 +44,9 @@ func awaitJobs(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	return true
 }
 
-// recheckWaitFor makes an execution wait for other jobs again, if an edit or a newer outcome has left its wait_for
-// unmet. It reports whether the execution waits. The execution gives up its turn, but unlike a new execution it
-// replaces no rival.
+// recheckWaitFor makes x wait for other jobs again, if an edit or a newer outcome has left the wait_for of x's job
+// unmet. It reports whether x waits. If so, x gives up the turn that the overlap policy gave it, and the job's next
+// queued execution may start. Unlike a new execution in awaitJobs, x replaces no other waiter.
 func recheckWaitFor(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	if !tx.Has(feature.Rechecks) || tx.Knob("ask-wait-for-once") {
 		return false
@@ -99,9 +101,14 @@ func unmetWaits(tx *txn.Tx, j *txn.Job, x *txn.Execution) (names []string) {
 	return names
 }
 
-// ReviewWaitersOf rechecks the executions that wait for a job, and lets those continue whose wait_for is now met. It
-// includes the waiters of all jobs further down the chain, whose dates the job may have kept open. Only waiters for the
-// given date are checked, or all if date is 0.
+// ReviewWaitersOf rechecks the executions that wait for the job j, or for any job that depends on j through needs, and
+// releases the executions whose wait_for is now met. Only waiters for the given date are checked, or all waiters if
+// date is 0.
+//
+// The jobs that depend on j are included because unfinished work of j also holds back their waiters: see isDateOpen.
+// For example, load needs extract, and report waits for load. While an earlier execution of extract for report's date
+// is open, load may run again for that date, so report waits even if load has already succeeded once. When that
+// execution of extract ends, report must be rechecked, although its wait_for does not name extract.
 func ReviewWaitersOf(tx *txn.Tx, j *txn.Job, date int32) {
 	if tx.Meta.Awaiting == 0 || !tx.Has(feature.Holds) || j.Deleted || tx.Knob("never-release") {
 		return

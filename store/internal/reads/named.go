@@ -13,15 +13,22 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// A list of named definitions is truncated once it exceeds one of these limits, so that it fits into a message and
-// takes only a few milliseconds.
+// A page of named definitions ends with the definition that takes the page over one of these limits, so that the page
+// fits into a message and takes only a few milliseconds to build.
 const (
-	namedBytesListed = 1 << 20 // the encoded size of the list
+	namedBytesListed = 1 << 20 // the encoded size of the page
 	namedJobsListed  = 2000    // the jobs that are listed as users of the definitions
 )
 
-// listNamed answers with the visible named definitions (calendars, pauses, resources and scopes), ordered by kind and
-// name, or with the single definition that the request names.
+// listNamed fills r with one page of the named definitions (calendars, pauses, resources and scopes) that the caller
+// may see, ordered by kind and name. req.Kind limits the list to one kind, and req.Name to one definition. With
+// req.Former, each definition includes its visible earlier versions, newest first.
+//
+// The page starts after req.After. If more definitions follow the page, r.Cut is true, and the caller asks again with
+// After set to the page's last definition, such as "calendar/holidays". r.Total counts the definitions of all pages.
+//
+// The error is Invalid for an unknown kind or a name without a kind, and NotFound if the requested definition is
+// missing or hidden from the caller.
 func listNamed(q txn.Query, req *orrerypb.ListNamedRequest, r *orrerypb.Response) error {
 	named := q.State.Catalog
 	hides := func(ref string) bool { return !txn.SeesNamed(q.Rights, defs.Current(named, ref).GetNamed()) }
