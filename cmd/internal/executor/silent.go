@@ -12,14 +12,22 @@ import (
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
-// While a supervisor is silent, the agent takes back its starts and kills its overdue jobs. supervisor/permit.go
-// explains why a start that was taken back never begins.
+// A supervisor is silent while it does not answer the agent's pings, for example because it is suspended. The agent
+// then does two things itself. It withdraws the attempts that the supervisor has received but not begun, so that the
+// leader can place them again. And it kills the overdue attempts: those that still run although their timeout, or an
+// order to end them, is older than the grace period.
+//
+// A supervisor begins attempts only while it has a permit, which the agent renews and which soon expires.
+// supervisor/permit.go explains why a withdrawn attempt therefore never begins.
 
-// permitFor is how long a permit lasts. The last one has expired when the supervisor's silence makes the member sick.
+// permitFor is how long a permit lasts. It is shorter than health.Stall, so that the last permit has expired by the
+// time the supervisor's silence makes the member count as sick.
 const permitFor = health.Stall - 2*pingInterval
 
-// nextPermit returns the permit that must precede further orders, or nil if the supervisor has a recent one or is
-// silent. mu must be held.
+// nextPermit returns the permit to send before further orders, and records it as sent. The permit also lists the
+// attempts that were withdrawn since the previous one. The result is nil if the supervisor's release has no permits, or
+// if there are no withdrawals and no renewal is due. The first permit of a connection is always due; later ones are not
+// while the current permit is recent or the supervisor is silent. mu must be held.
 func (p *peer) nextPermit(conn *connection) *supervisorpb.Permit {
 	if conn.protocol < supervisor.ProtocolPermits {
 		return nil
@@ -38,13 +46,16 @@ func (p *peer) nextPermit(conn *connection) *supervisorpb.Permit {
 	return permit
 }
 
-// isStalled reports whether the attempt has waited so long to begin that it should be placed again. The leader does
-// that only a few times, so immediate refusals would fail a job that has no other member during a short silence.
+// isStalled reports whether the attempt has waited so long to begin that the agent should refuse it, so that the leader
+// places it again. The agent waits first because the leader places a refused attempt only a few times: with immediate
+// refusals, a short silence would fail a job that can run on no other member.
 func (a *attempt) isStalled() bool {
 	return a.ordered && !a.recorded && time.Since(a.orderedAt) >= health.Stall
 }
 
-// withdrawStarts refuses the attempts that a silent supervisor has received and not begun.
+// withdrawStarts withdraws the stalled attempts that a silent supervisor has received but not begun, and reports them
+// to the Executor as ended: see [attempt.neverBegun]. It does nothing until the supervisor's last permit has expired,
+// or if the journal may lack the record of a start.
 func (p *peer) withdrawStarts() {
 	var stalled []orrery.Fence
 	p.c.mu.Lock()
@@ -69,8 +80,9 @@ func (p *peer) withdrawStarts() {
 	}
 }
 
-// withdrawUnrecorded withdraws the stalled attempts that the journal lacks, and returns their ends. conn and permit are
-// from before the journal was read: if either has changed, an attempt may have begun since.
+// withdrawUnrecorded marks as withdrawn the stalled attempts that are missing from recorded, the content of the
+// journal, and returns a result for each of them. conn and permit are the connection and the permit's expiry from
+// before the journal was read. If either has changed, an attempt may have begun since, and nothing is withdrawn.
 func (p *peer) withdrawUnrecorded(
 	stalled []orrery.Fence, recorded map[orrery.Fence]*supervisorpb.Held, conn *connection, permit time.Duration,
 ) (ends []*supervisorpb.Held) {
@@ -95,9 +107,10 @@ func (p *peer) withdrawUnrecorded(
 	return ends
 }
 
-// killOverdue kills the jobs that a silent supervisor should have killed by now. It sends no TERM, because the
-// supervisor would take a clean exit for a success. The ends are reported only when this supervisor or the next has
-// killed the rest of their cgroups, so that no retry runs beside a process that has left its group.
+// killOverdue sends KILL to the attempts that a silent supervisor should have killed by now, and records the reason in
+// killedFor. It sends no TERM, because the supervisor would take a clean exit for a success. killOverdue does not
+// report the attempts as ended. That happens only when this supervisor or the next has killed the rest of their
+// cgroups, so that no retry runs beside a process that has left its process group.
 func (p *peer) killOverdue() {
 	p.killing.Lock()
 	defer p.killing.Unlock()
@@ -124,7 +137,8 @@ func (p *peer) killOverdue() {
 	}
 }
 
-// awaitKill returns when it is known whether killOverdue has killed an attempt.
+// awaitKill waits for a running call of killOverdue, if killOverdue has picked the attempt with this fence. Afterwards,
+// the attempt's killedFor shows whether the agent has killed it.
 func (p *peer) awaitKill(fence orrery.Fence) {
 	p.c.mu.Lock()
 	a := p.attempts[fence]
@@ -136,8 +150,13 @@ func (p *peer) awaitKill(fence orrery.Fence) {
 	}
 }
 
-// reconcile compares conn.found, which came from the journal of a silent supervisor, with the attempts that the
-// supervisor lists now that it answers.
+// reconcile updates the peer's attempts when a silent supervisor finally answers the Hello. Until then, the agent has
+// relied on conn.found, which it read from the supervisor's journal. listed has the attempts that the supervisor really
+// holds.
+//
+// An attempt that was running according to the journal, but is not listed, is added to listed as lost. For a listed
+// attempt that the agent does not know, reconcile schedules the orders to end and forget it. Each attempt in listed
+// that has ended is passed to [peer.ended], if the agent considered it running or withdrawn.
 func (p *peer) reconcile(conn *connection, listed map[orrery.Fence]*supervisorpb.Held) {
 	for _, h := range conn.found {
 		fence := supervisor.FenceOf(h)

@@ -26,8 +26,10 @@ const (
 	maxProblem = 1000
 )
 
-// Watches distributes the triggers on files and message brokers, called watches, among the members. Each heartbeat
-// reports the hash of the member's list, and the leader sends the list whenever that hash is not the expected one.
+// Watches decides which members follow which triggers. A watch is a job's trigger on files or on a message broker, as
+// one member follows it: the member looks for the files, or listens to the broker. Each member has a list of watches,
+// and reports the hash of that list in every heartbeat. Whenever the hash is not the expected one, the leader sends the
+// member the current list.
 type Watches struct {
 	lead        *leadership.State
 	members     *members.Table
@@ -42,8 +44,8 @@ type Watches struct {
 	computedFor string // describes the candidates and the catalog's revision that lists is based on
 }
 
-// NewWatches returns the duty for a new leadership. It assumes that the state has no watches until Invalidate is
-// called.
+// NewWatches returns the Watches of a newly elected leader. The result assumes that the state has no watches until
+// [Watches.Invalidate] is called.
 func NewWatches(lead *leadership.State, table *members.Table, eligibility *attempts.Eligibility) *Watches {
 	return &Watches{
 		lead: lead, members: table, eligibility: eligibility,
@@ -54,7 +56,8 @@ func NewWatches(lead *leadership.State, table *members.Table, eligibility *attem
 // Invalidate makes the next tick read the watches from the state.
 func (w *Watches) Invalidate() { w.stale = true }
 
-// Tick reads the watches if they have changed. Otherwise it distributes them again if the members have changed.
+// Tick queries the state for the watches if [Watches.Invalidate] was called. Otherwise it recomputes the members'
+// lists, if the eligible members or the catalog have changed. It does nothing while a query is pending.
 func (w *Watches) Tick() {
 	switch {
 	case w.ref != 0:
@@ -69,7 +72,9 @@ func (w *Watches) Tick() {
 // Awaits reports whether ref is the reference of the pending query.
 func (w *Watches) Awaits(ref uint64) bool { return ref == w.ref }
 
-// Read adopts and distributes the watches that were read from the state.
+// Read handles the answer to the query of [Watches.Tick], which lists the jobs' triggers on files and message brokers.
+// It replaces the known triggers with that list, and recomputes which members follow each trigger. Read sends nothing
+// to the members: [Watches.Sync] sends each member its new list after the member's next heartbeat.
 func (w *Watches) Read(read actor.WatchesRead) {
 	w.all = read.Watches
 	w.ref = 0
@@ -77,7 +82,9 @@ func (w *Watches) Read(read actor.WatchesRead) {
 	w.distribute()
 }
 
-// distribute computes the list of each eligible member. The members' load plays no part, so that the lists are stable.
+// distribute computes the list of watches of each eligible member, and reports the enabled jobs with a trigger that no
+// member can follow. It does nothing if the lists are already computed for the current members and catalog. The
+// members' load plays no part, so that the lists are stable.
 func (w *Watches) distribute() {
 	candidates := members.Idle(w.eligibility.Candidates())
 	basis := fmt.Sprint(candidates, w.lead.Catalog.Revision())
@@ -138,7 +145,8 @@ func confined(w store.Watched, c *orrery.Confinement) store.Watched {
 	return w
 }
 
-// Sync sends a member its list, unless the member's heartbeat has reported the hash of that list.
+// Sync sends the member m its list of watches, unless reportedHash, from m's heartbeat, shows that m already has that
+// list.
 func (w *Watches) Sync(m *members.Member, reportedHash uint64) {
 	list := w.lists[m]
 	if len(w.all) == 0 && !w.stale && w.ref == 0 { // there are no watches, but the member may still have an old list
@@ -149,8 +157,9 @@ func (w *Watches) Sync(m *members.Member, reportedHash uint64) {
 	}
 }
 
-// CredibleProblems filters the problems with triggers that a member reports, by job. A remote worker is believed only
-// about the jobs in its own list, and its texts are shortened.
+// CredibleProblems returns the trigger problems, by job name, that the leader accepts from the member m. From a remote
+// worker it accepts only problems of the jobs in the worker's own list of watches, shortened to maxProblem characters.
+// From any other member it accepts all of reported.
 func (w *Watches) CredibleProblems(m *members.Member, reported map[string]string) map[string]string {
 	if !m.IsRemote() || len(reported) == 0 {
 		return reported

@@ -14,8 +14,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Tracker keeps the waiting work in step with the state. It handles the events, reads and outcomes that concern several
-// pieces of this package, and it puts the runs that use resources into their lines.
+// Tracker keeps the leader's in-memory view of the waiting work consistent with the replicated state. It handles the
+// events, query results and command outcomes that concern several types of this package. It also puts each run that
+// uses resources into a line, which is a queue of runs that wait for resources.
 type Tracker struct {
 	lead         *leadership.State
 	reads        *leadership.Reads
@@ -29,10 +30,16 @@ type Tracker struct {
 	unplaced     *Unplaced
 }
 
-// Created handles the event that an execution was created. The queue needs the newest id to know where its back is.
+// Created handles the event that an execution was created. It passes the id to the queue, which needs the newest id to
+// know where the queue ends.
 func (t *Tracker) Created(id orrery.ExecutionID) { t.queue.Arrived(id) }
 
-// Ready handles the event that an execution may start, and waits only for members and resources.
+// Ready handles the event that an execution has met all conditions for starting, such as wait_for and the overlap
+// policy. The execution now needs only members to run on, and the resources that its job uses, if any.
+//
+// Ready starts the execution's misfire_after timeout. For an execution that needs resources, Ready requests the
+// execution's record, with which [Tracker.ExecutionRead] puts it into a line. Any other execution is added to the
+// backlog, to be placed on members.
 func (t *Tracker) Ready(e *orrerypb.Event) {
 	id := orrery.ExecutionID(e.GetExecution())
 	t.unplaced.startTimeout(id)
@@ -47,7 +54,8 @@ func (t *Tracker) Ready(e *orrerypb.Event) {
 	t.backlog.sweepFrom(queue.Turn{Rank: e.GetRank(), Execution: id})
 }
 
-// Remove forgets an execution that no longer waits for members: it has ended, or must wait for something else first.
+// Remove drops the timeout, the waiting slots and the place in line of an execution that no longer waits for members,
+// because the execution has ended or must wait for something else first.
 func (t *Tracker) Remove(id orrery.ExecutionID) {
 	t.unplaced.remove(id)
 	t.slots.removeAll(id)
@@ -55,8 +63,8 @@ func (t *Tracker) Remove(id orrery.ExecutionID) {
 	t.resources.endRoll(id)
 }
 
-// FileSeen handles the event that one more member has seen the file that has triggered an execution. If the execution
-// waits, it is tried again, because it may now run on that member.
+// FileSeen handles the event that one more member has seen the file that triggered an execution. If the execution still
+// waits, its placement is tried again, because the execution may now run on that member.
 func (t *Tracker) FileSeen(e *orrerypb.Event) {
 	id := orrery.ExecutionID(e.GetExecution())
 	if t.queue.Run(id) != nil || t.queue.Slots(id) != nil {
@@ -68,13 +76,15 @@ func (t *Tracker) FileSeen(e *orrerypb.Event) {
 	}
 }
 
-// AttemptAssigned ends the wait of the work for which the event e has assigned the attempt a.
+// AttemptAssigned handles the event e, which reports that the attempt a was assigned to a member. It records that the
+// attempt's slot and execution no longer wait for a member.
 func (t *Tracker) AttemptAssigned(a *attempts.Attempt, e *orrerypb.Event) {
 	t.slots.attemptAssigned(a)
 
-	// The attempt now counts as load, so its reservation is released ahead of the command's outcome. If both counted,
-	// the member might seem full, and a round would stop setting a resource aside for a run that also needs room there.
-	// While nothing waits in memory, nothing is set aside, and a burst is spared the search.
+	// The attempt now counts toward its member's load, so release the capacity that was reserved for it, without
+	// waiting for the outcome of the command. If the attempt and the reservation both counted, the member might seem
+	// full, and a placement round would stop setting a resource aside for a run that also needs capacity on that
+	// member. Without lines nothing is set aside, so a burst of runs skips the search for the reservation.
 	t.resources.attemptAssigned(a)
 	if t.queue.Lines() > 0 {
 		t.assigns.releaseEarly(a)
@@ -97,17 +107,18 @@ func (t *Tracker) AttemptEnded(a *attempts.Attempt, e *orrerypb.Event) {
 	execution := orrery.ExecutionID(e.GetExecution())
 	switch withdrawn := e.GetKind() == store.EventAttemptWithdrawn; {
 	case withdrawn && id.N > 1:
-		// The back-off of this retry has already elapsed, and the Scheduler would take a while to say so again.
+		// The back-off of this retry has already elapsed, and the Scheduler would take a while to report that again.
 		t.slots.BackoffElapsed(actor.BackoffElapsed{Execution: execution, Slot: id.Slot, N: id.N - 1})
 	case !withdrawn && t.queue.Slots(execution) != nil:
 		t.reads.Want(execution) // if only slots for absent members are left, the execution is stranded now
 	}
 }
 
-// TimeStepped moves the times of the waiters by a step of the cluster's time, as the state has done for the executions.
+// TimeStepped handles a jump of the cluster's time. It shifts the timestamps of the waiting work by the same amount, as
+// the state has done for the executions.
 func (t *Tracker) TimeStepped(by time.Duration) { t.queue.Step(by) }
 
-// Inherit adds the waiting work of an execution that was read during the takeover.
+// Inherit adds the waiting work of an execution that this leader has read from the state while taking over.
 func (t *Tracker) Inherit(je store.JobExecution) {
 	t.slots.addInherited(je)
 	t.updateLine(orrery.ExecutionID(je.Execution.GetId()), je)
@@ -150,8 +161,9 @@ func (t *Tracker) leaveLine(id orrery.ExecutionID) {
 	}
 }
 
-// AssignProposed handles the outcome of an Assign command. A command that has failed begins no round, which avoids a
-// tight loop while the log refuses proposals. The next tick places its work again.
+// AssignProposed handles the outcome of an Assign command, for each assignment in the command. A failed command
+// triggers no new placement round, which avoids a tight loop while the log refuses proposals. The next tick places the
+// work of that command again.
 func (t *Tracker) AssignProposed(p AssignProposal, outcome actor.Proposed) {
 	failed := !actor.TookEffect(outcome) || !outcome.Answer.GetChanged()
 	if failed {

@@ -5,10 +5,14 @@
 //	    ▲                                      │                                            │
 //	    └────────silent for lost_after─────────┴────────────────────────────────────────────┘
 //
-// The leader answers each heartbeat with a grant, which renews the lease. The member counts its lease from when it sent
-// the heartbeat, and the leader counts lost_after from when the heartbeat arrived. So the lease has run out by the time
-// the leader declares the member's attempts lost.
+// The leader renews a lease by answering a heartbeat with a grant. The grant first waits for a quorum check, in which a
+// majority of the servers confirms that the leader still leads. The check must begin after the heartbeat has arrived.
+// Not every heartbeat gets a grant: if several heartbeats of one member arrive before the next check begins, only the
+// latest is granted, and a check that fails grants none.
 //
-// The package writes [members.Member.Session], and passes the content of heartbeats to the parts below it. It proposes
-// no command. Begin with [Registry.Heartbeat], and then read leases.go.
+// The member counts its lease from when it sent the heartbeat, and the leader counts lost_after from when the heartbeat
+// arrived. So the lease has run out by the time the leader declares the member's attempts lost.
+//
+// The package writes [members.Member.Session], and passes the content of heartbeats to other parts of the Dispatcher.
+// It proposes no command. Begin with [Registry.Heartbeat], and then read leases.go.
 package sessions

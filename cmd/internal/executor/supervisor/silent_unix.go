@@ -14,11 +14,14 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 )
 
-// markIncomplete tells agents that the journal in the open directory cannot be trusted. The mark is a lock, which lasts
-// until dir is closed, because a failing or read-only disk allows no change of files.
+// markIncomplete signals to agents that the journal in the open directory dir may lack records, because the supervisor
+// could not write them. The signal is a shared lock on the directory, which lasts until dir is closed. A marker file
+// would not work, because a failing or read-only disk allows no change of files.
 func markIncomplete(dir *os.File) { _ = unix.Flock(int(dir.Fd()), unix.LOCK_SH) }
 
-// isComplete reports whether dir certainly lacks the mark of markIncomplete.
+// isComplete reports whether the journal in dir can be trusted to have every record that the running supervisor had to
+// write. It returns true if it can lock dir exclusively, which shows that the supervisor has not called markIncomplete.
+// After any error it returns false.
 func isComplete(dir string) bool {
 	f, err := os.Open(dir)
 	if err != nil {
@@ -26,7 +29,7 @@ func isComplete(dir string) bool {
 	}
 	defer f.Close()
 	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // a process that is just being started has a copy of the file
+	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // Close is not enough: a child being forked has a copy of f
 	return err == nil
 }
 
@@ -37,12 +40,16 @@ func peekJournal(dir string) *journal {
 	return j
 }
 
-// hasResult reports whether the attempt has ended. The record of a start looks like a result, but has no time.
+// hasResult reports whether the attempt has ended. The journal records a start in the same form as a result, but
+// without a finish time.
 func (r fenceRecords) hasResult() bool { return r.ended.GetEnded().GetEnded().GetFinishedNs() != 0 }
 
 // Recorded returns the attempts that have begun or ended according to the journal in dir, and the process id of their
-// supervisor. No other attempt begins there without a valid permit. If that is not certain, as with a full disk or an
-// older release, pid is 0.
+// supervisor. The caller can rely on this: an attempt that is missing from the result has not begun, and can begin only
+// while the supervisor has a valid permit from the agent (see permit.go).
+//
+// If the journal cannot guarantee that, as with a full disk or a supervisor of an older release, Recorded returns nil
+// and 0.
 func Recorded(dir string) (attempts map[orrery.Fence]*supervisorpb.Held, pid int) {
 	j := peekJournal(dir)
 	if !j.intact || j.previous.GetProtocol() < ProtocolPermits || !isComplete(dir) {
@@ -62,8 +69,9 @@ func Recorded(dir string) (attempts map[orrery.Fence]*supervisorpb.Held, pid int
 	return attempts, int(j.previous.GetSession())
 }
 
-// KillJobs kills the process groups of some attempts of the supervisor in dir, whose process id is pid. It returns the
-// attempts that it has killed, and skips those whose command has already exited.
+// KillJobs sends SIGKILL to the process groups of the attempts that fences names, and returns the fences of the
+// attempts that it has killed. It skips attempts whose command has already exited. It finds the groups in the journal
+// in dir, and kills nothing unless that journal belongs to the supervisor with the process id pid.
 func KillJobs(dir string, pid int, fences []orrery.Fence) (killed []orrery.Fence) {
 	j := peekJournal(dir)
 	if int(j.previous.GetSession()) != pid {

@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// maxGap is the most time that counts between two calls of [Writes]. After a longer gap the whole process has stood
-// still, as under SIGSTOP or in a suspended virtual machine, which says nothing about its disk.
+// maxGap is the most that the clock of a [Writes] advances between two calls of its methods. A longer gap is taken to
+// mean that the whole process stood still, as under SIGSTOP or in a suspended virtual machine, and such a pause must
+// not count as time spent waiting for the disk.
 const maxGap = time.Second
 
-// Writes tracks the unfinished writes to a disk, so that a write can be judged before it returns. The zero value is
-// ready, and is safe for concurrent use.
+// Writes tracks the unfinished writes to a disk, so that another goroutine can detect a hanging disk while a write is
+// still blocked. The zero value is ready to use, and is safe for concurrent use.
 type Writes struct {
 	mu       sync.Mutex
 	lastCall time.Time
@@ -19,15 +20,16 @@ type Writes struct {
 	began    []time.Duration // the clock at the start of each unfinished write, oldest first
 }
 
-// Do calls write, and returns its error.
+// Do calls write, and tracks the call as an unfinished write until it returns, so that [Writes.Age] can show meanwhile
+// how long the disk has been blocking. Do returns the error of write, and sets no timeout.
 func (w *Writes) Do(write func() error) error {
 	began := w.begin()
 	defer w.end(began)
 	return write()
 }
 
-// Age returns how long the oldest unfinished write has lasted, or 0 if there is none. Call it at least once a second:
-// a longer gap counts as one second.
+// Age returns how long the oldest unfinished write has lasted, or 0 if there is none. Call Age at least once a second:
+// a longer gap between calls counts as only one second.
 func (w *Writes) Age() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

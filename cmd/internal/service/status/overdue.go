@@ -10,19 +10,21 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// A job's next due time moves on when the leader fires or skips it. So a next due time that stays in the past shows
-// that scheduling has stopped, whatever the cause. Any copy of the state shows that, without a leader or a write.
+// A job's next due time advances when the leader fires or skips that due time. So a next due time that stays in the
+// past shows that scheduling has stopped, whatever the cause. Any copy of the state is enough to detect this, without a
+// leader or a write.
 
 const (
-	// stalledAfter is how late a due time may be while nothing is committed: longer than a change of the leader takes.
+	// stalledAfter is how late a due time may be while no log entries are committed, before the schedule is reported as
+	// overdue. It is longer than a change of leader takes.
 	stalledAfter = 10 * time.Second
 
-	// behindAfter is how late a due time may be while entries are committed. A burst of 100,000 calls that are due at
-	// the same instant takes about half of that.
+	// behindAfter is the same limit for when log entries are being committed. A burst of 100,000 calls that are due at
+	// the same instant takes about half that long.
 	behindAfter = time.Minute
 
-	// progressWait is how long a status watches a late schedule for progress. Other members wait only two seconds for
-	// the leader's status.
+	// progressWait is the time between the two measurements that show whether a late schedule makes progress. It is
+	// short because other members wait only two seconds for the leader's status.
 	progressWait = 500 * time.Millisecond
 )
 
@@ -33,7 +35,9 @@ type delay struct {
 	index uint64        // the log index of the state
 }
 
-// addOverdue reports an overdue schedule. next and k are a result of [readNext].
+// addOverdue adds a finding to s if the schedule is overdue. If a due time is at least stalledAfter late, addOverdue
+// sleeps for progressWait, measures the delay again, and lets reportOverdue decide. next and k are results of
+// [readNext].
 func (r *Reporter) addOverdue(c *gateway.Client, s *api.Status, next []*orrerypb.JobView, k gateway.Catalog) error {
 	before := delayOf(next, k, r.clusterTime())
 	if before.late < stalledAfter {
@@ -53,7 +57,12 @@ func (r *Reporter) addOverdue(c *gateway.Client, s *api.Status, next []*orrerypb
 // clusterTime returns the time by which jobs are due, even if this member's clock is wrong.
 func (r *Reporter) clusterTime() time.Time { return time.Now().Add(-r.member.Standing().ClockAhead) }
 
-// reportOverdue judges two delays that were measured progressWait apart.
+// reportOverdue adds the finding "the schedule is overdue" to s, with the likely cause, if two measurements of the
+// delay show that scheduling is stuck. before and after were measured progressWait apart.
+//
+// Scheduling is stuck in two cases. In the first, after.late is at least stalledAfter, and the log index has not
+// changed between the measurements. In the second, the index has changed, but this member is the leader, after.late is
+// at least behindAfter, and the delay has shrunk by less than stalledAfter. In any other case, s is unchanged.
 func reportOverdue(s *api.Status, before, after delay) {
 	leads := s.Leader == s.Member
 	var cause string
@@ -96,9 +105,12 @@ func delayOf(next []*orrerypb.JobView, k gateway.Catalog, now time.Time) delay {
 	return delay{}
 }
 
-// lateDespite returns the part of a job's lateness that one of its pauses does not explain. If the pause has just
-// ended, the lateness counts from that end. While all jobs are paused, the leader leaves their due times alone. Any
-// other pause in force explains nothing, because a working leader records such a pause in the job at the due time.
+// lateDespite returns the part of late, a job's lateness, that a pause of the job does not explain. If the pause has
+// just ended, the lateness counts from that end: a job that was due at 09:00:00 and paused until 09:00:30 is 5 s late
+// at 09:00:35.
+//
+// While a pause of all jobs is in force, the result is 0, because the leader then leaves all due times unchanged. Any
+// other pause in force explains no lateness, because a working leader records such a pause in the job at the due time.
 func lateDespite(pause *orrery.PausePlan, late time.Duration, now time.Time) time.Duration {
 	window, found := pause.Window(now.Add(-behindAfter))
 	for found && !window.Until.IsZero() && !window.Until.After(now) {
