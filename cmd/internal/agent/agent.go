@@ -42,6 +42,9 @@ type Options struct {
 	// those that need a restart, or with the reason why nothing changed. It may be nil.
 	Reloaded func(changed, needRestart []string, err error)
 
+	// AwaitDisk is called before each test of the data-dir, and blocks while a simulated disk hangs. It may be nil.
+	AwaitDisk func()
+
 	Simulation Simulation // observes the agent in tests; nil in production
 }
 

@@ -130,7 +130,9 @@ func (m *member) reportDisk() {
 
 // probeDir tests whether the data directory is intact and writable.
 func (m *member) probeDir() error {
-	awaitSandboxDisk()
+	if m.opts.AwaitDisk != nil {
+		m.opts.AwaitDisk()
+	}
 	return cmp.Or(m.dir.Intact(), disk.Writable(m.cfg.DataDir))
 }
 

@@ -47,6 +47,7 @@ func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, er
 		return nil, err
 	}
 	o.Simulation = s
+	o.AwaitDisk = awaitDisk
 	control, err := network.Device("control")
 	if err != nil {
 		return nil, err
@@ -57,6 +58,17 @@ func adaptToPlatform(ctx context.Context, o *agent.Options) (context.Context, er
 	o.Rejoin = true
 	go readOrders(ctx, control, orders, stop)
 	return ctx, nil
+}
+
+// awaitDisk blocks while the disk hangs, as a write does on a real machine. The sandbox cannot hold up a write, because
+// that would stop all goroutines.
+func awaitDisk() {
+	conn, err := network.Device("disk")
+	if err != nil { // the sandbox of an older release has no hanging disks
+		return
+	}
+	defer conn.Close()
+	_, _ = io.Copy(io.Discard, conn)
 }
 
 func knobs(text string) []string {

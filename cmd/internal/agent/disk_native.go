@@ -1,5 +1,0 @@
-//go:build !wasip1
-
-package agent
-
-func awaitSandboxDisk() {}
