@@ -40,6 +40,9 @@ func exportCommand() *cobra.Command {
 				return err
 			}
 		}
+		if err := addFormerRules(cmd.Context(), c, jobs, named); err != nil {
+			return err
+		}
 		definitions.HintAtKeys(cmd)
 		return definitions.Export(cmd.OutOrStdout(), format, definitions.ShownKeys(cmd), jobs, named...)
 	})

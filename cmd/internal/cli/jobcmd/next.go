@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -114,9 +115,7 @@ func scheduleInFiles(
 	jobs, err := definitions.Validate(all, cfg)
 	for _, job := range jobs {
 		if job.Name == name {
-			if job.Rules == 0 && domain.CountsWorkingDates(job) {
-				fmt.Fprintf(cmd.ErrOrStderr(), "note: by the current rules; if an earlier release has stored the job, orrery job next %s shows its dates\n", name)
-			}
+			noteAssumedRules(cmd.ErrOrStderr(), job)
 			return job.ScheduleSpec(api.WithNamed(cfg, all.Named()), time.Now()), nil
 		}
 	}
@@ -202,5 +201,13 @@ func dueTable(zone *time.Location, dated bool) func([]api.Occurrence) printer.Ta
 			t.Add(o.Due, local, output.OrDash(o.Touched), date, output.OrDash(strings.Join(o.Notes, "; ")))
 		}
 		return t.WithoutEmpty("LOCAL TIME", "DATE", "NOTES")
+	}
+}
+
+// noteAssumedRules prints a note if the due times of a job from a file depend on rules that the file does not name. A
+// stored job of the same name may have earlier rules, and keeps them when the file is applied.
+func noteAssumedRules(w io.Writer, job orrery.Job) {
+	if job.Rules == 0 && domain.CountsWorkingDates(job) {
+		fmt.Fprintf(w, "note: by the current rules; if an earlier release has stored the job, orrery job next %s shows its dates\n", job.Name)
 	}
 }

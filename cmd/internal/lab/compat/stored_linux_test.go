@@ -2,6 +2,7 @@ package compat
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -28,6 +29,8 @@ func TestStoredDefinitionsKeepTheirMeaning_upgrade(t *testing.T) {
 	s.must(t, "orrery health --patience 1m && orrery job apply"+files)
 	from := time.Now().Add(time.Hour) // what is due earlier may run during the test
 	before := s.agenda(t, from)
+	s.use(t, today)
+	exported := s.exportedRules(t)
 
 	if err := s.restartServer(t.Context(), today); err != nil {
 		t.Fatalf("%v\n%s", err, s.cluster.Tail(5))
@@ -45,6 +48,10 @@ func TestStoredDefinitionsKeepTheirMeaning_upgrade(t *testing.T) {
 		}
 	}
 	check("today's build")
+	if upgraded := s.exportedRules(t); !maps.Equal(exported, upgraded) {
+		t.Errorf("an export would mean something else on a new cluster:\nfrom %s: %v\nafter the upgrade: %v",
+			r.name, exported, upgraded)
+	}
 	for _, client := range []string{former, today} {
 		s.use(t, client)
 		s.must(t, "orrery job plan --diff"+files) // exits with 1 unless it is empty
@@ -56,6 +63,24 @@ func TestStoredDefinitionsKeepTheirMeaning_upgrade(t *testing.T) {
 	for _, complaint := range review(list, r.name, findings) {
 		t.Error(complaint)
 	}
+}
+
+// exportedRules returns the keys by which `job export` keeps the meaning of each job and pause.
+func (s *side) exportedRules(t *testing.T) map[string]string {
+	var all []struct {
+		Name, Pause, Holds string
+		Rules              int
+	}
+	if err := json.Unmarshal([]byte(s.must(t, "orrery job export -o json")), &all); err != nil {
+		t.Fatal(err)
+	}
+	byName := map[string]string{}
+	for _, d := range all {
+		if d.Rules != 0 || d.Holds != "" {
+			byName[d.Name+d.Pause] = fmt.Sprint(d.Rules, d.Holds)
+		}
+	}
+	return byName
 }
 
 // must returns the output of a step that has to succeed.
