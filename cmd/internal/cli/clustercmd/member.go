@@ -198,8 +198,10 @@ func memberDeleteCommand() *cobra.Command {
 	return connect.WithClient(&cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a failed member that will not come back, or a remote worker",
-		Long: "Delete a failed member that will not come back. Its attempts are lost. One with on_lost: wait may still run,\n" +
-			"so it is not retried: check the machine, and then use `execution retry` or `execution done`.\n" +
+		Long: "Delete a failed member that will not come back. Its attempts count as lost. An attempt of a job with\n" +
+			"on_lost: wait may still be running, so it is not retried: check the machine, and then use `execution retry`\n" +
+			"or `execution done`. A lost attempt no longer holds its job's overlap, limits or locks, so the next due time\n" +
+			"can start beside it. If the machine may still be running, pause those jobs first.\n" +
 			"If the member has pods, look at `orrery pod list` first, because other members delete them.\n\n" +
 			"A remote worker can be deleted at any time. Its key becomes void, and the attempts that run on it are lost,\n" +
 			"so drain it first if you can. To return, it needs an empty data-dir and a valid token.",
