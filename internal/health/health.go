@@ -30,6 +30,13 @@ const (
 	DiskFails  Trouble = "disk_fails"  // writes to the data directory fail, as on a full disk
 	StartsHang Trouble = "starts_hang" // the supervisor has not answered within Stall
 	StartsFail Trouble = "starts_fail" // the machine cannot start attempts, as when it is out of file descriptors
+
+	// TempFull means that the temporary directory, in which jobs write their results, has no space left.
+	TempFull Trouble = "temp_full"
+
+	// EarlierHangs means that a supervisor from before the agent's restart or reload still has jobs, and has not
+	// answered within Stall. The cause names that supervisor's process.
+	EarlierHangs Trouble = "earlier_supervisor_hangs"
 )
 
 // State is the health of a member. The zero value is that of a healthy member.
@@ -48,4 +55,5 @@ type Source uint8
 const (
 	Disk       Source = iota // the data directory, including the raft log
 	Supervisor               // the process that runs the jobs
+	Temp                     // the temporary directory
 )

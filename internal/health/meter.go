@@ -16,7 +16,7 @@ const (
 // Meter combines what is known about a machine into its one [State]. The zero value is that of a healthy machine. All
 // instants are readings of one monotonic clock.
 type Meter struct {
-	observed [Supervisor + 1]State // by Source
+	observed [Temp + 1]State // by Source
 
 	refusal   State // the latest refused start; zero once the rest is over
 	refusedAt time.Duration
@@ -45,5 +45,5 @@ func (m *Meter) Update(now time.Duration) State {
 	if now-m.refusedAt >= max(m.rest, minRest) {
 		m.refusal = State{}
 	}
-	return cmp.Or(m.observed[Disk], m.observed[Supervisor], m.refusal)
+	return cmp.Or(m.observed[Disk], m.observed[Supervisor], m.observed[Temp], m.refusal)
 }

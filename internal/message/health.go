@@ -3,7 +3,7 @@ package message
 import "github.com/orrery-scheduler/orrery/internal/health"
 
 // HealthObserved tells the Executor that a part of its machine has become sick, or has recovered. The host sends it for
-// the disk, and the Supervisor port for itself. A repeated message changes nothing.
+// the disks, and the Supervisor port for itself. A repeated message changes nothing.
 type HealthObserved struct {
 	Source health.Source
 	State  health.State

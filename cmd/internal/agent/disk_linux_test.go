@@ -42,6 +42,30 @@ func smallDisk(t *testing.T, size string) (dir string, fill, free func()) {
 	return dir, fill, func() { _ = os.Remove(filler) }
 }
 
+// Jobs write their results to the temporary directory, which is often another file system than the data-dir.
+func TestAFullTemporaryDirectoryMakesAMemberSick(t *testing.T) {
+	cfg := devConfig(t, "--insecure", "--profile", "local")
+	temp, fill, free := smallDisk(t, "48m")
+	cfg.Dev = false
+	cfg.Server = true
+	cfg.BootstrapExpect = 1
+	cfg.DataDir = t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	r := start(t, cfg)
+	r.becomesReady()
+	fill()
+	const why = "n1 cannot write to its disk: its temporary directory is full"
+	r.until("that it is sick", func() bool {
+		ready, text := r.isReady()
+		return !ready && strings.Contains(text, why)
+	})
+	if text := r.must("GET", "/v1/status", nil); !strings.Contains(text, why) {
+		t.Errorf("status: %s", text)
+	}
+	free()
+	r.becomesReady()
+}
+
 // A full disk shows in the log, the status and the metrics, until there is space again.
 func TestFullDiskIsReported_long(t *testing.T) {
 	longtest.Only(t)

@@ -1,6 +1,10 @@
 package agent
 
-import "github.com/orrery-scheduler/orrery/internal/health"
+import (
+	"os"
+
+	"github.com/orrery-scheduler/orrery/internal/health"
+)
 
 // currentHealth returns the member's health, as the Executor has last announced it.
 func (m *member) currentHealth() health.State {
@@ -21,8 +25,12 @@ func (m *member) healthChanged(state health.State) {
 	case health.DiskFails:
 		m.log.Error("this member cannot write to its disk: job output is lost, "+
 			"and a server stops voting when its raft log cannot grow", "error", state.Cause)
+	case health.TempFull:
+		m.log.Error("this member's temporary directory is full: jobs cannot store their results", "dir", os.TempDir())
 	case health.StartsHang:
 		m.log.Error("this member cannot start jobs: its supervisor does not answer")
+	case health.EarlierHangs:
+		m.log.Error("this member cannot manage some of its jobs: their supervisor does not answer", "supervisor", state.Cause)
 	case health.StartsFail:
 		m.log.Error("this member cannot start jobs", "error", state.Cause)
 	default:

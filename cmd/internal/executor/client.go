@@ -52,6 +52,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/host"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -190,6 +191,9 @@ type Client struct {
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
 	boot      func() time.Duration // the clock of leases and permits
+
+	healthMu sync.Mutex   // keeps the reports of health in order; taken before deliverMu and mu
+	reported health.State // what the Executor was last sent
 
 	deliverMu sync.Mutex // held during deliveries
 

@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -356,6 +357,34 @@ func TestOverdueJobsOfASilentSupervisorAreKilled_long(t *testing.T) {
 	}
 }
 
+// The lease that a suspended supervisor knows runs out, while the agent's renewal waits in the socket.
+func TestASupervisorThatContinuesReadsTheRenewedLease_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	m := newMember(t)
+	m.SetLease(leaseIn(time.Hour))
+	const jobs = 20 // without the pause for renewals, each job's timer races with the reader of the socket
+	for fence := uint64(1); fence <= jobs; fence++ {
+		p := startOf(fence, "sleep 1000")
+		p.Leased, p.Grace = true, time.Millisecond
+		m.Start(p)
+		m.waitStarted(orrery.Fence(fence))
+	}
+	known := leaseIn(2 * health.Stall)
+	m.SetLease(known)
+	m.run(startOf(jobs+1, "true")) // the supervisor has read that lease
+	pause(t, supervisorPID(m.dir))
+	m.SetLease(leaseIn(time.Hour))
+	m.waitHealth(health.StartsHang)
+	eventually(t, "the end of the first lease", func() bool { return leaseIn(0) > known })
+	_ = unix.Kill(supervisorPID(m.dir), unix.SIGCONT)
+	m.waitHealth("")
+	m.run(startOf(jobs+2, "sleep 1")) // outlasts the next check of the lease
+	if m.Count() != jobs {
+		t.Errorf("%d of %d jobs still run: %v", m.Count(), jobs, m.ends())
+	}
+}
+
 // A new agent finds the jobs of a silent supervisor in its journal. Only their lease ends them.
 func TestSilentSupervisorIsAdopted_long(t *testing.T) {
 	longtest.Only(t)
@@ -378,6 +407,7 @@ func TestSilentSupervisorIsAdopted_long(t *testing.T) {
 			if r := m.run(startOf(4, "true")); !r.Succeeded || !runs(job) {
 				t.Fatal(r)
 			}
+			m.waitHealth(health.EarlierHangs)
 			if want == orrery.ReasonRestarted {
 				m.SetLease(leaseIn(0))
 			} else {
@@ -389,6 +419,7 @@ func TestSilentSupervisorIsAdopted_long(t *testing.T) {
 			}
 			m.Forget(1)
 			waitGone(t, silent)
+			m.waitHealth("")
 			if _, err := os.Stat(mark); err == nil {
 				t.Error("a start of the previous agent has begun")
 			}

@@ -3,6 +3,7 @@ package executor
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -44,15 +45,9 @@ func (p *peer) watch() (stop func()) {
 			}
 		}
 	}
-	var reported health.State
 	checkHealth := func() {
-		if state := p.health(); state != reported {
-			reported = state
-			p.c.deliver(message.HealthObserved{Source: health.Supervisor, State: state})
-		}
-		if reported.IsSick() {
-			p.refuseUnsent(cmp.Or(reported.Cause, supervisor.ErrSilent.Error()))
-		}
+		p.c.reportHealth()
+		p.refuseUnsent()
 		if p.process != nil && p.silence() >= health.Stall {
 			p.withdrawStarts()
 			p.killOverdue()
@@ -121,24 +116,49 @@ func (p *peer) leaseExpired() bool {
 	return false
 }
 
-// health returns whether the supervisor can start attempts. An earlier agent's supervisor need not.
+// reportHealth sends the health of the member's supervisors to the Executor, if that health has changed. The trouble of
+// the supervisor that gets new attempts comes first.
+func (c *Client) reportHealth() {
+	c.healthMu.Lock()
+	defer c.healthMu.Unlock()
+	c.mu.Lock()
+	state := c.own().health()
+	for _, p := range c.peers {
+		state = cmp.Or(state, p.health())
+	}
+	c.mu.Unlock()
+	if state != c.reported {
+		c.reported = state
+		c.deliver(message.HealthObserved{Source: health.Supervisor, State: state})
+	}
+}
+
+// health returns the trouble of the peer's supervisor. A retiring supervisor starts nothing, but its silence counts
+// too: otherwise a restart of the agent would hide jobs that nobody manages. mu must be held.
 func (p *peer) health() health.State {
-	p.c.mu.Lock()
-	defer p.c.mu.Unlock()
+	silent := p.silence() >= health.Stall
 	switch {
+	case p.retiring && silent && p.current != nil:
+		return health.State{Trouble: health.EarlierHangs, Cause: fmt.Sprint("process ", p.current.pid)}
 	case p.retiring:
 	case p.failure != "":
 		return health.State{Trouble: health.StartsFail, Cause: p.failure}
-	case p.silence() >= health.Stall:
+	case silent:
 		return health.State{Trouble: health.StartsHang}
 	}
 	return health.State{}
 }
 
-// refuseUnsent gives up the attempts that wait for a supervisor to be started, or to read from its socket.
-func (p *peer) refuseUnsent(cause string) {
+// refuseUnsent gives up the attempts that wait for a sick supervisor to be started, or to read from its socket.
+func (p *peer) refuseUnsent() {
 	var ends []*supervisorpb.Held
 	p.c.mu.Lock()
+	state := p.health()
+	if p.retiring || !state.IsSick() {
+		p.c.mu.Unlock()
+		return
+	}
+	cause := cmp.Or(state.Cause, supervisor.ErrSilent.Error())
 	for _, a := range p.attempts {
 		if a.ordered && a.start != nil && (p.current == nil || a.isStalled()) {
 			ends = append(ends, a.neverBegun(cause))

@@ -4,11 +4,17 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/health"
 )
 
 // leaseCheckInterval is the maximum interval between checks of the lease: timers stop while the machine
 // sleeps, but the lease does not.
 const leaseCheckInterval = 500 * time.Millisecond
+
+// leaseCatchUp is how long a supervisor that has stood still, as under SIGSTOP or in swap, reads orders before it judges
+// the lease. The agent may have renewed the lease all along, and those renewals wait in the socket. If the lease has
+// really expired, a running agent has already killed the silent supervisor.
+const leaseCatchUp = leaseCheckInterval
 
 // leaseExpired reports whether the lease no longer allows p to run, as TERM would be due.
 func (s *Supervisor) leaseExpired(p *process) bool {
@@ -62,10 +68,24 @@ func (s *Supervisor) enforceLease(p *process) {
 	default:
 		left -= p.grace
 	}
-	p.leaseTimer = time.AfterFunc(min(left, leaseCheckInterval), func() {
+	wait := min(left, leaseCheckInterval)
+	due := time.Now().Add(wait)
+	s.setLeaseTimer(p, wait, func() {
+		if time.Since(due) >= health.Stall && s.agent != nil {
+			s.setLeaseTimer(p, leaseCatchUp, func() { s.enforceLease(p) })
+			return
+		}
+		s.enforceLease(p)
+	})
+}
+
+// setLeaseTimer replaces the timer of p's lease with one that calls check, with mu held.
+func (s *Supervisor) setLeaseTimer(p *process, wait time.Duration, check func()) {
+	p.stopLeaseTimer()
+	p.leaseTimer = time.AfterFunc(wait, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.enforceLease(p)
+		check()
 	})
 }
 

@@ -45,17 +45,21 @@ func (r *Reporter) Health() api.Health {
 	return h
 }
 
-// describeSickness returns the trouble of a sick member as the API names it, and its cause.
+// describeSickness returns the trouble of a sick member as the API names it, and the cause for [withTrouble].
 func describeSickness(s health.State) (trouble, cause string) {
 	switch s.Trouble {
 	case health.DiskHangs:
 		return api.TroubleDisk, "a write does not return"
 	case health.DiskFails:
 		return api.TroubleDisk, s.Cause
+	case health.TempFull:
+		return api.TroubleDisk, "its temporary directory is full"
 	case health.StartsHang:
-		return api.TroubleStarts, "its supervisor does not answer"
+		return api.TroubleStarts, "cannot start jobs: its supervisor does not answer"
+	case health.EarlierHangs:
+		return api.TroubleStarts, "cannot manage some of its jobs: their supervisor, " + s.Cause + ", does not answer"
 	}
-	return api.TroubleStarts, cmp.Or(s.Cause, "its log has the cause")
+	return api.TroubleStarts, "cannot start jobs: " + cmp.Or(s.Cause, "its log has the cause")
 }
 
 // Liveness is Health for a process that responds, whatever its state. Other members read it for their status.
@@ -106,7 +110,7 @@ func withTrouble(h api.Health, trouble, member, cause string) api.Health {
 	case api.TroubleLog:
 		h.Reason = member + unwritablePhrase + cause + outOfMajorityPhrase
 	case api.TroubleStarts:
-		h.Reason = member + " cannot start jobs: " + cause
+		h.Reason = member + " " + cause
 	case api.TroubleCertificate:
 		h.Reason = member + certificatePhrase + cause
 	}

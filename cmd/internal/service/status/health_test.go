@@ -67,8 +67,11 @@ func TestASickMemberIsNotReady(t *testing.T) {
 	for state, want := range map[health.State]string{
 		{Trouble: health.DiskHangs}:                "w1 cannot write to its disk: a write does not return",
 		{Trouble: health.DiskFails, Cause: "why"}:  "w1 cannot write to its disk: why",
+		{Trouble: health.TempFull}:                 "w1 cannot write to its disk: its temporary directory is full",
 		{Trouble: health.StartsHang}:               "w1 cannot start jobs: its supervisor does not answer",
 		{Trouble: health.StartsFail, Cause: "why"}: "w1 cannot start jobs: why",
+
+		{Trouble: health.EarlierHangs, Cause: "process 7"}: "w1 cannot manage some of its jobs: their supervisor, process 7, does not answer",
 	} {
 		r := &Reporter{member: sickMember{state: state}, self: "w1"}
 		if h := r.Health(); h.Status != "unhealthy" || h.Reason != want || !needsOperator(h) {
