@@ -29,6 +29,16 @@ func (c Cluster) sickMembers(p orrery.Placement) (names []string) {
 	return names
 }
 
+// OnlySick returns a clause if some members could run a job, and all of them are sick. Otherwise it returns "".
+func (c Cluster) OnlySick(job orrery.Job) string {
+	p := c.placement(job)
+	sick := c.sickMembers(p)
+	if len(sick) == 0 || slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return !m.Sick && p.Suits(m) }) {
+		return ""
+	}
+	return "every matching member is sick: " + api.ListNames(sick)
+}
+
 func (c Cluster) isSick(member string) bool {
 	return slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return m.Member == member && m.Sick })
 }

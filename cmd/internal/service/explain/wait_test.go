@@ -101,3 +101,16 @@ func TestARefusedStartIsNotSimplyRunning(t *testing.T) {
 		t.Errorf("why says %q", why.Text)
 	}
 }
+
+func TestASickMemberIsNotCalledAvailable(t *testing.T) {
+	sick, healthy := orrery.Candidate{Member: "db2", Sick: true}, orrery.Candidate{Member: "db1"}
+	drained := orrery.Candidate{Member: "db3", Drains: true}
+	for want, members := range map[string][]orrery.Candidate{
+		"every matching member is sick: db2": {sick, drained},
+		"":                                   {sick, healthy},
+	} {
+		if got := (Cluster{Members: members}).OnlySick(orrery.Job{Executor: "shell"}); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}

@@ -150,7 +150,7 @@ func (s *survey) confirm(k *concern) bool {
 	}
 	job := gateway.DefinitionOf(view)
 	if k.Kind == attention.Unplaced {
-		k.why = cluster.WaitOf(job).Shortfall
+		k.why = cmp.Or(cluster.WaitOf(job).Shortfall, cluster.OnlySick(job))
 		if k.why == "" {
 			k.Kind = attention.Missed
 			k.why = "all members were unavailable or full; one is available now"
