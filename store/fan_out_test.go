@@ -66,6 +66,15 @@ func (s *script) written(fn func()) (size int) {
 	return size
 }
 
+func TestAnAttemptLearnsWhetherItsResultsMayBeTaken(t *testing.T) {
+	for child, want := range map[string]bool{"put b needs=a each_from=a.ids": true, "put b needs=a": false} {
+		s := turnsScript(t, "raise-version 9", "put a", child, "run a", "assign 1 on=m1")
+		if got := s.wholeExecution(1).HandOver.GetTaken(); got != want {
+			t.Errorf("%s: %v, want %v", child, got, want)
+		}
+	}
+}
+
 // Neither the other items count, nor the list in the parent's results, nor what a repair carries over.
 func TestTheEndOfAnItemWritesNoOther(t *testing.T) {
 	cost := func(items int) (first, repair int) {

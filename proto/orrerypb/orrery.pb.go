@@ -2347,8 +2347,9 @@ func (x *Cost) GetMemoryAtMost() bool {
 // HandOver says that jobs run after an execution.
 type HandOver struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Secret        []string               `protobuf:"bytes,1,rep,name=secret,proto3" json:"secret,omitempty"` // the paths of the results that they declare secret
-	List          bool                   `protobuf:"varint,220,opt,name=list,proto3" json:"list,omitempty"`  // one of them takes its items from the results, which may therefore be longer
+	Secret        []string               `protobuf:"bytes,1,rep,name=secret,proto3" json:"secret,omitempty"`  // the paths of the results that they declare secret
+	List          bool                   `protobuf:"varint,220,opt,name=list,proto3" json:"list,omitempty"`   // one of them takes its items from the results, which may therefore be longer
+	Taken         bool                   `protobuf:"varint,400,opt,name=taken,proto3" json:"taken,omitempty"` // version 9: one of them has parameters or items, to which the results may give values
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2393,6 +2394,13 @@ func (x *HandOver) GetSecret() []string {
 func (x *HandOver) GetList() bool {
 	if x != nil {
 		return x.List
+	}
+	return false
+}
+
+func (x *HandOver) GetTaken() bool {
+	if x != nil {
+		return x.Taken
 	}
 	return false
 }
@@ -12462,19 +12470,20 @@ type Parent struct {
 	LeftOut       []string               `protobuf:"bytes,7,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // members whose results did not fit
 	Stdout        []byte                 `protobuf:"bytes,90,opt,name=stdout,proto3" json:"stdout,omitempty"`                 // version 7, as are the following; see Handed
 	Cut           bool                   `protobuf:"varint,91,opt,name=cut,proto3" json:"cut,omitempty"`
-	Sealed        *Values                `protobuf:"bytes,92,opt,name=sealed,proto3" json:"sealed,omitempty"`                                     // with the scope of the execution
-	ItemsLeftOut  uint32                 `protobuf:"varint,220,opt,name=items_left_out,json=itemsLeftOut,proto3" json:"items_left_out,omitempty"` // version 7: how many of left_out are items; no parameter takes a result that lacks them
-	Exact         bool                   `protobuf:"varint,340,opt,name=exact,proto3" json:"exact,omitempty"`                                     // version 8, as are the following: a parameter gets a whole value of it, or fails its run
-	NoStdout      bool                   `protobuf:"varint,341,opt,name=no_stdout,json=noStdout,proto3" json:"no_stdout,omitempty"`               // see Handed
-	Several       bool                   `protobuf:"varint,342,opt,name=several,proto3" json:"several,omitempty"`                                 // stdout is an object by item or member
-	Partial       []string               `protobuf:"bytes,343,rep,name=partial,proto3" json:"partial,omitempty"`                                  // the results that lack something; "": others may be missing altogether
-	FannedOut     bool                   `protobuf:"varint,360,opt,name=fanned_out,json=fannedOut,proto3" json:"fanned_out,omitempty"`            // it has a table, which may be empty
-	Rows          uint32                 `protobuf:"varint,361,opt,name=rows,proto3" json:"rows,omitempty"`                                       // of that table
-	RowsDone      uint32                 `protobuf:"varint,362,opt,name=rows_done,json=rowsDone,proto3" json:"rows_done,omitempty"`               // of them, those that have succeeded or were marked as done
-	Table         *ItemTable             `protobuf:"bytes,363,opt,name=table,proto3" json:"table,omitempty"`                                      // only in a RunAttempt, and without sealed values
-	TableProblem  string                 `protobuf:"bytes,364,opt,name=table_problem,json=tableProblem,proto3" json:"table_problem,omitempty"`    // only in a RunAttempt: why the table is missing
-	RanOn         []string               `protobuf:"bytes,365,rep,name=ran_on,json=ranOn,proto3" json:"ran_on,omitempty"`                         // the members of its last attempts; at most two
-	MayShorten    bool                   `protobuf:"varint,500,opt,name=may_shorten,json=mayShorten,proto3" json:"may_shorten,omitempty"`         // version 9: a job with earlier rules takes as much of the output as fits among its values
+	Sealed        *Values                `protobuf:"bytes,92,opt,name=sealed,proto3" json:"sealed,omitempty"`                                      // with the scope of the execution
+	ItemsLeftOut  uint32                 `protobuf:"varint,220,opt,name=items_left_out,json=itemsLeftOut,proto3" json:"items_left_out,omitempty"`  // version 7: how many of left_out are items; no parameter takes a result that lacks them
+	Exact         bool                   `protobuf:"varint,340,opt,name=exact,proto3" json:"exact,omitempty"`                                      // version 8, as are the following: a parameter gets a whole value of it, or fails its run
+	NoStdout      bool                   `protobuf:"varint,341,opt,name=no_stdout,json=noStdout,proto3" json:"no_stdout,omitempty"`                // see Handed
+	Several       bool                   `protobuf:"varint,342,opt,name=several,proto3" json:"several,omitempty"`                                  // stdout is an object by item or member
+	Partial       []string               `protobuf:"bytes,343,rep,name=partial,proto3" json:"partial,omitempty"`                                   // the results that lack something; "": others may be missing altogether
+	FannedOut     bool                   `protobuf:"varint,360,opt,name=fanned_out,json=fannedOut,proto3" json:"fanned_out,omitempty"`             // it has a table, which may be empty
+	Rows          uint32                 `protobuf:"varint,361,opt,name=rows,proto3" json:"rows,omitempty"`                                        // of that table
+	RowsDone      uint32                 `protobuf:"varint,362,opt,name=rows_done,json=rowsDone,proto3" json:"rows_done,omitempty"`                // of them, those that have succeeded or were marked as done
+	Table         *ItemTable             `protobuf:"bytes,363,opt,name=table,proto3" json:"table,omitempty"`                                       // only in a RunAttempt, and without sealed values
+	TableProblem  string                 `protobuf:"bytes,364,opt,name=table_problem,json=tableProblem,proto3" json:"table_problem,omitempty"`     // only in a RunAttempt: why the table is missing
+	RanOn         []string               `protobuf:"bytes,365,rep,name=ran_on,json=ranOn,proto3" json:"ran_on,omitempty"`                          // the members of its last attempts; at most two
+	MayShorten    bool                   `protobuf:"varint,500,opt,name=may_shorten,json=mayShorten,proto3" json:"may_shorten,omitempty"`          // version 9: a job with earlier rules takes as much of the output as fits among its values
+	CancelledLate bool                   `protobuf:"varint,501,opt,name=cancelled_late,json=cancelledLate,proto3" json:"cancelled_late,omitempty"` // version 9: a user had cancelled it, but it succeeded before the cancel reached its member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12659,6 +12668,13 @@ func (x *Parent) GetRanOn() []string {
 func (x *Parent) GetMayShorten() bool {
 	if x != nil {
 		return x.MayShorten
+	}
+	return false
+}
+
+func (x *Parent) GetCancelledLate() bool {
+	if x != nil {
+		return x.CancelledLate
 	}
 	return false
 }
@@ -25916,10 +25932,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04Cost\x12\x15\n" +
 	"\x06cpu_ns\x18\x01 \x01(\x03R\x05cpuNs\x12!\n" +
 	"\fmemory_bytes\x18\x02 \x01(\x03R\vmemoryBytes\x12$\n" +
-	"\x0ememory_at_most\x18\x03 \x01(\bR\fmemoryAtMost\"7\n" +
+	"\x0ememory_at_most\x18\x03 \x01(\bR\fmemoryAtMost\"N\n" +
 	"\bHandOver\x12\x16\n" +
 	"\x06secret\x18\x01 \x03(\tR\x06secret\x12\x13\n" +
-	"\x04list\x18\xdc\x01 \x01(\bR\x04list\"\xda\x01\n" +
+	"\x04list\x18\xdc\x01 \x01(\bR\x04list\x12\x15\n" +
+	"\x05taken\x18\x90\x03 \x01(\bR\x05taken\"\xda\x01\n" +
 	"\x06Handed\x12\x16\n" +
 	"\x06output\x18\x01 \x01(\fR\x06output\x12\x16\n" +
 	"\x06stdout\x18\x02 \x01(\fR\x06stdout\x12\x10\n" +
@@ -26887,7 +26904,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x15\n" +
 	"\x06for_ns\x18\x03 \x01(\x03R\x05forNs\x12\x14\n" +
 	"\x05usual\x18\x04 \x01(\bR\x05usual\x12\x12\n" +
-	"\x04slow\x18\x05 \x01(\bR\x04slow\"\xdf\x05\n" +
+	"\x04slow\x18\x05 \x01(\bR\x04slow\"\x87\x06\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x18\n" +
@@ -26912,7 +26929,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\rtable_problem\x18\xec\x02 \x01(\tR\ftableProblem\x12\x16\n" +
 	"\x06ran_on\x18\xed\x02 \x03(\tR\x05ranOn\x12 \n" +
 	"\vmay_shorten\x18\xf4\x03 \x01(\bR\n" +
-	"mayShorten\x1a:\n" +
+	"mayShorten\x12&\n" +
+	"\x0ecancelled_late\x18\xf5\x03 \x01(\bR\rcancelledLate\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xff\x04\n" +

@@ -20,6 +20,9 @@ const (
 	// versionAbandoned is the first version of the state that does not retry an attempt with "on_lost: wait" when the
 	// attempt's member is gone.
 	versionAbandoned = 9
+
+	// versionLateCancel is the first version in which a cancel stops the chain even if the run succeeds.
+	versionLateCancel = 9
 )
 
 // recall is the state of a judge that only tells the reference what happened: until the state has the latest version

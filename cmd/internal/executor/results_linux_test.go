@@ -40,3 +40,35 @@ func TestResultsOnABrieflyFullDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestResultsWhoseFolderIsDeleted(t *testing.T) {
+	t.Parallel()
+	tmp := t.TempDir()
+	m := boot(t, t.TempDir(), "r1", withTmpDir(tmp))
+	const write = "echo n=5 >>$ORRERY_RESULTS; "
+	const hiddenWrite = `echo n=5 >>$(printenv ORRERY_"RESULTS"); ` // as in a script file, which Orrery does not read
+	cleanUp := "rm -rf " + tmp + "/*; "
+	for name, c := range map[string]struct {
+		script string
+		last   bool
+		taken  bool
+		want   orrery.Reason
+	}{
+		"before the write":        {script: cleanUp + write, want: orrery.ReasonResults},
+		"after the write":         {script: write + cleanUp, want: orrery.ReasonResults},
+		"in a script":             {script: hiddenWrite + cleanUp, taken: true, want: orrery.ReasonResults},
+		"no job takes the result": {script: cleanUp + write, last: true},
+		"only a clean-up":         {script: cleanUp},
+		"by an earlier job":       {script: write, taken: true},
+	} {
+		m.run(startOf(nextFence(), cleanUp))
+		p := startOf(nextFence(), c.script+"true")
+		if !c.last {
+			p.Run.HandOver = &orrerypb.HandOver{Taken: c.taken}
+		}
+		r := m.run(p)
+		if r.Reason != c.want {
+			t.Errorf("%s: %q, want %q: %s", name, r.Reason, c.want, r.Output)
+		}
+	}
+}

@@ -119,9 +119,25 @@ func (s *Scheduler) follow(f *Follow) {
 		s.close(r, Skipped, "over")
 	case j.StartsAt != 0 && s.Now < j.StartsAt:
 		s.close(r, Skipped, "early")
+	case r.followsCancel():
+		s.close(r, Cancelled, "user")
 	default:
 		s.admit(r)
 	}
+}
+
+// followsCancel reports whether a run would not have been created if the cancels of its parents had come in time.
+func (r *Run) followsCancel() bool {
+	var timely []*Run
+	for _, parent := range r.parents {
+		if parent.stopsChain {
+			cancelled := *parent
+			cancelled.Outcome = Cancelled
+			parent = &cancelled
+		}
+		timely = append(timely, parent)
+	}
+	return !slices.Equal(timely, r.parents) && !r.Def.satisfiedBy(timely)
 }
 
 // runsAfter reports whether a job is another one, or follows it by needs.

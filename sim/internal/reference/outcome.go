@@ -85,6 +85,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	s.countFailure(r)
 	s.notifyEnd(r, settled)
 	r.counts = !j.deleted && !cancelledBackfill
+	r.stopsChain = outcome == Succeeded && r.stopping == "user" && !s.IgnoresLateCancels
 	s.continueChain(r)
 	s.keepPromises()
 	if j.Ephemeral && !j.deleted && r.fullSuccess() && sameTask(r.Def.Job, j.Job) {

@@ -56,6 +56,10 @@ type Scheduler struct {
 	// wait", when its member has gone without reporting a result.
 	RetriesAbandoned bool
 
+	// IgnoresLateCancels selects the behavior of the state before version 9: the jobs after a run that has succeeded
+	// despite a cancel run as after any success.
+	IgnoresLateCancels bool
+
 	crons     map[string]*oracle.Schedule // see readCron
 	calendars map[string][]string
 	pauses    []*pause
@@ -189,6 +193,7 @@ type Run struct {
 	unplaced   bool          // it found no member in time
 	counts     bool          // its end may start other jobs
 	shift      time.Duration // how far the time was stepped since its creation
+	stopsChain bool          // it has succeeded although a user had cancelled it
 	forced     bool          // a user has released it under an earlier version, from everything
 	dueAgain   bool          // it was early, and a user has asked that its due time fire again
 	wasHeld    bool

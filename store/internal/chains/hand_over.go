@@ -28,8 +28,9 @@ import (
 //   - When an attempt ends, [storeHanded] stores the member's answer in the slot's field Handed.
 //   - When the execution closes, [TakeHandedOutput] removes the output from the slots, for use in the execution's end.
 
-// HandOver returns what the children of x ask of its attempts: which results must be sealed, and whether a result may
-// be a long list of items. It returns nil if the job has no children, or the state lacks [feature.HandOver].
+// HandOver returns what the children of x ask of its attempts: whether they may take values from the results, which
+// results must be sealed, and whether a result may be a long list of items. It returns nil if the job has no children,
+// or the state lacks [feature.HandOver].
 func HandOver(tx *txn.Tx, x *txn.Execution) *orrerypb.HandOver {
 	if !tx.Has(feature.HandOver) {
 		return nil
@@ -47,6 +48,8 @@ func handOverTo(s *txn.State, children []*txn.Job, x *txn.Execution) (h *orreryp
 		h = cmp.Or(h, &orrerypb.HandOver{})
 		h.List = h.List ||
 			(orrery.TakesList(child.Def.Job, x.JobName) && !x.FansOut() && !runsOnSeveral(x.Def, x.ExecutionRecord))
+		takesValues := len(child.Def.Job.Params) > 0 || !child.Def.Job.Each.IsZero()
+		h.Taken = h.Taken || (takesValues && s.Has(feature.TakenResults))
 		if getsSecretsOf(s, child, x.Scope) {
 			h.Secret = append(h.Secret, child.Def.Job.SecretResults(x.JobName)...)
 		}
@@ -148,6 +151,8 @@ func newEnd(tx *txn.Tx, x *txn.Execution, handed HandedOutput) *orrerypb.Parent 
 		makeExact(p, x.ExecutionRecord, handed.stdout)
 	}
 	p.MayShorten = tx.Has(feature.ShortOutput)
+	p.CancelledLate = tx.Has(feature.LateCancel) &&
+		x.Outcome == uint32(orrery.OutcomeSucceeded) && x.Cancelling == string(orrery.ReasonUser)
 	return p
 }
 

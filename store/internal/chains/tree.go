@@ -154,6 +154,24 @@ func MatchNeeds(job orrery.Job, ended []*orrerypb.Parent) (parents []*orrerypb.P
 	return parents, satisfied == len(job.Needs)
 }
 
+// FollowsCancel reports whether the chained execution x exists only because a cancel came too late to stop one of its
+// parents. For example, a user cancels export while its member does not answer, and export finishes there. Export has
+// then succeeded, but the user has asked the chain to stop, so load must not run. A job with "on: always" would also
+// have followed a cancelled export, so the result for that job is false.
+func FollowsCancel(x *txn.Execution) bool {
+	if !slices.ContainsFunc(x.Parents, (*orrerypb.Parent).GetCancelledLate) {
+		return false
+	}
+	asRequested := slices.Clone(x.Parents)
+	for i, p := range asRequested {
+		if p.CancelledLate {
+			asRequested[i] = &orrerypb.Parent{Job: p.Job, Outcome: uint32(orrery.OutcomeCancelled)}
+		}
+	}
+	_, wouldRun := MatchNeeds(x.Def.Job, asRequested)
+	return !wouldRun
+}
+
 // meetsNeed reports whether one of parents satisfies the given need of a job. Normally the parent's outcome must match
 // the need's condition. If the job follows the parent's items, a failed or lost parent also satisfies the need,
 // provided that at least one item has succeeded or was marked as done.

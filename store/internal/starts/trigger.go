@@ -86,8 +86,9 @@ func runChild(tx *txn.Tx, key *orrerypb.OutboxKey) *orrerypb.Answer {
 		life.Skip(tx, x, orrery.ReasonOver, 0)
 	case tx.Has(feature.StartsAt) && j.Def.Record.Job.StartsAtNs > tx.At:
 		life.Skip(tx, x, orrery.ReasonEarly, 0)
-	case tx.BackfillCancellation(x).GetRunning():
-		// The execution belongs to a backfill that was cancelled together with its running executions.
+	case tx.BackfillCancellation(x).GetRunning(), chains.FollowsCancel(x):
+		// A user has cancelled a parent of the execution, or its backfill together with the running executions. The
+		// execution ends as cancelled, so that a retry can still run it with the results of its parents.
 		tx.EmitCreated(x)
 		life.StopAttempts(tx, x, orrery.ReasonUser)
 	default:

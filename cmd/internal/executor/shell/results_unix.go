@@ -83,7 +83,7 @@ func (sh *Executor) takeResults(u platform.User, c command) (map[string]string, 
 	return task.ReadResults(f, c.resultsLimit, cause(err))
 }
 
-// room is what a folder of results can take.
+// room says what can still be written in the folder for results: no file, only empty files, or files with data.
 type room int
 
 const (
@@ -95,19 +95,34 @@ const (
 // resultsCheck has what is known before a command starts about whether it can store results.
 type resultsCheck struct {
 	named  bool // the job's options mention $ORRERY_RESULTS
+	taken  bool // a following job has parameters or items, to which the results may give values
 	before room
 }
 
 // minBlock divides the block size of every file system. A full disk cuts a file at the end of a block.
 const minBlock = 512
 
-// resultsMayBeCut reports whether the disk may have refused some results of an ended command. A command that has
-// certainly written none, such as one that cleans up the disk, is not affected.
+// checkResultsKept returns an error if other jobs follow an ended command, and the machine may have lost some of the
+// command's results. A command that cleans up a full disk is not affected. If the command's folder for results is
+// gone, nothing shows whether the command had written any, so it fails if the following jobs could have taken some.
+func (sh *Executor) checkResultsKept(u platform.User, c command, out *task.Output) error {
+	if c.resultsCheck == nil {
+		return nil
+	}
+	if sh.resultsMayBeCut(u, c, out) {
+		return task.ResultsNotStored()
+	}
+	_, err := os.Lstat(filepath.Dir(string(c.results)))
+	mayMatter := c.resultsCheck.named || c.resultsCheck.taken
+	if errors.Is(err, fs.ErrNotExist) && mayMatter {
+		return task.ResultsRemoved()
+	}
+	return nil
+}
+
+// resultsMayBeCut reports whether a full or failing disk may have refused some results of an ended command.
 func (sh *Executor) resultsMayBeCut(u platform.User, c command, out *task.Output) bool {
 	check := c.resultsCheck
-	if check == nil {
-		return false
-	}
 	var info fs.FileInfo
 	err := u.Do(func() (err error) { info, err = os.Stat(string(c.results)); return err })
 	usesFile := err == nil || check.named

@@ -116,7 +116,9 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 		}
 		c.results, c.resultsLimit = file, task.ResultsLimit(run)
 		if run.GetHandOver() != nil {
-			c.resultsCheck = &resultsCheck{named: task.NamesResults(run), before: sh.probe(u, file)}
+			c.resultsCheck = &resultsCheck{
+				named: task.NamesResults(run), taken: run.GetHandOver().GetTaken(), before: sh.probe(u, file),
+			}
 		}
 	}
 	if c.items.Offered {
@@ -251,11 +253,11 @@ func (sh *Executor) run(
 		left.report(out)
 		e.Cost = j.cost(left)
 		j.remove(left)
-		cut := sh.resultsMayBeCut(u, c, out) // before the removals free any space
+		lost := sh.checkResultsKept(u, c, out) // before the removals free any space
 		sh.removeFile(u, string(c.itemsFile))
 		e.Results, e.BadResults = sh.takeResults(u, c)
-		if cut {
-			e.Results, e.BadResults = nil, task.ResultsNotStored()
+		if lost != nil {
+			e.Results, e.BadResults = nil, lost
 		}
 		ended(e)
 	}()

@@ -17,6 +17,13 @@ func ResultsNotStored() error {
 		orrery.ResultsVariable)
 }
 
+// ResultsRemoved returns the [Exit.BadResults] of an attempt whose folder for results has disappeared, as after
+// `rm -rf /tmp/*`.
+func ResultsRemoved() error {
+	return orrery.Invalidf("results: $%s is lost, because its folder in the temporary directory was deleted while the job ran",
+		orrery.ResultsVariable)
+}
+
 // NamesResults reports whether the options of an attempt mention $ORRERY_RESULTS.
 func NamesResults(run *orrerypb.RunAttempt) bool {
 	for _, value := range run.GetExecutorConfig() {

@@ -103,6 +103,10 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text = "It is waiting for " + awaited(r) + "."
 	case wait == gate.ForOverlap, wait == gate.ForBackfill:
 		w.Text, decided = whyQueued(r, job)
+	case cancelledParent(r) != nil:
+		w.Text = fmt.Sprintf(
+			"It never started, because a user had cancelled %s, which finished before the cancel could reach it. "+
+				"To continue the chain: orrery execution retry %d.", cancelledParent(r).GetJob(), r.GetId())
 	case len(r.GetSlots()) == 0:
 		w.Text = "It never started" + because(r.GetReason(), "") + "."
 		decided = ruleForReason(orrery.Reason(r.GetReason()), job)
@@ -179,6 +183,21 @@ func (c Cluster) whyUnplaced(
 	}
 	return "It is waiting for a member: " +
 		cmp.Or(c.lacksWorker(where), short.Summary, whyFull(c.sickMembers(where))) + ".", members
+}
+
+// cancelledParent returns the parent whose cancel has kept an execution from starting, although that parent has
+// succeeded. It returns nil for any other execution.
+func cancelledParent(r *orrerypb.ExecutionRecord) *orrerypb.Parent {
+	cancelledAtOnce := r.GetReason() == string(orrery.ReasonUser) && r.GetClosedNs() == r.GetCreatedNs()
+	if !cancelledAtOnce {
+		return nil
+	}
+	for _, p := range r.GetParents() {
+		if p.GetCancelledLate() {
+			return p
+		}
+	}
+	return nil
 }
 
 // JobThen returns the version of the job that an execution was created from, or the current one if that version
