@@ -242,8 +242,9 @@ func (s *supervisorDir) dial(ctx context.Context, adopt bool) (*connection, erro
 	return conn, err
 }
 
-// adoptIfSilent waits for the answer to the Hello. If none comes, it completes conn from the journal, provided that the
-// journal has attempts and can be trusted. The permits of the previous agent have expired by then.
+// adoptIfSilent waits [health.Stall] for the supervisor to answer the Hello. If no answer comes, it fills conn with the
+// attempts in the supervisor's journal, provided that the journal has some and can be trusted. No further attempt can
+// begin there: the previous agent's permission to start attempts has expired by then (see supervisor/permit.go).
 func (s *supervisorDir) adoptIfSilent(conn *connection) {
 	since := time.Now()
 	_ = conn.SetReadDeadline(since.Add(health.Stall))

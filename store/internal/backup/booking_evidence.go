@@ -82,7 +82,8 @@ func (r *restorer) learnFromEnds(tx *txn.Tx) {
 // or has it waiting.
 //
 // sameHistory says that the witness continues the backup's history. A booking that has ended in the restored state is
-// then updated too, if b has a later execution, such as the retry of a failure.
+// then updated too, in two cases: b has a later execution, such as the retry of a failure, or b shows that the same
+// execution has succeeded after all.
 func adoptBooking(tx *txn.Tx, notes *bookingNotes, j *txn.Job, key string, b *orrerypb.Booking, sameHistory bool) {
 	former := load.Booking(tx.KV, j.Uid, key)
 	switch {

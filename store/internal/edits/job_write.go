@@ -120,7 +120,8 @@ func applyPut(tx *txn.Tx, command *orrerypb.PutJob) *txn.Job {
 	history.Trim(tx, j)
 	life.FollowEdit(tx, j)
 	life.StartQueued(tx, j)
-	// Within a list, the job's parents may not exist yet. writeJobs reviews the waits at the end.
+	// While a list of jobs is being written, a job that this job's wait_for names may come later in the list. So
+	// writeJobs rechecks the waiting executions after the whole list.
 	if !tx.DeferDeletes {
 		life.ReviewWaitsAfterEdit(tx, j)
 	}

@@ -102,7 +102,8 @@ func makeRoomForUndone(tx *txn.Tx, j *txn.Job) {
 		return
 	}
 	_, _, work := records.UndoneAges.Split(records.FirstKey(tx.KV, records.UndoneAges.Of(j.Uid)))
-	// A failed booking stays visible without its record. CountForgottenBooking counts it when the booking goes too.
+	// If the oldest undone record belongs to a failed booking, it does not count as dropped yet, because the booking
+	// itself still shows the failure. CountForgottenBooking counts the failure when the booking is deleted too.
 	if !IsFailedBooking(tx.KV, j.Uid, load.Undone(tx.KV, j.Uid, work)) {
 		countDropped(tx, j)
 	}

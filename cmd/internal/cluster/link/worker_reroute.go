@@ -70,9 +70,9 @@ func (s *server) reroute(c *conn) *dialled {
 	}
 }
 
-// replaceSlow returns a link to replace a slow one, or nil. The balancer may choose the slow member again, and the dial
-// is then slow too. So a dial is given up for the next as soon as it takes a slow round trip longer than the fastest
-// did. The old link stays in use meanwhile.
+// replaceSlow dials a link to replace a slow one, and returns the new link or nil. The balancer may choose the slow
+// member again. So each of the first promptDials dials may take only as long as the fastest dial so far, plus
+// [Worker.slowTrip]. If they all fail, a last dial accepts any member. The old link stays in use meanwhile.
 func (s *server) replaceSlow(old *conn) *dialled {
 	w := s.worker
 	w.mu.Lock()

@@ -78,7 +78,8 @@ type use struct {
 	last   bool // the connection must be closed after this request
 }
 
-// take returns an idle connection, if there is one.
+// take returns an idle connection that the request may use: an unused one if there is any, or else the newest used one
+// if share allows that. For example, a request with "Connection: close" gets only an unused connection.
 func (s *server) take(share sharing) (u use, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
