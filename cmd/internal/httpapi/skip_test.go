@@ -80,3 +80,19 @@ func TestAFailedReadDoesNotMoveASkipBack(t *testing.T) {
 		}
 	}
 }
+
+func TestACopiedSkipThatSkipsNothingIsReported(t *testing.T) {
+	const warning = "job a is not due at the time that this pause skips"
+	source := newWorld(t)
+	source.a.ask("POST", "/v1/jobs", scheduled("a", "0 0 7 3 * * 2100")).want(201, "")
+	source.a.ask("POST", "/v1/jobs/a/skip", "").want(200, "2100-01-03")
+	skip, _ := json.Marshal(as[api.NamedView](source.a.ask("GET", "/v1/pauses/skip-a", "")).Definition)
+
+	target := newWorld(t)
+	for cron, warns := range map[string]bool{"0 0 7 3 * * 2100": false, "0 0 7 4 * * 2100": true} {
+		plan := target.a.ask("POST", "/v1/jobs:plan", "["+string(skip)+","+scheduled("a", cron)+"]")
+		if text := string(as[json.RawMessage](plan)); strings.Contains(text, warning) != warns {
+			t.Errorf("%s: %s", cron, text)
+		}
+	}
+}

@@ -364,6 +364,11 @@ func (c *Client) Members(ctx context.Context) (members []api.Member, err error) 
 	return members, c.get(ctx, "/v1/members", nil, &members)
 }
 
+// Leader returns the leader, as the agent knows it. The error is NotFound if the agent knows none.
+func (c *Client) Leader(ctx context.Context) (leader api.Member, err error) {
+	return leader, c.get(ctx, "/v1/leader", nil, &leader)
+}
+
 // MembersWithResources returns the members known to the leader, if there is one, since only it knows their resources.
 func (c *Client) MembersWithResources(ctx context.Context) (members []api.Member, err error) {
 	return members, c.get(ctx, "/v1/members", flag("resources", true), &members)

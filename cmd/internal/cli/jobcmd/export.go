@@ -40,7 +40,7 @@ func exportCommand() *cobra.Command {
 				return err
 			}
 		}
-		if err := addFormerRules(cmd.Context(), c, jobs, named); err != nil {
+		if err := addFormerRules(cmd.Context(), c, cmd.ErrOrStderr(), jobs, named); err != nil {
 			return err
 		}
 		definitions.HintAtKeys(cmd)

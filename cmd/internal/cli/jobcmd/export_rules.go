@@ -3,6 +3,7 @@ package jobcmd
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -18,16 +19,24 @@ import (
 // would read such a definition by the current rules, and might run a payroll on another day. So the export adds the key
 // itself. If the export is applied to the old cluster again, that cluster ignores the key with a warning.
 
-// addFormerRules changes definitions from a cluster of release 1.0.0 or 1.1.0 in place, so that they mean the same on
-// any later cluster. It leaves the definitions of other clusters alone.
-func addFormerRules(ctx context.Context, c *client.Client, jobs []api.Job, named []api.Named) error {
+// addFormerRules changes definitions from a cluster whose leader runs release 1.0.0 or 1.1.0 in place, so that they mean
+// the same on any later cluster. If only the answering member is that old, the rules cannot be known, and addFormerRules
+// writes a warning to warnings.
+func addFormerRules(ctx context.Context, c *client.Client, warnings io.Writer, jobs []api.Job, named []api.Named) error {
 	dependsOnRules := func(j api.Job) bool { return needsRules(j, schedule.Rules6) }
 	if !slices.ContainsFunc(jobs, dependsOnRules) && !slices.ContainsFunc(named, lacksHolds) {
 		return nil
 	}
-	rules, err := rulesOfServers(ctx, c)
-	if err != nil {
-		return fmt.Errorf("find out the release of the servers: %w", err)
+	leader, err := c.Leader(ctx)
+	if err != nil && orrery.CodeOf(err) != orrery.NotFound { // a local read works without a leader
+		return fmt.Errorf("find out the release of the leader: %w", err)
+	}
+	if !lacksRules(leader.Version) {
+		return warnOfOldMember(ctx, c, warnings)
+	}
+	rules := schedule.Rules7
+	if _, err := c.Archive(ctx); orrery.CodeOf(err) == orrery.NotFound { // this route came with 1.1.0
+		rules = schedule.Rules6
 	}
 	for i := range jobs {
 		if needsRules(jobs[i], rules) {
@@ -52,25 +61,19 @@ func needsRules(j api.Job, rules orrery.Rules) bool {
 // lacksHolds reports whether n is a pause of jobs that does not say what it holds back.
 func lacksHolds(n api.Named) bool { return n.Pause != "" && len(n.Members) == 0 && n.Holds == "" }
 
-// rulesOfServers returns the rules by which a cluster reads a stored job that it shows without the key "rules".
-func rulesOfServers(ctx context.Context, c *client.Client) (orrery.Rules, error) {
-	members, err := c.Members(ctx)
+// lacksRules reports whether a member with this version runs release 1.0.0 or 1.1.0, which both call themselves 1.0.0.
+func lacksRules(version string) bool { return strings.HasPrefix(version, "1.0.0") }
+
+// warnOfOldMember warns if the member that answers leaves the rules out, although the cluster may know them. The warning
+// is a YAML comment, like that of warnIfRedacted.
+func warnOfOldMember(ctx context.Context, c *client.Client, w io.Writer) error {
+	self, err := c.Agent(ctx)
 	if err != nil {
-		return 0, err
+		return fmt.Errorf("find out the release of the member: %w", err)
 	}
-	servers := slices.DeleteFunc(members, func(m api.Member) bool { return !m.Server || m.Status != api.MemberAlive })
-	// Both old releases call themselves 1.0.0.
-	isNewer := func(m api.Member) bool { return !strings.HasPrefix(m.Version, "1.0.0") }
-	if len(servers) == 0 || slices.ContainsFunc(servers, isNewer) {
-		return schedule.CurrentRules, nil
+	if lacksRules(self.Agent["version"]) {
+		fmt.Fprintf(w, "# warning: the release of %s does not show the rules of definitions, so they may mean something "+
+			"else on another cluster: export through an upgraded member\n", self.Agent["name"])
 	}
-	// Only the later of the two releases has the route for the archive.
-	_, err = c.Archive(ctx)
-	switch orrery.CodeOf(err) {
-	case orrery.NotFound:
-		return schedule.Rules6, nil
-	case "", orrery.Forbidden:
-		return schedule.Rules7, nil
-	}
-	return 0, err
+	return nil
 }

@@ -105,6 +105,7 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 	if err != nil {
 		return nil, err
 	}
+	l.warnOfIdleSkips()
 	if !l.waits {
 		l.wanted.byName = nil
 	}

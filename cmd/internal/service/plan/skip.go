@@ -54,6 +54,44 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 	return warnings
 }
 
+// warnOfIdleSkips adds a warning to each pause of `orrery job skip` that the list writes, and that skips nothing. That
+// happens when an export goes to a cluster on which the job is due on other days, for example under other rules.
+func (l *List) warnOfIdleSkips() {
+	for i, ch := range l.named {
+		if ch.Kind != api.KindPause || ch.Action == api.ActionNone {
+			continue
+		}
+		skip := wire.ToPause(ch.Named)
+		if !pause.IsSkip(&skip) || !pause.LastSkipped(&skip).After(l.now) {
+			continue
+		}
+		schedules := l.schedulesOf(skip.Jobs[0])
+		isSkipped := func(s *orrery.Schedule) bool { return schedule.IsDueTime(s, pause.LastSkipped(&skip)) }
+		if len(schedules) > 0 && !slices.ContainsFunc(schedules, isSkipped) {
+			l.named[i].Warnings = append(ch.Warnings, fmt.Sprintf(
+				"job %[1]s is not due at the time that this pause skips: check orrery job next %[1]s, and skip again", skip.Jobs[0]))
+		}
+	}
+}
+
+// schedulesOf returns the valid schedules that a job has before and after the list is applied.
+func (l *List) schedulesOf(name string) (all []*orrery.Schedule) {
+	created := l.now
+	if view := l.existing[name].view(); view != nil {
+		created = wire.Time(view.GetRecord().GetCreatedNs())
+		if _, stored, err := l.catalog.Schedule(view); err == nil {
+			all = append(all, stored)
+		}
+	}
+	if listed := l.wanted.byName[name]; listed != nil {
+		job := l.decode(listed).job
+		if written, err := orrery.ParseSchedule(job.ScheduleSpec(l.catalog.Config, created)); err == nil {
+			all = append(all, written)
+		}
+	}
+	return all
+}
+
 // movedEnd is the first or the last due time that `orrery job skip` has skipped, before and after an edit of the job.
 type movedEnd struct{ from, to time.Time }
 
