@@ -31,8 +31,9 @@ const (
 	StartsHang Trouble = "starts_hang" // the supervisor has not answered within Stall
 	StartsFail Trouble = "starts_fail" // the machine cannot start attempts, as when it is out of file descriptors
 
-	// TempFull means that the temporary directory, in which jobs write their results, has no space left.
-	TempFull Trouble = "temp_full"
+	// TempFails concerns the temporary directory, in which jobs write their results. The cause is "is full" or "does
+	// not respond".
+	TempFails Trouble = "temp_fails"
 
 	// EarlierHangs means that a supervisor from before the agent's restart or reload still has jobs, and has not
 	// answered within Stall. The cause names that supervisor's process.

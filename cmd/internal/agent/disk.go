@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -82,23 +81,6 @@ func (m *member) watchDisk(ctx context.Context) {
 	m.loops.Go(func() { repeatEvery(ctx, syncInterval, m.syncDir) })
 	m.loops.Go(func() { m.watchTemp(ctx) })
 	repeatEvery(ctx, reportInterval, m.reportDisk)
-}
-
-// watchTemp reports whether the temporary directory is full, until ctx ends. Jobs write their results there, and it is
-// often on another file system than the data-dir. A missing or read-only directory is no trouble, because many members
-// never need one.
-func (m *member) watchTemp(ctx context.Context) {
-	var reported health.State
-	repeatEvery(ctx, probeInterval, func() {
-		var state health.State
-		if isFull(os.TempDir()) {
-			state.Trouble = health.TempFull
-		}
-		if state != reported {
-			reported = state
-			m.host.Post(actors.ExecutorName, message.HealthObserved{Source: health.Temp, State: state})
-		}
-	})
 }
 
 // repeatEvery calls do now, and then at each interval until ctx ends.

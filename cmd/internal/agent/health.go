@@ -25,8 +25,8 @@ func (m *member) healthChanged(state health.State) {
 	case health.DiskFails:
 		m.log.Error("this member cannot write to its disk: job output is lost, "+
 			"and a server stops voting when its raft log cannot grow", "error", state.Cause)
-	case health.TempFull:
-		m.log.Error("this member's temporary directory is full: jobs cannot store their results", "dir", os.TempDir())
+	case health.TempFails:
+		m.log.Error("jobs cannot store their results: this member's temporary directory "+state.Cause, "dir", os.TempDir())
 	case health.StartsHang:
 		m.log.Error("this member cannot start jobs: its supervisor does not answer")
 	case health.EarlierHangs:

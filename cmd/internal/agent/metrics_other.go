@@ -3,5 +3,3 @@
 package agent
 
 func diskSpace(string) (free, size uint64, ok bool) { return 0, 0, false }
-
-func isFull(string) bool { return false }

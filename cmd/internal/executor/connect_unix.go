@@ -119,7 +119,7 @@ func (s *supervisorDir) peer(conn *connection) *peer {
 
 func (s *supervisorDir) kill(pid int) error { return supervisor.KillWithJobs(s.dir, pid) }
 
-func (s *supervisorDir) killJobs(pid int, fences []orrery.Fence) []orrery.Fence {
+func (s *supervisorDir) killJobs(pid int, fences []orrery.Fence) (killed, exited []orrery.Fence) {
 	return supervisor.KillJobs(s.dir, pid, fences)
 }
 

@@ -41,7 +41,7 @@ func TestResultsOnABrieflyFullDisk(t *testing.T) {
 	}
 }
 
-func TestResultsWhoseFolderIsDeleted(t *testing.T) {
+func TestResultsInAnEmptiedDirectory(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()
 	m := boot(t, t.TempDir(), "r1", withTmpDir(tmp))
@@ -57,6 +57,7 @@ func TestResultsWhoseFolderIsDeleted(t *testing.T) {
 		"before the write":        {script: cleanUp + write, want: orrery.ReasonResults},
 		"after the write":         {script: write + cleanUp, want: orrery.ReasonResults},
 		"in a script":             {script: hiddenWrite + cleanUp, taken: true, want: orrery.ReasonResults},
+		"only the files":          {script: write + "find " + tmp + " -type f -delete; " + write, want: orrery.ReasonResults},
 		"no job takes the result": {script: cleanUp + write, last: true},
 		"only a clean-up":         {script: cleanUp},
 		"by an earlier job":       {script: write, taken: true},

@@ -357,6 +357,28 @@ func TestOverdueJobsOfASilentSupervisorAreKilled_long(t *testing.T) {
 	}
 }
 
+// A command finishes in time while its supervisor is suspended. Its timeout passes afterwards, and must not cost the result.
+func TestASilentSupervisorIsSparedForAFinishedJob_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	m, mark := boot(t, t.TempDir(), "r1", shortHangTimeout), t.TempDir()+"/paused"
+	finishing := startOf(1, "until [ -e "+mark+" ]; do sleep 0.1; done")
+	finishing.Timeout, finishing.Grace = 2*health.Stall, time.Millisecond
+	m.Start(finishing)
+	m.waitStarted(1)
+	later := m.startSleeper(2, finishing.Timeout)
+	silent := supervisorPID(m.dir)
+	pause(t, silent)
+	_ = os.WriteFile(mark, nil, 0o600)
+	waitGone(t, later)
+	m.Start(startOf(3, "true")) // its refusal shows that the agent has had time to replace the supervisor
+	m.wantRefused(3, "the supervisor does not respond")
+	_ = unix.Kill(silent, unix.SIGCONT)
+	if r := m.wait(1); !r.Succeeded {
+		t.Errorf("%q: %s", r.Reason, r.Output)
+	}
+}
+
 // The lease that a suspended supervisor knows runs out, while the agent's renewal waits in the socket.
 func TestASupervisorThatContinuesReadsTheRenewedLease_long(t *testing.T) {
 	longtest.Only(t)

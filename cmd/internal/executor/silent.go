@@ -127,12 +127,17 @@ func (p *peer) killOverdue() {
 	if conn == nil || len(overdue) == 0 {
 		return
 	}
-	killed := p.process.killJobs(conn.pid, overdue)
+	killed, exited := p.process.killJobs(conn.pid, overdue)
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
 	for _, fence := range killed {
 		if a := p.attempts[fence]; a != nil {
 			a.killedFor = cmp.Or(a.end, orrery.ReasonTimeout)
+		}
+	}
+	for _, fence := range exited {
+		if a := p.attempts[fence]; a != nil {
+			a.exited = true
 		}
 	}
 }

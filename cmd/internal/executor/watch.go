@@ -22,7 +22,7 @@ import (
 // process is the agent's access to a supervisor that does not answer.
 type process interface {
 	kill(pid int) error
-	killJobs(pid int, fences []orrery.Fence) (killed []orrery.Fence)
+	killJobs(pid int, fences []orrery.Fence) (killed, exited []orrery.Fence)
 	recorded() (attempts map[orrery.Fence]*supervisorpb.Held, pid int) // see supervisor.Recorded
 }
 
@@ -172,7 +172,8 @@ func (p *peer) refuseUnsent() {
 }
 
 // replaceIfUseless kills a supervisor that has been silent for HangTimeout, if that costs no work: each of its attempts
-// is unsent, withdrawn or overdue.
+// is unsent, withdrawn or overdue. An attempt whose command has exited by itself is not overdue: without the
+// supervisor, its result would be lost, and a retry would repeat its work.
 func (p *peer) replaceIfUseless() {
 	p.c.mu.Lock()
 	conn := p.current
@@ -183,7 +184,7 @@ func (p *peer) replaceIfUseless() {
 	needed := false
 	p.c.mu.Lock()
 	for _, a := range p.attempts {
-		if a.running && a.start == nil && !a.killTried {
+		if a.running && a.start == nil && (!a.killTried || a.exited) {
 			needed = true
 		}
 	}

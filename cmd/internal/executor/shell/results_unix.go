@@ -102,19 +102,40 @@ type resultsCheck struct {
 // minBlock divides the block size of every file system. A full disk cuts a file at the end of a block.
 const minBlock = 512
 
+// placeGuard creates an empty file beside the results file, if the following jobs may take the command's results. The
+// results file does not exist at the start, so its absence at the end proves nothing. But a clean-up of the temporary
+// directory deletes the guard too. The only error is that the disk hangs: on a full disk, there is no guard.
+func (sh *Executor) placeGuard(u platform.User, c command) (guard string, err error) {
+	if c.resultsCheck == nil || (!c.resultsCheck.named && !c.resultsCheck.taken) {
+		return "", nil
+	}
+	guard = string(c.results) + ".guard"
+	err = sh.prepare(func() error {
+		return u.Do(func() error { return os.WriteFile(guard, nil, 0o600) })
+	})
+	switch {
+	case errors.Is(err, diskqueue.ErrHangs):
+		return guard, err
+	case err != nil:
+		return "", nil
+	}
+	return guard, nil
+}
+
 // checkResultsKept returns an error if other jobs follow an ended command, and the machine may have lost some of the
-// command's results. A command that cleans up a full disk is not affected. If the command's folder for results is
-// gone, nothing shows whether the command had written any, so it fails if the following jobs could have taken some.
-func (sh *Executor) checkResultsKept(u platform.User, c command, out *task.Output) error {
+// command's results. A command that cleans up a full disk is not affected. guard is the result of placeGuard.
+func (sh *Executor) checkResultsKept(u platform.User, c command, guard string, out *task.Output) error {
 	if c.resultsCheck == nil {
 		return nil
 	}
 	if sh.resultsMayBeCut(u, c, out) {
 		return task.ResultsNotStored()
 	}
-	_, err := os.Lstat(filepath.Dir(string(c.results)))
-	mayMatter := c.resultsCheck.named || c.resultsCheck.taken
-	if errors.Is(err, fs.ErrNotExist) && mayMatter {
+	if guard == "" {
+		return nil
+	}
+	err := u.Do(func() error { _, err := os.Lstat(guard); return err })
+	if errors.Is(err, fs.ErrNotExist) {
 		return task.ResultsRemoved()
 	}
 	return nil

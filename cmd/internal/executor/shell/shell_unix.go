@@ -192,12 +192,18 @@ func (sh *Executor) run(
 ) (_ task.Task, err error) {
 	var pipes pipes
 	defer pipes.closeChild()
+	var guard string
 	defer func() {
 		if err != nil {
 			pipes.closeParent()
 			sh.removeFile(u, string(c.itemsFile))
+			sh.removeFile(u, guard)
 		}
 	}()
+	guard, err = sh.placeGuard(u, c)
+	if err != nil {
+		return nil, err
+	}
 	err = c.items.Write(out, func(lines []byte) error {
 		return sh.prepare(func() error { return c.itemsFile.write(u, lines) })
 	})
@@ -253,7 +259,8 @@ func (sh *Executor) run(
 		left.report(out)
 		e.Cost = j.cost(left)
 		j.remove(left)
-		lost := sh.checkResultsKept(u, c, out) // before the removals free any space
+		lost := sh.checkResultsKept(u, c, guard, out) // before the removals free any space
+		sh.removeFile(u, guard)
 		sh.removeFile(u, string(c.itemsFile))
 		e.Results, e.BadResults = sh.takeResults(u, c)
 		if lost != nil {

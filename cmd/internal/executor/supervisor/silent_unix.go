@@ -3,9 +3,11 @@
 package supervisor
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -69,13 +71,15 @@ func Recorded(dir string) (attempts map[orrery.Fence]*supervisorpb.Held, pid int
 	return attempts, int(j.previous.GetSession())
 }
 
-// KillJobs sends SIGKILL to the process groups of the attempts that fences names, and returns the fences of the
-// attempts that it has killed. It skips attempts whose command has already exited. It finds the groups in the journal
-// in dir, and kills nothing unless that journal belongs to the supervisor with the process id pid.
-func KillJobs(dir string, pid int, fences []orrery.Fence) (killed []orrery.Fence) {
+// KillJobs sends SIGKILL to the process groups of the attempts that fences names. It finds the groups in the journal in
+// dir, and kills nothing unless that journal belongs to the supervisor with the process id pid.
+//
+// killed lists the attempts that it has killed. exited lists those whose command had already exited, so that only the
+// supervisor can still learn the result. An attempt without a process, such as a call, is in neither list.
+func KillJobs(dir string, pid int, fences []orrery.Fence) (killed, exited []orrery.Fence) {
 	j := peekJournal(dir)
 	if int(j.previous.GetSession()) != pid {
-		return nil
+		return nil, nil
 	}
 	byLeader := map[int]orrery.Fence{}
 	for _, fence := range fences {
@@ -89,9 +93,10 @@ func KillJobs(dir string, pid int, fences []orrery.Fence) (killed []orrery.Fence
 		if !wanted || p.Session != pid {
 			return
 		}
+		delete(byLeader, p.PID)
 		if err := unix.Kill(-p.PID, unix.SIGKILL); err == nil {
 			killed = append(killed, fence)
 		}
 	})
-	return killed
+	return killed, slices.Collect(maps.Values(byLeader))
 }

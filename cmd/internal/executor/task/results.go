@@ -17,10 +17,10 @@ func ResultsNotStored() error {
 		orrery.ResultsVariable)
 }
 
-// ResultsRemoved returns the [Exit.BadResults] of an attempt whose folder for results has disappeared, as after
+// ResultsRemoved returns the [Exit.BadResults] of an attempt during which the temporary directory was emptied, as by
 // `rm -rf /tmp/*`.
 func ResultsRemoved() error {
-	return orrery.Invalidf("results: $%s is lost, because its folder in the temporary directory was deleted while the job ran",
+	return orrery.Invalidf("results: $%s may be incomplete, because files in the temporary directory were deleted while the job ran",
 		orrery.ResultsVariable)
 }
 

@@ -52,8 +52,8 @@ func describeSickness(s health.State) (trouble, cause string) {
 		return api.TroubleDisk, "a write does not return"
 	case health.DiskFails:
 		return api.TroubleDisk, s.Cause
-	case health.TempFull:
-		return api.TroubleDisk, "its temporary directory is full"
+	case health.TempFails:
+		return api.TroubleDisk, "its temporary directory " + s.Cause
 	case health.StartsHang:
 		return api.TroubleStarts, "cannot start jobs: its supervisor does not answer"
 	case health.EarlierHangs:

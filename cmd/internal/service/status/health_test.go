@@ -65,11 +65,11 @@ func (m sickMember) Standing() gateway.Standing { return gateway.Standing{Health
 
 func TestASickMemberIsNotReady(t *testing.T) {
 	for state, want := range map[health.State]string{
-		{Trouble: health.DiskHangs}:                "w1 cannot write to its disk: a write does not return",
-		{Trouble: health.DiskFails, Cause: "why"}:  "w1 cannot write to its disk: why",
-		{Trouble: health.TempFull}:                 "w1 cannot write to its disk: its temporary directory is full",
-		{Trouble: health.StartsHang}:               "w1 cannot start jobs: its supervisor does not answer",
-		{Trouble: health.StartsFail, Cause: "why"}: "w1 cannot start jobs: why",
+		{Trouble: health.DiskHangs}:                   "w1 cannot write to its disk: a write does not return",
+		{Trouble: health.DiskFails, Cause: "why"}:     "w1 cannot write to its disk: why",
+		{Trouble: health.TempFails, Cause: "is full"}: "w1 cannot write to its disk: its temporary directory is full",
+		{Trouble: health.StartsHang}:                  "w1 cannot start jobs: its supervisor does not answer",
+		{Trouble: health.StartsFail, Cause: "why"}:    "w1 cannot start jobs: why",
 
 		{Trouble: health.EarlierHangs, Cause: "process 7"}: "w1 cannot manage some of its jobs: their supervisor, process 7, does not answer",
 	} {
