@@ -168,7 +168,8 @@ func (r *reader) wasDropped(x *execution) bool {
 		orrery.ReasonUnapproved:
 		return true
 	case orrery.ReasonUser:
-		return len(x.attempts) > 0 && !x.ofBackfill()
+		withParent := x.cause == orrery.CauseChain && x.closed.stamp == x.created.stamp // no user is that quick
+		return (len(x.attempts) > 0 || withParent) && !x.ofBackfill()
 	case orrery.ReasonDisabled:
 		return x.subject != "" || r.isDated(x.job)
 	case orrery.ReasonEarly, orrery.ReasonOver:

@@ -120,6 +120,7 @@ func (s *Scheduler) follow(f *Follow) {
 	case j.StartsAt != 0 && s.Now < j.StartsAt:
 		s.close(r, Skipped, "early")
 	case r.followsCancel():
+		r.withParent = true
 		s.close(r, Cancelled, "user")
 	default:
 		s.admit(r)

@@ -194,6 +194,7 @@ type Run struct {
 	counts     bool          // its end may start other jobs
 	shift      time.Duration // how far the time was stepped since its creation
 	stopsChain bool          // it has succeeded although a user had cancelled it
+	withParent bool          // it was cancelled at once, because such a run is its parent
 	forced     bool          // a user has released it under an earlier version, from everything
 	dueAgain   bool          // it was early, and a user has asked that its due time fire again
 	wasHeld    bool

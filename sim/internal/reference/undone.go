@@ -83,7 +83,8 @@ func (s *Scheduler) wasDropped(r *Run) bool {
 	case !r.owed, r.subject == "" && !r.ownDate && r.Job.hasDone(r.Date):
 		return false
 	case r.Reason == "user":
-		return r.backfill == nil && slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
+		started := slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
+		return r.backfill == nil && (started || r.withParent)
 	case r.Reason == "disabled":
 		return r.subject != "" || s.isDated(r.Job)
 	case r.Reason == "early", r.Reason == "over":

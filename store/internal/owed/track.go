@@ -1,6 +1,8 @@
 package owed
 
 import (
+	"slices"
+
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery"
@@ -72,8 +74,10 @@ func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		return true
 	case orrery.ReasonUser:
 		// A user who cancels a started run may only want to end a hang. A user who cancels a waiting run, or a
-		// backfill, gives the work up.
-		return facts.HasStarted(x.ExecutionRecord) && x.Backfill == 0
+		// backfill, gives the work up. A run that the late cancel of its parent has stopped at once stands in for that
+		// parent, which had started.
+		forParent := x.ClosedNs == x.CreatedNs && slices.ContainsFunc(x.Parents, (*orrerypb.Parent).GetCancelledLate)
+		return (facts.HasStarted(x.ExecutionRecord) || forParent) && x.Backfill == 0
 	case orrery.ReasonDisabled:
 		// Disabling a side branch of a chain leaves no dates owed, unless the branch itself needs every date.
 		return x.Subject != 0 || IsDated(tx, j)

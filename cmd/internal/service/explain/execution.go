@@ -519,8 +519,11 @@ func (c Cluster) whySlot(
 			return "It " + describeOrphan(r, s.GetMember(), job) + ".", onLostRule(job)
 		}
 		if cancelReason != "" {
-			return fmt.Sprintf("It is being stopped on %s%s.",
-				s.GetMember(), because(r.GetCancelling(), s.GetMember())), ruleForReason(cancelReason, job)
+			sentence = fmt.Sprintf("It is being stopped on %s%s.", s.GetMember(), because(r.GetCancelling(), s.GetMember()))
+			if c.isSick(s.GetMember()) {
+				sentence += " That member is sick, so the command may already have ended. For the cause: orrery status."
+			}
+			return sentence, ruleForReason(cancelReason, job)
 		}
 		if len(c.pods.of(r, s).causes) > 0 {
 			return fmt.Sprintf("It counts as running on %s%s, since %s, but is waiting for Kubernetes.",

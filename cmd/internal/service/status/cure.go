@@ -114,7 +114,7 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return "it may have run before the restore; only if it has not, retry"
 	case cautionForPods(job, x) != "":
 		return cautionForPods(job, x)
-	case orrery.Reason(x.GetReason()) == orrery.ReasonSilent:
+	case endedInSilence(x):
 		return "its member went silent, and may have done the work; only if it has not, retry"
 	case losses.Deleted != "":
 		return "its member was deleted, and may have done the work or still run it; only if it has not, retry"
@@ -129,6 +129,20 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return callCautions[orrery.Reason(x.GetReason())] + "; only if it has not, retry"
 	}
 	return ""
+}
+
+// endedInSilence reports whether an execution has ended because a member stopped responding. If the execution was being
+// cancelled then, it has the reason of the cancel, and only its attempt shows that nobody saw the command end.
+func endedInSilence(x *orrerypb.ExecutionRecord) bool {
+	isUnseen := func(s *orrerypb.SlotRecord) bool {
+		if len(s.GetAttempts()) == 0 {
+			return false
+		}
+		last := s.GetAttempts()[len(s.GetAttempts())-1]
+		return orrery.Reason(last.GetReason()) == orrery.ReasonSilent && last.GetResult() == nil
+	}
+	return orrery.Reason(x.GetReason()) == orrery.ReasonSilent ||
+		(x.GetCancelling() != "" && slices.ContainsFunc(x.GetSlots(), isUnseen))
 }
 
 // callCautions has the ends of a call after which its server may have acted on it.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestAnEditedFinishByIsNotSaidToHavePassed(t *testing.T) {
@@ -16,6 +17,17 @@ func TestAnEditedFinishByIsNotSaidToHavePassed(t *testing.T) {
 	} {
 		if got := s.finishBy(orrery.Job{FinishBy: current}, missed); got != want {
 			t.Errorf("with %s: got %q, want %q", current, got, want)
+		}
+	}
+}
+
+func TestACancelThatReachedNoMemberNeedsCaution(t *testing.T) {
+	const user = string(orrery.ReasonUser)
+	for reason, want := range map[orrery.Reason]bool{orrery.ReasonSilent: true, orrery.ReasonUser: false} {
+		slot := &orrerypb.SlotRecord{Attempts: []*orrerypb.AttemptRecord{{Reason: string(reason)}}}
+		x := &orrerypb.ExecutionRecord{Reason: user, Cancelling: user, Slots: []*orrerypb.SlotRecord{slot}}
+		if got := endedInSilence(x); got != want {
+			t.Errorf("an attempt that ended as %s: %v, want %v", reason, got, want)
 		}
 	}
 }
