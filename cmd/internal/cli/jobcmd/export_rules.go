@@ -34,9 +34,13 @@ func addFormerRules(ctx context.Context, c *client.Client, warnings io.Writer, j
 	if !lacksRules(leader.Version) {
 		return warnOfOldMember(ctx, c, warnings)
 	}
-	rules := schedule.Rules7
-	if _, err := c.Archive(ctx); orrery.CodeOf(err) == orrery.NotFound { // this route came with 1.1.0
-		rules = schedule.Rules6
+	isLater, err := c.KnowsArchives(ctx) // tells the two releases apart
+	if err != nil {
+		return fmt.Errorf("find out the release of the leader: %w", err)
+	}
+	rules := schedule.Rules6
+	if isLater {
+		rules = schedule.Rules7
 	}
 	for i := range jobs {
 		if needsRules(jobs[i], rules) {
