@@ -67,7 +67,11 @@ func (s *script) written(fn func()) (size int) {
 }
 
 func TestAnAttemptLearnsWhetherItsResultsMayBeTaken(t *testing.T) {
-	for child, want := range map[string]bool{"put b needs=a each_from=a.ids": true, "put b needs=a": false} {
+	for child, want := range map[string]bool{
+		"put b needs=a each_from=a.ids":    true,
+		"put b needs=a each_from=a.output": false,
+		"put b needs=a":                    false,
+	} {
 		s := turnsScript(t, "raise-version 9", "put a", child, "run a", "assign 1 on=m1")
 		if got := s.wholeExecution(1).HandOver.GetTaken(); got != want {
 			t.Errorf("%s: %v, want %v", child, got, want)

@@ -48,8 +48,27 @@ type Parent struct {
 	mixesOutput bool // for a job with earlier rules; see [ParentsFor]
 }
 
-// outputResult is the name of the result with a parent's output.
-const outputResult = "output"
+// The results that every parent has, whether or not it writes any.
+const (
+	outputResult   = "output"
+	exitCodeResult = "exit_code"
+	outcomeResult  = "outcome"
+)
+
+// TakesWrittenResults reports whether a parameter or the items of j may get their values from a result that the job
+// parent writes. That is false if j takes only the parent's output, for example.
+func TakesWrittenResults(j Job, parent string) bool {
+	isWritten := func(from string) bool {
+		path, _, ok := j.pathAmongNeeds(parent, from)
+		name, _, _ := strings.Cut(path, ".")
+		return ok && name != outputResult && name != exitCodeResult && name != outcomeResult
+	}
+	takes := j.listIsResult() && isWritten(j.Each.From)
+	for _, name := range j.Params.Names() {
+		takes = takes || isWritten(j.Params[name].path(name))
+	}
+	return takes
+}
 
 // emptyResult is any result of a run without items: an object by item.
 const emptyResult = "{}"
@@ -122,9 +141,9 @@ func (p Parent) result(path string) (v Value, found bool, err error) {
 		output = p.Stdout
 	}
 	all := map[string]string{
-		"exit_code":  strconv.Itoa(p.ExitCode),
-		"outcome":    p.Outcome.String(),
-		outputResult: OutputText(output),
+		exitCodeResult: strconv.Itoa(p.ExitCode),
+		outcomeResult:  p.Outcome.String(),
+		outputResult:   OutputText(output),
 	}
 	maps.Copy(all, p.Results)
 	name := resultOf(all, path)

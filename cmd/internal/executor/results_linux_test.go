@@ -47,7 +47,7 @@ func TestResultsInAnEmptiedDirectory(t *testing.T) {
 	m := boot(t, t.TempDir(), "r1", withTmpDir(tmp))
 	const write = "echo n=5 >>$ORRERY_RESULTS; "
 	const hiddenWrite = `echo n=5 >>$(printenv ORRERY_"RESULTS"); ` // as in a script file, which Orrery does not read
-	cleanUp := "rm -rf " + tmp + "/*; "
+	cleanUp, find := "rm -rf "+tmp+"/*; ", "find "+tmp+" -type f "
 	for name, c := range map[string]struct {
 		script string
 		last   bool
@@ -57,7 +57,10 @@ func TestResultsInAnEmptiedDirectory(t *testing.T) {
 		"before the write":        {script: cleanUp + write, want: orrery.ReasonResults},
 		"after the write":         {script: write + cleanUp, want: orrery.ReasonResults},
 		"in a script":             {script: hiddenWrite + cleanUp, taken: true, want: orrery.ReasonResults},
-		"only the files":          {script: write + "find " + tmp + " -type f -delete; " + write, want: orrery.ReasonResults},
+		"only the files":          {script: write + find + "-delete; ", want: orrery.ReasonResults},
+		"only old files":          {script: "sleep 0.1; " + find + "! -newermt now -delete; ", taken: true},
+		"only empty files":        {script: find + "-empty -delete; ", taken: true},
+		"a clean-up with results": {script: find + "-delete; " + write},
 		"no job takes the result": {script: cleanUp + write, last: true},
 		"only a clean-up":         {script: cleanUp},
 		"by an earlier job":       {script: write, taken: true},

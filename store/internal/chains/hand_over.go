@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -48,8 +49,7 @@ func handOverTo(s *txn.State, children []*txn.Job, x *txn.Execution) (h *orreryp
 		h = cmp.Or(h, &orrerypb.HandOver{})
 		h.List = h.List ||
 			(orrery.TakesList(child.Def.Job, x.JobName) && !x.FansOut() && !runsOnSeveral(x.Def, x.ExecutionRecord))
-		takesValues := len(child.Def.Job.Params) > 0 || !child.Def.Job.Each.IsZero()
-		h.Taken = h.Taken || (takesValues && s.Has(feature.TakenResults))
+		h.Taken = h.Taken || (s.Has(feature.TakenResults) && jobs.TakesWrittenResults(child.Def.Job, x.JobName))
 		if getsSecretsOf(s, child, x.Scope) {
 			h.Secret = append(h.Secret, child.Def.Job.SecretResults(x.JobName)...)
 		}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
@@ -95,14 +96,21 @@ const (
 // resultsCheck has what is known before a command starts about whether it can store results.
 type resultsCheck struct {
 	named  bool // the job's options mention $ORRERY_RESULTS
-	taken  bool // a following job has parameters or items, to which the results may give values
+	taken  bool // a following job may take a parameter or its items from the results
 	before room
 }
 
 // minBlock divides the block size of every file system. A full disk cuts a file at the end of a block.
 const minBlock = 512
 
-// placeGuard creates an empty file beside the results file, if the following jobs may take the command's results. The
+// A routine clean-up of old or empty files must spare a guard, or a long job would fail for nothing. So a guard has a
+// text, and its times are guardAhead in the future.
+const (
+	guardText  = "A job of Orrery that is running writes its results to this folder.\n"
+	guardAhead = 365 * 24 * time.Hour
+)
+
+// placeGuard creates a file beside the results file, if the following jobs may take the command's results. The
 // results file does not exist at the start, so its absence at the end proves nothing. But a clean-up of the temporary
 // directory deletes the guard too. The only error is that the disk hangs: on a full disk, there is no guard.
 func (sh *Executor) placeGuard(u platform.User, c command) (guard string, err error) {
@@ -111,7 +119,15 @@ func (sh *Executor) placeGuard(u platform.User, c command) (guard string, err er
 	}
 	guard = string(c.results) + ".guard"
 	err = sh.prepare(func() error {
-		return u.Do(func() error { return os.WriteFile(guard, nil, 0o600) })
+		return u.Do(func() error {
+			if err := os.WriteFile(guard, []byte(guardText), 0o600); err != nil {
+				_ = os.Remove(guard) // a full disk leaves it empty
+				return err
+			}
+			ahead := time.Now().Add(guardAhead)
+			_ = os.Chtimes(guard, ahead, ahead) // the guard also works without that
+			return nil
+		})
 	})
 	switch {
 	case errors.Is(err, diskqueue.ErrHangs):
@@ -131,11 +147,12 @@ func (sh *Executor) checkResultsKept(u platform.User, c command, guard string, o
 	if sh.resultsMayBeCut(u, c, out) {
 		return task.ResultsNotStored()
 	}
-	if guard == "" {
-		return nil
+	isGone := func(path string) bool {
+		err := u.Do(func() error { _, err := os.Lstat(path); return err })
+		return errors.Is(err, fs.ErrNotExist)
 	}
-	err := u.Do(func() error { _, err := os.Lstat(guard); return err })
-	if errors.Is(err, fs.ErrNotExist) {
+	// Results that were written after the clean-up count, since the command itself may have been that clean-up.
+	if guard != "" && isGone(guard) && isGone(string(c.results)) {
 		return task.ResultsRemoved()
 	}
 	return nil
