@@ -15,6 +15,7 @@ func Of(c *gateway.Client, k gateway.Catalog, members []orrery.Candidate) Cluste
 		Now:          time.Now(),
 		Members:      members,
 		Disconnected: c.Disconnected(),
+		Failed:       c.Failed(),
 		IsListed:     c.Listed(),
 		Config:       k.Config,
 		Pauses:       k.Pauses,

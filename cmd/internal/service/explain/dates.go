@@ -61,11 +61,19 @@ func (c Cluster) aboutAwaited(r *orrerypb.ExecutionRecord, job orrery.Job) (text
 			text += fmt.Sprintf(" A run of %s for %s has ended, but another one that was due by then has not.",
 				name, date)
 		default:
-			text += fmt.Sprintf(
-				" The latest run of %s for %s ended as %v; to repeat it: orrery job run %[1]s --date %[2]s.",
-				name, date, outcome,
-			)
+			text += fmt.Sprintf(" The latest run of %s for %s ended as %v; %s.",
+				name, date, outcome, howToRepeat(wire.ToJob(view.GetRecord().GetJob()), date))
 		}
 	}
 	return text + releaseAdvice(r)
+}
+
+// howToRepeat returns a clause with the command that does a job's work for a date again. A job in the middle of a chain
+// must be retried, because a new execution would get defaults instead of the results of its parents.
+func howToRepeat(job orrery.Job, date orrery.Date) string {
+	if len(job.Needs) > 0 {
+		return fmt.Sprintf("to repeat it, find its id with orrery execution list %s --date %s, and pass that to "+
+			"orrery execution retry", job.Name, date)
+	}
+	return fmt.Sprintf("to repeat it: orrery job run %s --date %s", job.Name, date)
 }

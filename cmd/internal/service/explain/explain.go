@@ -56,6 +56,7 @@ type Cluster struct {
 	Paused       bool                 // the schedule is paused
 	Members      []orrery.Candidate   // alive members; none: unknown
 	Disconnected []orrery.Candidate   // remote workers
+	Failed       []orrery.Candidate   // other members that do not answer
 
 	Capacities map[string]int64 // of the cluster's resources
 

@@ -114,3 +114,24 @@ func TestASickMemberIsNotCalledAvailable(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobWithinAChainIsRepeatedByARetry(t *testing.T) {
+	date, _ := orrery.ParseDate("2027-01-01")
+	advice := howToRepeat(orrery.Job{Name: "load", Needs: []orrery.Need{{Job: "export"}}}, date)
+	const want = "to repeat it, find its id with orrery execution list load --date 2027-01-01, and pass that to " +
+		"orrery execution retry"
+	if advice != want {
+		t.Error(advice)
+	}
+}
+
+func TestAFailedMemberIsNotSaidToLackItsTag(t *testing.T) {
+	web, db := map[string]string{"role": "web"}, map[string]string{"role": "db"}
+	cluster := Cluster{
+		Members: []orrery.Candidate{{Member: "web1", Tags: web}},
+		Failed:  []orrery.Candidate{{Member: "web2", Tags: web}, {Member: "db1", Tags: db}},
+	}
+	if got := cluster.WaitOf(orrery.Job{Executor: "shell", Tags: db}).String(); got != "no matching member answers: db1" {
+		t.Error(got)
+	}
+}

@@ -9,12 +9,27 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 )
 
-// lacksWorker returns a clause if no alive member suits a placement, but a remote worker would that is not connected.
+// lacksWorker returns a clause if no alive member suits a placement, but a member would that is not connected or has
+// failed.
 func (c Cluster) lacksWorker(p orrery.Placement) string {
 	if slices.ContainsFunc(c.Members, p.Suits) {
 		return ""
 	}
-	return NotConnected(p, c.Disconnected)
+	return cmp.Or(NotConnected(p, c.Disconnected), c.onlyFailed(p))
+}
+
+// onlyFailed returns a clause if only failed members have the tags that a placement asks for. Otherwise it returns "".
+func (c Cluster) onlyFailed(p orrery.Placement) string {
+	var names []string
+	for _, m := range c.Failed {
+		if p.Suits(m) {
+			names = append(names, m.Member)
+		}
+	}
+	if names == nil || slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return p.Matches(m.Tags) }) {
+		return ""
+	}
+	return "no matching member answers: " + api.ListNames(names)
 }
 
 // NotConnected returns a clause that names the disconnected workers for which a placement is meant, or "" if

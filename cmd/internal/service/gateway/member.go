@@ -179,6 +179,16 @@ func CandidatesOf(members []api.Member) []orrery.Candidate {
 // Disconnected returns the remote workers among [Client.Members] that are not connected.
 func (c *Client) Disconnected() []orrery.Candidate { return DisconnectedOf(c.Members()) }
 
+// Failed returns the members among [Client.Members] that gossip considers failed. It leaves out remote workers.
+func (c *Client) Failed() (all []orrery.Candidate) {
+	for _, m := range c.Members() {
+		if m.Remote == nil && m.Status == api.MemberFailed {
+			all = append(all, candidateOf(m))
+		}
+	}
+	return all
+}
+
 // DisconnectedOf returns the remote workers among some members that are not connected.
 func DisconnectedOf(members []api.Member) (all []orrery.Candidate) {
 	for _, m := range members {
