@@ -24,10 +24,15 @@ import (
 // checkedWorkers is the size of the sample of cut-off workers that each follower is asked to reach.
 const checkedWorkers = 8
 
+// flapBeats is for how many heartbeat intervals gossip may consider a cut-off worker failed, and the worker still counts
+// as cut off without a break. That outlasts the refutation of a wrong verdict, but few restarts.
+const flapBeats = 7
+
 // routes is what the leader has found out about the workers at its latest check.
 type routes struct {
 	workers     []string                // those that gossip considers alive, without remote workers
-	cutOffSince map[string]actor.Uptime // by worker; has only those that are cut off
+	cutOffSince map[string]actor.Uptime // by worker; has only those that are cut off, or were until just now
+	aliveAt     map[string]actor.Uptime // for the same workers: when gossip last considered each alive
 	rivals      []*members.Member
 	comparisons int // how many checks in a row have found rivals
 }
@@ -62,13 +67,23 @@ func (s *Monitor) checkRoutes() {
 
 func (s *Monitor) self() *members.Member { return s.members.FindOrAdd(s.lead.Env.Self()) }
 
-// findWorkers records which workers are alive, and since when each has been cut off.
+// findWorkers records which workers are alive, and since when each has been cut off. If few members reach a worker,
+// gossip declares it failed for a few seconds again and again. That must not restart the leader's wait each time.
 func (s *Monitor) findWorkers() {
-	before := s.routes.cutOffSince
+	before, aliveBefore := s.routes.cutOffSince, s.routes.aliveAt
 	s.routes.workers = s.routes.workers[:0]
 	s.routes.cutOffSince = make(map[string]actor.Uptime)
+	s.routes.aliveAt = make(map[string]actor.Uptime)
 	for _, m := range s.members.All() {
-		if !m.SeemsAlive() || m.Roster.Server || m.IsRemote() {
+		if m.Roster.Server || m.IsRemote() {
+			continue
+		}
+		if !m.SeemsAlive() {
+			aliveAt, wasCutOff := aliveBefore[m.Name]
+			if wasCutOff && s.lead.Since(aliveAt) < s.lead.Beats(flapBeats) {
+				s.routes.cutOffSince[m.Name] = before[m.Name]
+				s.routes.aliveAt[m.Name] = aliveAt
+			}
 			continue
 		}
 		s.routes.workers = append(s.routes.workers, m.Name)
@@ -80,6 +95,7 @@ func (s *Monitor) findWorkers() {
 			since = s.checkedAt
 		}
 		s.routes.cutOffSince[m.Name] = since
+		s.routes.aliveAt[m.Name] = s.lead.Uptime()
 	}
 }
 
