@@ -230,11 +230,10 @@ func (c *clientOps) add(name string, op operation, out outcome) {
 // asWritten returns a job that was read, without the rules that the cluster has given it, if they are the right ones.
 func (c *clientOps) asWritten(record *orrerypb.JobRecord) *orrerypb.Job {
 	read := record.GetJob()
-	j := c.ledger().byUID[orrery.UID(record.GetUid())]
-	if (read.GetRules() == 0 && read.GetFormerRules() == 0) || j == nil {
+	if read.GetRules() == 0 && read.GetFormerRules() == 0 {
 		return read
 	}
-	v := j.version(record.GetVersion())
+	v := c.versionOf(record)
 	if v == nil {
 		return read
 	}
@@ -247,6 +246,23 @@ func (c *clientOps) asWritten(record *orrerypb.JobRecord) *orrerypb.Job {
 		written.FormerUntil = 0
 	}
 	return written
+}
+
+// versionOf returns the version that a client has read, or nil. The HTTP API shows no uid, so among the jobs that have
+// had the record's name, a record without a uid stands for the first whose version has the rules that were read.
+func (c *clientOps) versionOf(record *orrerypb.JobRecord) *version {
+	for _, j := range c.ledger().jobs {
+		v := j.version(record.GetVersion())
+		switch {
+		case v == nil:
+		case uint64(j.uid) == record.GetUid():
+			return v
+		case record.GetUid() == 0 && v.def.Name == record.GetJob().GetName() &&
+			uint32(v.def.Rules) == record.GetJob().GetRules():
+			return v
+		}
+	}
+	return nil
 }
 
 // addRead adds the result of reading a job.
