@@ -368,7 +368,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonUnplaced:      "no matching member was available in time",
 	orrery.ReasonPaused:        "the schedule was paused",
 	orrery.ReasonParameters:    "a parameter was missing or wrong",
-	orrery.ReasonResults:       "its results could not be stored or read",
+	orrery.ReasonResults:       "its results could not be read",
 	orrery.ReasonUnmet:         "the jobs that it waits for did not end as required in time",
 	orrery.ReasonDisabled:      "its job was disabled",
 	orrery.ReasonEarly:         "its job had not reached its starts_at",
