@@ -48,6 +48,7 @@ func TestResultsInAnEmptiedDirectory(t *testing.T) {
 	const write = "echo n=5 >>$ORRERY_RESULTS; "
 	const hiddenWrite = `echo n=5 >>$(printenv ORRERY_"RESULTS"); ` // as in a script file, which Orrery does not read
 	cleanUp, find := "rm -rf "+tmp+"/*; ", "find "+tmp+" -type f "
+	cleanUpOld := "sleep 0.1; find " + tmp + " -mindepth 1 ! -newermt now ! -type s -delete 2>/dev/null; "
 	for name, c := range map[string]struct {
 		script string
 		last   bool
@@ -58,7 +59,11 @@ func TestResultsInAnEmptiedDirectory(t *testing.T) {
 		"after the write":         {script: write + cleanUp, want: orrery.ReasonResults},
 		"in a script":             {script: hiddenWrite + cleanUp, taken: true, want: orrery.ReasonResults},
 		"only the files":          {script: write + find + "-delete; ", want: orrery.ReasonResults},
-		"only old files":          {script: "sleep 0.1; " + find + "! -newermt now -delete; ", taken: true},
+		"before a script's write": {script: cleanUp + hiddenWrite, taken: true, want: orrery.ReasonResults},
+		"an early result by age":  {script: hiddenWrite + cleanUpOld, taken: true, want: orrery.ReasonResults},
+		"a late result by age":    {script: cleanUpOld + hiddenWrite, taken: true},
+		"a clean-up with a child": {script: cleanUp, taken: true},
+		"withdrawn by the job":    {script: write + "rm $ORRERY_RESULTS; ", taken: true},
 		"only empty files":        {script: find + "-empty -delete; ", taken: true},
 		"a clean-up with results": {script: find + "-delete; " + write},
 		"no job takes the result": {script: cleanUp + write, last: true},

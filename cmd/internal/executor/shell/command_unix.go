@@ -37,7 +37,7 @@ type command struct {
 	detached     bool          // runs outside the attempt's cgroup, and may outlive it
 	results      resultsFile   // "": it hands nothing on
 	resultsLimit int           // in bytes
-	resultsCheck *resultsCheck // nil: no job takes the results
+	resultsGuard *resultsGuard // nil: no job follows this one
 	items        task.Items
 	itemsFile    itemsFile
 }

@@ -109,20 +109,10 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 		return task.Plan{}, err
 	}
 	if !c.detached {
-		var file resultsFile
-		err := sh.prepare(func() error { file = sh.results.name(u, sh.Sockets); return nil })
+		c, err = sh.withFiles(c, u, run)
 		if err != nil {
 			return task.Plan{}, err
 		}
-		c.results, c.resultsLimit = file, task.ResultsLimit(run)
-		if run.GetHandOver() != nil {
-			c.resultsCheck = &resultsCheck{
-				named: task.NamesResults(run), taken: run.GetHandOver().GetTaken(), before: sh.probe(u, file),
-			}
-		}
-	}
-	if c.items.Offered {
-		c.itemsFile = itemsFile(c.results + ".items")
 	}
 	cmd, err := newProgram(c, u, run, s)
 	if err != nil {
@@ -134,6 +124,32 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 		return sh.run(fence, cmd, u, c, out, ended)
 	}
 	return task.Plan{Timeout: c.timeout, Start: start, CallsBegin: true}, nil
+}
+
+// withFiles returns c with the names of its files for results and items. It fails if the temporary directory hangs.
+func (sh *Executor) withFiles(c command, u platform.User, run *orrerypb.RunAttempt) (command, error) {
+	var base string
+	var guard *resultsGuard
+	err := sh.prepare(func() error {
+		base = sh.results.name(u, sh.Sockets)
+		if run.GetHandOver() != nil {
+			guard = sh.newResultsGuard(u, base, run)
+		}
+		return nil
+	})
+	if err != nil {
+		return command{}, err
+	}
+	c.results = resultsFile(base)
+	c.resultsLimit = task.ResultsLimit(run)
+	if guard != nil {
+		c.resultsGuard = guard
+		c.results = guard.results
+	}
+	if c.items.Offered {
+		c.itemsFile = itemsFile(base + ".items")
+	}
+	return c, nil
 }
 
 // prepare makes a change to the temporary directory that a start needs. It gives up if that disk hangs.
@@ -192,18 +208,14 @@ func (sh *Executor) run(
 ) (_ task.Task, err error) {
 	var pipes pipes
 	defer pipes.closeChild()
-	var guard string
+	c.resultsGuard.begin()
 	defer func() {
 		if err != nil {
 			pipes.closeParent()
 			sh.removeFile(u, string(c.itemsFile))
-			sh.removeFile(u, guard)
+			c.resultsGuard.end()
 		}
 	}()
-	guard, err = sh.placeGuard(u, c)
-	if err != nil {
-		return nil, err
-	}
 	err = c.items.Write(out, func(lines []byte) error {
 		return sh.prepare(func() error { return c.itemsFile.write(u, lines) })
 	})
@@ -259,10 +271,10 @@ func (sh *Executor) run(
 		left.report(out)
 		e.Cost = j.cost(left)
 		j.remove(left)
-		lost := sh.checkResultsKept(u, c, guard, out) // before the removals free any space
-		sh.removeFile(u, guard)
+		lost := c.resultsGuard.check(out) // before the removals free any space
 		sh.removeFile(u, string(c.itemsFile))
 		e.Results, e.BadResults = sh.takeResults(u, c)
+		c.resultsGuard.end()
 		if lost != nil {
 			e.Results, e.BadResults = nil, lost
 		}

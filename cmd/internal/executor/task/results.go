@@ -2,6 +2,7 @@ package task
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -47,4 +48,16 @@ func (o *Output) ShowsFailedWrite() bool { return failedWritePhrase.Match(o.Byte
 func (o *Output) ShowsNoSpaceFor(path string) bool {
 	noSpacePhrase := path + ": No space left on device" // shells and coreutils write it
 	return strings.Contains(string(o.Bytes()), noSpacePhrase)
+}
+
+// noFolderPhrases is what dash, BusyBox, and most other programs print after a path whose folder does not exist.
+var noFolderPhrases = []string{"Directory nonexistent", "nonexistent directory", "No such file or directory"}
+
+// ShowsNoFolderFor reports whether the end of the output says that the file at path could not be created because its
+// folder is missing, as in "sh: cannot create /tmp/a/b: Directory nonexistent".
+func (o *Output) ShowsNoFolderFor(path string) bool {
+	text := string(o.Bytes())
+	return slices.ContainsFunc(noFolderPhrases, func(phrase string) bool {
+		return strings.Contains(text, path+": "+phrase)
+	})
 }

@@ -1,0 +1,195 @@
+//go:build unix
+
+package shell
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/diskqueue"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// resultsGuard notices if the machine has lost results of a command that other jobs follow. A full disk can refuse
+// results, and a clean-up of the temporary directory can delete them.
+//
+// A results file that is missing at the end proves nothing, because most commands write none. Two more facts tell the
+// cases apart:
+//
+//   - The results file has a folder of its own, which the guard keeps open. The folder's modification time shows whether
+//     a file was ever created in it, even after the folder has been deleted.
+//   - A marker file lies outside that folder, and is older than any result. A clean-up that deletes the results deletes
+//     the marker too, but a command that withdraws its own results does not.
+type resultsGuard struct {
+	sh      *Executor
+	user    platform.User
+	base    string // see [resultFolders.name]
+	results resultsFile
+	named   bool // the job's options mention $ORRERY_RESULTS
+
+	before     room      // what the disk could store at the start
+	folder     *os.File  // nil: the results have no folder of their own, or the command has not started
+	folderTime time.Time // the folder's modification time at the start
+}
+
+// room says what can still be written in the folder for results: no file, only empty files, or files with data.
+type room int
+
+const (
+	noFile  room = iota // the disk is too full to create a file
+	noData              // files stay empty, or cannot be created for another reason
+	anyData             // results can be stored
+)
+
+// minBlock divides the block size of every file system. A full disk cuts a file at the end of a block.
+const minBlock = 512
+
+// folderAhead is how far the time of an unused folder for results is in the future. Any write then changes that time,
+// however coarse the file system's clock is. And a clean-up of old files spares the folder of a long job.
+const folderAhead = 365 * 24 * time.Hour
+
+// newResultsGuard returns the guard of an attempt that other jobs follow. The results get a folder of their own only if
+// something suggests that they matter, and the disk has room for it. It changes the disk, so call it through prepare.
+func (sh *Executor) newResultsGuard(u platform.User, base string, run *orrerypb.RunAttempt) *resultsGuard {
+	g := &resultsGuard{sh: sh, user: u, base: base, results: resultsFile(base), named: task.NamesResults(run)}
+	if !g.named && !run.GetHandOver().GetTaken() {
+		return g
+	}
+	ahead := time.Now().Add(folderAhead)
+	_ = u.Do(func() error {
+		if err := os.Mkdir(g.folderPath(), 0o700); err != nil {
+			return err
+		}
+		g.results = resultsFile(filepath.Join(g.folderPath(), filepath.Base(base)))
+		return os.Chtimes(g.folderPath(), ahead, ahead)
+	})
+	return g
+}
+
+func (g *resultsGuard) folderPath() string { return g.base + ".d" }
+func (g *resultsGuard) markerPath() string { return g.base + ".marker" }
+func (g *resultsGuard) probePath() string  { return g.base + ".probe" }
+
+// begin notes the state of the disk before the command starts. The caller must call end. A nil guard does nothing.
+func (g *resultsGuard) begin() {
+	if g == nil {
+		return
+	}
+	g.before = g.tryWrite(g.markerPath())
+	_ = g.user.Do(func() error { // without the folder, only a clean-up goes unnoticed
+		folder, err := os.OpenFile(g.folderPath(), os.O_RDONLY|syscall.O_DIRECTORY, 0)
+		if err != nil {
+			return err
+		}
+		info, err := folder.Stat()
+		if err != nil {
+			return errors.Join(err, folder.Close())
+		}
+		g.folder = folder
+		g.folderTime = info.ModTime()
+		return nil
+	})
+}
+
+// end removes the guard's files, and the results with them. If the disk hangs, they are removed later. A nil guard does
+// nothing.
+func (g *resultsGuard) end() {
+	if g == nil {
+		return
+	}
+	if g.folder != nil {
+		_ = g.folder.Close()
+	}
+	_ = g.sh.tmp.Do(func() error {
+		return g.user.Do(func() error {
+			return errors.Join(os.Remove(g.markerPath()), os.Remove(g.probePath()), os.RemoveAll(g.folderPath()))
+		})
+	})
+}
+
+// check returns an error if some results of the ended command may be lost. A command that only cleans up, even on a
+// full disk, passes. So does any command with a nil guard.
+func (g *resultsGuard) check(out *task.Output) error {
+	switch {
+	case g == nil:
+		return nil
+	case g.mayBeCut(out):
+		return task.ResultsNotStored()
+	case g.wereRemoved(out):
+		return task.ResultsRemoved()
+	}
+	return nil
+}
+
+// wereRemoved reports whether a clean-up has deleted the results, or the folder in which the command wanted to write
+// them. Results that were written after a clean-up count, since the command itself may have been that clean-up.
+func (g *resultsGuard) wereRemoved(out *task.Output) bool {
+	if g.folder == nil || !g.isGone(string(g.results)) {
+		return false
+	}
+	info, err := g.folder.Stat()
+	if err == nil && !info.ModTime().Equal(g.folderTime) {
+		return g.isGone(g.markerPath())
+	}
+	return g.isGone(g.folderPath()) && (g.named || out.ShowsNoFolderFor(string(g.results)))
+}
+
+func (g *resultsGuard) isGone(path string) bool {
+	err := g.user.Do(func() error { _, err := os.Lstat(path); return err })
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// mayBeCut reports whether a full or failing disk may have refused some results.
+func (g *resultsGuard) mayBeCut(out *task.Output) bool {
+	var info fs.FileInfo
+	err := g.user.Do(func() (err error) { info, err = os.Stat(string(g.results)); return err })
+	usesFile := err == nil || g.named
+	switch {
+	case usesFile && out.ShowsFailedWrite(), out.ShowsNoSpaceFor(string(g.results)):
+		return true
+	case err == nil && info.Size()%minBlock != 0: // the last write had room
+		return false
+	}
+	least := min(g.before, g.tryWrite(g.probePath()))
+	if usesFile {
+		return least != anyData
+	}
+	return least == noFile
+}
+
+// tryWrite writes a new file of the size of a result, as the job's user, and returns how far it got.
+func (g *resultsGuard) tryWrite(path string) room {
+	found := noData
+	write := func() error {
+		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if errors.Is(err, fs.ErrNotExist) { // find out whether the folder is missing for lack of space
+			folder := g.sh.Sockets.next()
+			if err = os.Mkdir(folder, 0o700); err == nil {
+				found = anyData
+				return os.Remove(folder)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		_, err = f.Write(make([]byte, orrery.MaxValueBytes))
+		if errors.Join(err, f.Close()) == nil {
+			found = anyData
+		}
+		return nil
+	}
+	switch err := g.sh.prepare(func() error { return g.user.Do(write) }); {
+	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+		return noFile
+	case errors.Is(err, diskqueue.ErrHangs), errors.Is(err, syscall.EMFILE): // neither fails a write of the job
+		return anyData
+	}
+	return found
+}
