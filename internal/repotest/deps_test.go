@@ -43,6 +43,7 @@ var mayImport = map[string][]string{
 	"internal/gap":          {"internal/access", "proto/orrerypb"},
 	"internal/formerscope":  {"proto/orrerypb"},
 	"internal/items":        {"internal/check", "internal/execution", "proto/orrerypb"},
+	"internal/work":         {"internal/execution", "internal/items", "proto/orrerypb"},
 	"internal/schedule":     {"internal/check", "internal/execution"},
 	"internal/option":       {"internal/check", "internal/schedule"},
 	"internal/placement":    {"internal/check", "internal/execution", "internal/option"},
@@ -177,7 +178,7 @@ func init() {
 		),
 		"internal/attention", "internal/clusterid", "internal/execution", "internal/gate", "internal/items",
 		"internal/job", "internal/pause", "internal/placement", "internal/receiver", "internal/restore",
-		"internal/health", "internal/schedule", "internal/snapshotfile",
+		"internal/health", "internal/schedule", "internal/snapshotfile", "internal/work",
 	)
 	for _, name := range storeLevels {
 		mayImport["store/internal/"+name] = slices.Clone(below)

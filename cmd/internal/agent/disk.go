@@ -43,15 +43,8 @@ type diskHealth struct {
 	writes disk.Writes // probes, and the writes of awaitWrite
 	syncs  disk.Writes // see syncInterval
 
-	mu       sync.Mutex
-	probed   error        // the result of the latest probe that has returned
-	reported health.State // what the Executor was last sent
-}
-
-func (d *diskHealth) state() health.State {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.reported
+	mu     sync.Mutex
+	probed error // the result of the latest probe that has returned
 }
 
 func (d *diskHealth) hangs() bool {
@@ -75,12 +68,25 @@ func (d *diskHealth) awaitWrite(write func()) {
 	}
 }
 
-// watchDisk probes the disk and reports its state, until ctx ends. A probe may never return, so each has its own loop.
+// watchDisk probes the data-dir and the temporary directory, and reports their states, until ctx ends.
 func (m *member) watchDisk(ctx context.Context) {
-	m.loops.Go(func() { repeatEvery(ctx, probeInterval, m.runProbe) })
+	var temp tempHealth
 	m.loops.Go(func() { repeatEvery(ctx, syncInterval, m.syncDir) })
-	m.loops.Go(func() { m.watchTemp(ctx) })
-	repeatEvery(ctx, reportInterval, m.reportDisk)
+	m.loops.Go(func() { m.watchSource(ctx, health.Temp, temp.probe, temp.state) })
+	m.watchSource(ctx, health.Disk, m.runProbe, m.diskState)
+}
+
+// watchSource calls probe regularly, and sends each change of state to the Executor, until ctx ends. A probe may never
+// return, so it has its own loop. state must not touch the disk.
+func (m *member) watchSource(ctx context.Context, source health.Source, probe func(), state func() health.State) {
+	m.loops.Go(func() { repeatEvery(ctx, probeInterval, probe) })
+	var reported health.State
+	repeatEvery(ctx, reportInterval, func() {
+		if now := state(); now != reported {
+			reported = now
+			m.host.Post(actors.ExecutorName, message.HealthObserved{Source: source, State: now})
+		}
+	})
 }
 
 // repeatEvery calls do now, and then at each interval until ctx ends.
@@ -112,21 +118,17 @@ func (m *member) syncDir() {
 	_ = m.disk.syncs.Do(func() error { return durable.SyncFolder(m.cfg.DataDir) })
 }
 
-// reportDisk sends the state of the disk to the Executor, if that state has changed. It does not touch the disk.
-func (m *member) reportDisk() {
+// diskState returns the trouble of the data-dir, if it has any. It does not touch the disk.
+func (m *member) diskState() health.State {
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
-	var state health.State
 	switch err := cmp.Or(m.kind.logUnwritable(), m.disk.probed); {
 	case errors.Is(err, raftlog.ErrHangs), m.disk.hangs():
-		state.Trouble = health.DiskHangs
+		return health.State{Trouble: health.DiskHangs}
 	case err != nil:
-		state = health.State{Trouble: health.DiskFails, Cause: withoutPath(err).Error()}
+		return health.State{Trouble: health.DiskFails, Cause: withoutPath(err).Error()}
 	}
-	if state != m.disk.reported {
-		m.disk.reported = state
-		m.host.Post(actors.ExecutorName, message.HealthObserved{Source: health.Disk, State: state})
-	}
+	return health.State{}
 }
 
 // probeDir tests whether the data directory is intact and writable.

@@ -140,7 +140,7 @@ func (m *member) measureDisk(set observe.Set) {
 		"orrery_disk_unwritable",
 		"1 while this member cannot write to its data-dir.",
 		false,
-		observe.Flag(m.disk.state().IsSick()),
+		observe.Flag(m.diskState().IsSick()),
 	)
 	if m.disk.hangs() {
 		return // a network mount that hangs would not report its size either

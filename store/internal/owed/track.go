@@ -1,13 +1,12 @@
 package owed
 
 import (
-	"slices"
-
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
@@ -76,8 +75,7 @@ func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		// A user who cancels a started run may only want to end a hang. A user who cancels a waiting run, or a
 		// backfill, gives the work up. A run that the late cancel of its parent has stopped at once stands in for that
 		// parent, which had started.
-		forParent := x.ClosedNs == x.CreatedNs && slices.ContainsFunc(x.Parents, (*orrerypb.Parent).GetCancelledLate)
-		return (facts.HasStarted(x.ExecutionRecord) || forParent) && x.Backfill == 0
+		return (facts.HasStarted(x.ExecutionRecord) || work.CancelledParent(x.ExecutionRecord) != nil) && x.Backfill == 0
 	case orrery.ReasonDisabled:
 		// Disabling a side branch of a chain leaves no dates owed, unless the branch itself needs every date.
 		return x.Subject != 0 || IsDated(tx, j)
@@ -207,8 +205,8 @@ func affectedRecords(tx *txn.Tx, j *txn.Job, x *txn.Execution) (near []*orrerypb
 	if other := correctedSubject(x); other != x.Subject {
 		names = append(names, WorkKey(x.Date, other))
 	}
-	for _, work := range names {
-		if u := load.Undone(tx.KV, j.Uid, work); u != nil {
+	for _, key := range names {
+		if u := load.Undone(tx.KV, j.Uid, key); u != nil {
 			near = append(near, u)
 		}
 	}

@@ -30,11 +30,16 @@ const flapBeats = 7
 
 // routes is what the leader has found out about the workers at its latest check.
 type routes struct {
-	workers     []string                // those that gossip considers alive, without remote workers
-	cutOffSince map[string]actor.Uptime // by worker; has only those that are cut off, or were until just now
-	aliveAt     map[string]actor.Uptime // for the same workers: when gossip last considered each alive
+	workers     []string          // those that gossip considers alive, without remote workers
+	cutOff      map[string]outage // by worker; has only those that are cut off, or were until just now
 	rivals      []*members.Member
 	comparisons int // how many checks in a row have found rivals
+}
+
+// outage is the time during which a worker is cut off from the leader.
+type outage struct {
+	since   actor.Uptime
+	aliveAt actor.Uptime // when gossip last considered the worker alive
 }
 
 // checkRoutes updates s.routes, and sends the CheckRoutes whose answers the next checks need.
@@ -70,19 +75,17 @@ func (s *Monitor) self() *members.Member { return s.members.FindOrAdd(s.lead.Env
 // findWorkers records which workers are alive, and since when each has been cut off. If few members reach a worker,
 // gossip declares it failed for a few seconds again and again. That must not restart the leader's wait each time.
 func (s *Monitor) findWorkers() {
-	before, aliveBefore := s.routes.cutOffSince, s.routes.aliveAt
+	before := s.routes.cutOff
 	s.routes.workers = s.routes.workers[:0]
-	s.routes.cutOffSince = make(map[string]actor.Uptime)
-	s.routes.aliveAt = make(map[string]actor.Uptime)
+	s.routes.cutOff = make(map[string]outage)
 	for _, m := range s.members.All() {
 		if m.Roster.Server || m.IsRemote() {
 			continue
 		}
+		state, wasCutOff := before[m.Name]
 		if !m.SeemsAlive() {
-			aliveAt, wasCutOff := aliveBefore[m.Name]
-			if wasCutOff && s.lead.Since(aliveAt) < s.lead.Beats(flapBeats) {
-				s.routes.cutOffSince[m.Name] = before[m.Name]
-				s.routes.aliveAt[m.Name] = aliveAt
+			if wasCutOff && s.lead.Since(state.aliveAt) < s.lead.Beats(flapBeats) {
+				s.routes.cutOff[m.Name] = state
 			}
 			continue
 		}
@@ -90,19 +93,18 @@ func (s *Monitor) findWorkers() {
 		if s.members.InTouch(m) {
 			continue
 		}
-		since, known := before[m.Name]
-		if !known {
-			since = s.checkedAt
+		if !wasCutOff {
+			state.since = s.checkedAt
 		}
-		s.routes.cutOffSince[m.Name] = since
-		s.routes.aliveAt[m.Name] = s.lead.Uptime()
+		state.aliveAt = s.lead.Uptime()
+		s.routes.cutOff[m.Name] = state
 	}
 }
 
 // cutOffFor returns the workers that have been cut off for at least d, sorted by name.
 func (s *Monitor) cutOffFor(d time.Duration) (workers []string) {
 	for _, name := range s.routes.workers {
-		if since, cutOff := s.routes.cutOffSince[name]; cutOff && s.lead.Since(since) >= d {
+		if state, isCutOff := s.routes.cutOff[name]; isCutOff && s.lead.Since(state.since) >= d {
 			workers = append(workers, name)
 		}
 	}

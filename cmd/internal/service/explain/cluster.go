@@ -10,12 +10,13 @@ import (
 
 // Of returns the cluster as a caller sees it. members are the alive ones.
 func Of(c *gateway.Client, k gateway.Catalog, members []orrery.Candidate) Cluster {
+	failed := c.Failed()
 	return Cluster{
 		State:        state{c},
 		Now:          time.Now(),
 		Members:      members,
-		Disconnected: c.Disconnected(),
-		Failed:       c.Failed(),
+		Disconnected: gateway.OnlyRemote(failed),
+		Failed:       gateway.WithoutRemote(failed),
 		IsListed:     c.Listed(),
 		Config:       k.Config,
 		Pauses:       k.Pauses,

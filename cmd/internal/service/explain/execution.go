@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -103,10 +104,10 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text = "It is waiting for " + awaited(r) + "."
 	case wait == gate.ForOverlap, wait == gate.ForBackfill:
 		w.Text, decided = whyQueued(r, job)
-	case cancelledParent(r) != nil:
+	case work.CancelledParent(r) != nil:
 		w.Text = fmt.Sprintf(
 			"It never started, because a user had cancelled %s, which finished before the cancel could reach it. "+
-				"To continue the chain: orrery execution retry %d.", cancelledParent(r).GetJob(), r.GetId())
+				"To continue the chain: orrery execution retry %d.", work.CancelledParent(r).GetJob(), r.GetId())
 	case len(r.GetSlots()) == 0:
 		w.Text = "It never started" + because(r.GetReason(), "") + "."
 		decided = ruleForReason(orrery.Reason(r.GetReason()), job)
@@ -183,21 +184,6 @@ func (c Cluster) whyUnplaced(
 	}
 	return "It is waiting for a member: " +
 		cmp.Or(c.lacksWorker(where), short.Summary, whyFull(c.sickMembers(where))) + ".", members
-}
-
-// cancelledParent returns the parent whose cancel has kept an execution from starting, although that parent has
-// succeeded. It returns nil for any other execution.
-func cancelledParent(r *orrerypb.ExecutionRecord) *orrerypb.Parent {
-	cancelledAtOnce := r.GetReason() == string(orrery.ReasonUser) && r.GetClosedNs() == r.GetCreatedNs()
-	if !cancelledAtOnce {
-		return nil
-	}
-	for _, p := range r.GetParents() {
-		if p.GetCancelledLate() {
-			return p
-		}
-	}
-	return nil
 }
 
 // JobThen returns the version of the job that an execution was created from, or the current one if that version

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -142,11 +143,7 @@ func (c Cluster) isLostInSilence(s *orrerypb.SlotRecord) bool {
 // isLostFor reports whether a slot (one item's or member's part of an execution) has ended as lost for the given
 // reason, without a result from its last attempt.
 func isLostFor(s *orrerypb.SlotRecord, reason orrery.Reason) bool {
-	if len(s.GetAttempts()) == 0 || orrery.Outcome(s.GetOutcome()) != orrery.OutcomeLost {
-		return false
-	}
-	last := s.GetAttempts()[len(s.GetAttempts())-1]
-	return orrery.Reason(last.GetReason()) == reason && last.GetResult() == nil
+	return orrery.Outcome(s.GetOutcome()) == orrery.OutcomeLost && work.EndedUnseen(s, reason)
 }
 
 // AboutRetry says why a retry may repeat work, in a sentence each.

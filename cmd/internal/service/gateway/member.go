@@ -179,20 +179,16 @@ func CandidatesOf(members []api.Member) []orrery.Candidate {
 // Disconnected returns the remote workers among [Client.Members] that are not connected.
 func (c *Client) Disconnected() []orrery.Candidate { return DisconnectedOf(c.Members()) }
 
-// Failed returns the members among [Client.Members] that gossip considers failed. It leaves out remote workers.
-func (c *Client) Failed() (all []orrery.Candidate) {
-	for _, m := range c.Members() {
-		if m.Remote == nil && m.Status == api.MemberFailed {
-			all = append(all, candidateOf(m))
-		}
-	}
-	return all
-}
+// Failed returns the members among [Client.Members] that gossip considers failed, and the remote workers that are not
+// connected.
+func (c *Client) Failed() []orrery.Candidate { return failedOf(c.Members()) }
 
 // DisconnectedOf returns the remote workers among some members that are not connected.
-func DisconnectedOf(members []api.Member) (all []orrery.Candidate) {
+func DisconnectedOf(members []api.Member) []orrery.Candidate { return OnlyRemote(failedOf(members)) }
+
+func failedOf(members []api.Member) (all []orrery.Candidate) {
 	for _, m := range members {
-		if m.Remote != nil && m.Status == api.MemberFailed {
+		if m.Status == api.MemberFailed {
 			all = append(all, candidateOf(m))
 		}
 	}
@@ -222,6 +218,11 @@ func IsRemote(m orrery.Candidate) bool { return !m.Remote.IsZero() }
 // WithoutRemote returns a copy of some members without the remote workers.
 func WithoutRemote(members []orrery.Candidate) []orrery.Candidate {
 	return slices.DeleteFunc(slices.Clone(members), IsRemote)
+}
+
+// OnlyRemote returns a copy of the remote workers among some members.
+func OnlyRemote(members []orrery.Candidate) []orrery.Candidate {
+	return slices.DeleteFunc(slices.Clone(members), func(m orrery.Candidate) bool { return !IsRemote(m) })
 }
 
 // AsOrdinary returns a copy of some members in which remote workers take any job, as the others do.

@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -134,13 +135,7 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 // endedInSilence reports whether an execution has ended because a member stopped responding. If the execution was being
 // cancelled then, it has the reason of the cancel, and only its attempt shows that nobody saw the command end.
 func endedInSilence(x *orrerypb.ExecutionRecord) bool {
-	isUnseen := func(s *orrerypb.SlotRecord) bool {
-		if len(s.GetAttempts()) == 0 {
-			return false
-		}
-		last := s.GetAttempts()[len(s.GetAttempts())-1]
-		return orrery.Reason(last.GetReason()) == orrery.ReasonSilent && last.GetResult() == nil
-	}
+	isUnseen := func(s *orrerypb.SlotRecord) bool { return work.EndedUnseen(s, orrery.ReasonSilent) }
 	return orrery.Reason(x.GetReason()) == orrery.ReasonSilent ||
 		(x.GetCancelling() != "" && slices.ContainsFunc(x.GetSlots(), isUnseen))
 }

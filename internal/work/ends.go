@@ -1,0 +1,34 @@
+// Package work says what the end of an execution means for the work that the execution was to do. Its functions are
+// pure, and the store and the API share them.
+package work
+
+import (
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// CancelledParent returns the parent whose cancel has kept an execution from starting, although that parent has
+// succeeded. It returns nil for any other execution.
+func CancelledParent(x *orrerypb.ExecutionRecord) *orrerypb.Parent {
+	cancelledAtOnce := x.GetReason() == string(execution.ReasonUser) && x.GetClosedNs() == x.GetCreatedNs()
+	if !cancelledAtOnce {
+		return nil
+	}
+	for _, p := range x.GetParents() {
+		if p.GetCancelledLate() {
+			return p
+		}
+	}
+	return nil
+}
+
+// EndedUnseen reports whether the last attempt of a slot has ended for the given reason without a result, so that
+// nobody knows how its command ended. A slot is one item's or member's part of an execution.
+func EndedUnseen(s *orrerypb.SlotRecord, reason execution.Reason) bool {
+	attempts := s.GetAttempts()
+	if len(attempts) == 0 {
+		return false
+	}
+	last := attempts[len(attempts)-1]
+	return execution.Reason(last.GetReason()) == reason && last.GetResult() == nil
+}
