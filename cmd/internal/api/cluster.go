@@ -89,7 +89,8 @@ type Health struct {
 	Leader bool   `json:"leader" doc:"whether this member is the leader"`
 	Reason string `json:"reason,omitempty"`
 
-	Trouble string `json:"trouble,omitempty" enum:"disk,log,certificate,starts" doc:"set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate, or it cannot start jobs"`
+	Trouble  string `json:"trouble,omitempty" enum:"disk,log,certificate,starts" doc:"set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate, or it cannot start jobs"`
+	TempOnly bool   `json:"temp_only,omitempty" doc:"with the trouble disk: only the temporary directory is affected, and not the data-dir"`
 
 	Warning    string `json:"warning,omitempty" doc:"what needs attention although the member may be healthy, such as a certificate that expires soon"`
 	LinkAtRisk bool   `json:"link_at_risk,omitempty" doc:"this remote worker may fail to connect after its links break or it restarts; the warning has the cause"`

@@ -308,7 +308,7 @@ func TestStatusNamesTriggersThatDoNotWork(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("import", "true")).want(201, "")
 	for _, member := range []string{"b", "gone"} {
-		w.report(actors.MemberReported{
+		w.Report(actors.MemberReported{
 			Member:        member,
 			Resources:     map[string]int64{"gpu": 2},
 			WatchProblems: map[string]string{"import": "no such folder"},

@@ -328,7 +328,7 @@ func TestStatusWarnsOfWeakScopes(t *testing.T) {
 		!strings.HasPrefix(got[1], "scopes b and c both run as www") {
 		t.Errorf("the warnings are %q", got)
 	}
-	w.report(actors.MemberReported{Member: "b", NoParams: true})
+	w.Report(actors.MemberReported{Member: "b", NoParams: true})
 	w.b.ask("GET", "/v1/status", "", boss).want(200, "member b has a release without scopes")
 }
 

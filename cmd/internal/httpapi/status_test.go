@@ -259,6 +259,21 @@ func (a answering) RoundTripper(string) http.RoundTripper {
 	})
 }
 
+func TestAFullTemporaryDirectoryThreatensNoQuorum(t *testing.T) {
+	w := newWorld(t)
+	servers := []api.Member{{Name: "a", Status: api.MemberAlive, Server: true}, {Name: "b", Status: api.MemberAlive, Server: true}}
+	says := answering{
+		elsewhere: elsewhere{w.a, "a", servers},
+		status:    200,
+		text:      `{"status":"unhealthy","trouble":"disk","temp_only":true,"reason":"b cannot write to its disk: its temporary directory is full"}`,
+	}
+	r := httptest.NewRecorder()
+	httpapi.New(says, httpapi.Options{}).ServeHTTP(r, httptest.NewRequest("GET", "http://127.0.0.1/v1/status", nil))
+	if body := r.Body.String(); !strings.Contains(body, "temporary directory is full") || strings.Contains(body, "will stop") {
+		t.Errorf("the status is %s", body)
+	}
+}
+
 // Each server that cannot write is named, and does not count towards the quorum.
 func TestStatusOfServersThatCannotWrite(t *testing.T) {
 	w := newWorld(t)

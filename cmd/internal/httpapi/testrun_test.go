@@ -65,11 +65,11 @@ func TestATestRunStaysInItsScope(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "in scope lab, no member has")
 
 	w.a.tags = map[string]string{"dc": "dc1"}
-	w.report(actors.MemberReported{Member: "a", RunAs: "www"})
+	w.Report(actors.MemberReported{Member: "a", RunAs: "www"})
 	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "a lacks the user lab")
-	w.report(actors.MemberReported{Member: "a", RunAs: "lab", NoParams: true})
+	w.Report(actors.MemberReported{Member: "a", RunAs: "lab", NoParams: true})
 	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(409, "a must be upgraded")
-	w.report(actors.MemberReported{Member: "a", RunAs: "www,lab"})
+	w.Report(actors.MemberReported{Member: "a", RunAs: "www,lab"})
 	w.a.ask("POST", "/v1/jobs:test", draft, boss).want(200, `"member":"a"`)
 	if run := <-runs; run.GetConfinement().GetUser() != "lab" {
 		t.Errorf("ran %v", run)
@@ -189,7 +189,7 @@ func TestATestRunHoldsAFreeResource(t *testing.T) {
 	w.a.ask("POST", "/v1/jobs:test", draft).want(200, `"state":"succeeded"`)
 	w.a.ask("GET", "/v1/resources/db", "").want(200, `"holders":[]`)
 
-	w.report(actors.MemberReported{
+	w.Report(actors.MemberReported{
 		Member:  "a",
 		Missing: placement.Missing(placement.FeaturesOf(placement.Release110)),
 	})
@@ -198,7 +198,7 @@ func TestATestRunHoldsAFreeResource(t *testing.T) {
 
 func TestValidateNamesMembersToUpgrade(t *testing.T) {
 	w := newWorld(t)
-	w.report(actors.MemberReported{
+	w.Report(actors.MemberReported{
 		Member:  "a",
 		Missing: placement.Missing(placement.FeaturesOf(placement.Release100)),
 	})

@@ -155,17 +155,6 @@ func (w *world) running(id string) (run *orrerypb.RunAttempt) {
 	return run
 }
 
-// report shows a member as if its heartbeat had said r. It first waits for the server's one real report, which would
-// otherwise replace r.
-func (w *world) report(r actors.MemberReported) {
-	w.t.Helper()
-	eventually(w.t, "the server has reported", func() bool {
-		_, reported := w.Observer.Reports()[memserver.Name]
-		return reported
-	})
-	w.Observer.Emit("", r)
-}
-
 // The backend.
 
 func (m *member) Self() gateway.Self {

@@ -896,6 +896,8 @@ export interface Health {
   reason?: string;
   /** set if the reason is one that only an operator can remove: the member cannot write to its disk, or not even to its raft log, or it needs a new certificate, or it cannot start jobs */
   trouble?: "disk" | "log" | "certificate" | "starts";
+  /** with the trouble disk: only the temporary directory is affected, and not the data-dir */
+  temp_only?: boolean;
   /** what needs attention although the member may be healthy, such as a certificate that expires soon */
   warning?: string;
   /** this remote worker may fail to connect after its links break or it restarts; the warning has the cause */

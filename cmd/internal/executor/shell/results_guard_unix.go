@@ -25,8 +25,8 @@ import (
 //
 //   - The results file has a folder of its own, which the guard keeps open. The folder's modification time shows whether
 //     a file was ever created in it, even after the folder has been deleted.
-//   - A marker file lies outside that folder, and is older than any result. A clean-up that deletes the results deletes
-//     the marker too, but a command that withdraws its own results does not.
+//   - A marker file lies outside that folder. It is empty and very old, so any clean-up that deletes the results
+//     deletes the marker too. A command that withdraws its own results does not.
 type resultsGuard struct {
 	sh      *Executor
 	user    platform.User
@@ -83,7 +83,8 @@ func (g *resultsGuard) begin() {
 		return
 	}
 	g.before = g.tryWrite(g.markerPath())
-	_ = g.user.Do(func() error { // without the folder, only a clean-up goes unnoticed
+	_ = g.sh.prepare(func() error { return g.user.Do(g.makeMarkerDisposable) }) // some clean-ups notice it anyway
+	_ = g.user.Do(func() error {                                                // without the folder, only a clean-up goes unnoticed
 		folder, err := os.OpenFile(g.folderPath(), os.O_RDONLY|syscall.O_DIRECTORY, 0)
 		if err != nil {
 			return err
@@ -96,6 +97,12 @@ func (g *resultsGuard) begin() {
 		g.folderTime = info.ModTime()
 		return nil
 	})
+}
+
+// makeMarkerDisposable makes the marker empty and old.
+func (g *resultsGuard) makeMarkerDisposable() error {
+	longAgo := time.Unix(1, 0)
+	return errors.Join(os.Truncate(g.markerPath(), 0), os.Chtimes(g.markerPath(), longAgo, longAgo))
 }
 
 // end removes the guard's files, and the results with them. If the disk hangs, they are removed later. A nil guard does
@@ -131,19 +138,25 @@ func (g *resultsGuard) check(out *task.Output) error {
 // wereRemoved reports whether a clean-up has deleted the results, or the folder in which the command wanted to write
 // them. Results that were written after a clean-up count, since the command itself may have been that clean-up.
 func (g *resultsGuard) wereRemoved(out *task.Output) bool {
-	if g.folder == nil || !g.isGone(string(g.results)) {
+	if g.folder == nil {
 		return false
 	}
-	info, err := g.folder.Stat()
-	if err == nil && !info.ModTime().Equal(g.folderTime) {
-		return g.isGone(g.markerPath())
+	held, err := g.folder.Stat()
+	wasUsed := err == nil && !held.ModTime().Equal(g.folderTime)
+	current := g.stat(g.folderPath())
+	switch {
+	case !wasUsed:
+		return current == nil && (g.named || out.ShowsNoFolderFor(string(g.results)))
+	case current == nil, !os.SameFile(held, current):
+		return true
 	}
-	return g.isGone(g.folderPath()) && (g.named || out.ShowsNoFolderFor(string(g.results)))
+	return g.stat(string(g.results)) == nil && g.stat(g.markerPath()) == nil
 }
 
-func (g *resultsGuard) isGone(path string) bool {
-	err := g.user.Do(func() error { _, err := os.Lstat(path); return err })
-	return errors.Is(err, fs.ErrNotExist)
+// stat describes a file as the job's user sees it. It returns nil if the file is missing or cannot be reached.
+func (g *resultsGuard) stat(path string) (info fs.FileInfo) {
+	_ = g.user.Do(func() (err error) { info, err = os.Lstat(path); return err })
+	return info
 }
 
 // mayBeCut reports whether a full or failing disk may have refused some results.

@@ -3,6 +3,7 @@ package memserver
 import (
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -29,6 +30,8 @@ type Server struct {
 	Machine  *Machine
 	Output   *spool.Dir        // has the text of the commands say and hang
 	Observer *observe.Observer // receives the actors' events
+
+	reported chan struct{} // closed once Observer has the report of the server's first heartbeat
 }
 
 // Start starts a server that raises the state to version, and no further. The server stops and closes the state when
@@ -40,6 +43,14 @@ func Start(t testing.TB, state *store.State, version uint32, started func(*orrer
 		t.Fatal(err)
 	}
 	s := &Server{Output: output, Observer: observe.New(slog.New(slog.DiscardHandler))}
+	s.reported = make(chan struct{})
+	noteReport := sync.OnceFunc(func() { close(s.reported) })
+	emit := func(actor string, event any) {
+		s.Observer.Emit(actor, event)
+		if _, isReport := event.(actors.MemberReported); isReport {
+			noteReport()
+		}
+	}
 	s.Observer.Serve(observe.Server{
 		StartIndex: func() (uint64, bool) { return 0, true },
 		Jobs:       func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false },
@@ -48,7 +59,7 @@ func Start(t testing.TB, state *store.State, version uint32, started func(*orrer
 		Self:        Name,
 		Incarnation: 1,
 		Send:        func(actors.Address, proto.Message) {},
-		Emit:        s.Observer.Emit,
+		Emit:        emit,
 		Failed:      func(err error) { t.Error(err) },
 	})
 	start := func(run *orrerypb.RunAttempt) {
@@ -76,6 +87,13 @@ func Start(t testing.TB, state *store.State, version uint32, started func(*orrer
 
 // Raise raises the version of the state at once, without advancing the state's time.
 func (s *Server) Raise(version uint32) { s.Machine.RaiseVersion(version, time.Unix(0, 1)) }
+
+// Report shows a member as if its heartbeat had said r. It first waits for the server's one real report, which would
+// otherwise replace r.
+func (s *Server) Report(r actors.MemberReported) {
+	<-s.reported
+	s.Observer.Emit("", r)
+}
 
 // Say writes text to the stdout of an attempt.
 func (s *Server) Say(run *orrerypb.RunAttempt, text string) {

@@ -33,6 +33,7 @@ func (r *Reporter) Health() api.Health {
 			trouble = api.TroubleLog
 		}
 		h = withTrouble(h, trouble, r.self, cause)
+		h.TempOnly = trouble == api.TroubleDisk && standing.Health.Trouble == health.TempFails
 	case err != nil:
 		h.Reason = err.Error()
 	}
@@ -89,8 +90,9 @@ func needsOperator(h api.Health) bool { return h.Trouble != "" }
 
 func cannotStart(h api.Health) bool { return h.Trouble == api.TroubleStarts }
 
+// cannotWrite reports whether a member cannot write to its data-dir.
 func cannotWrite(h api.Health) bool {
-	return h.Trouble == api.TroubleDisk || h.Trouble == api.TroubleLog
+	return (h.Trouble == api.TroubleDisk && !h.TempOnly) || h.Trouble == api.TroubleLog
 }
 
 // Releases up to 1.1.0 have no field Trouble. They write these phrases into the reason, and look for them in that of
