@@ -248,7 +248,8 @@ func testResults(s *suite) {
 	}
 	s.endsWith(3, orrery.ReasonStartFailed)
 	s.reaches("a report of the start", func() bool { return s.started[4] })
-	if _, ended := s.results[4]; ended || !s.machine.Runs(4) {
+	s.runs(4) // a real process takes a moment to show itself
+	if _, ended := s.results[4]; ended {
 		s.Error("a process ended without an order")
 	}
 }
