@@ -27,6 +27,7 @@ func TestResultsOnABrieflyFullDisk(t *testing.T) {
 		want   orrery.Reason
 	}{
 		"only the first result is lost": {fill + write + free + "echo m=6 >>$ORRERY_RESULTS", orrery.ReasonResults},
+		"a program has written it":      {fill + "echo 5 | sed s/^/n=/ >>$ORRERY_RESULTS; " + free, orrery.ReasonResults},
 		"the file cannot be created":    {useInodes + write + free, orrery.ReasonResults},
 		"nothing is lost":               {script: fill + free + write},
 		"the file must not exist":       {script: "set -C; echo n=5 >$ORRERY_RESULTS"},
@@ -49,38 +50,37 @@ func TestResultsInAnEmptiedDirectory(t *testing.T) {
 	const hiddenWrite = `echo n=5 >>$(printenv ORRERY_"RESULTS"); ` // as in a script file, which Orrery does not read
 	cleanUp, find := "rm -rf "+tmp+"/*; ", "find "+tmp+" -type f "
 	cleanUpOld := "sleep 0.1; find " + tmp + " -mindepth 1 ! -newermt now ! -type s -delete 2>/dev/null; "
+	const awaitFolder = `until test -d "$(dirname $(printenv ORRERY_"RESULTS"))"; do sleep 0.02; done; `
 	for name, c := range map[string]struct {
-		script string
-		last   bool
-		taken  bool
-		want   orrery.Reason
+		script  string
+		untaken bool // no job takes the results
+		want    orrery.Reason
+		results string
 	}{
-		"before the write":        {script: cleanUp + write, want: orrery.ReasonResults},
+		"before the write":        {script: cleanUp + write + "test ! -e $ORRERY_RESULTS || rm -r " + tmp + "/*; ", want: orrery.ReasonResults},
 		"after the write":         {script: write + cleanUp, want: orrery.ReasonResults},
-		"in a script":             {script: hiddenWrite + cleanUp, taken: true, want: orrery.ReasonResults},
+		"in a script":             {script: hiddenWrite + cleanUp, want: orrery.ReasonResults},
 		"only the files":          {script: write + find + "-delete; ", want: orrery.ReasonResults},
-		"before a script's write": {script: cleanUp + hiddenWrite, taken: true, want: orrery.ReasonResults},
-		"an early result by age":  {script: hiddenWrite + cleanUpOld, taken: true, want: orrery.ReasonResults},
+		"an early result by age":  {script: hiddenWrite + cleanUpOld, want: orrery.ReasonResults},
 		"an open, empty file":     {script: "(" + find + "-empty -delete; echo n=5) >$ORRERY_RESULTS; ", want: orrery.ReasonResults},
 		"a file with an old time": {script: write + "touch -d 2001-01-01 $ORRERY_RESULTS; " + find + "-mtime +1 -delete; ", want: orrery.ReasonResults},
 		"in a recreated folder":   {script: write + cleanUp + "mkdir -p $(dirname $ORRERY_RESULTS); " + write, want: orrery.ReasonResults},
-		"a late result by age":    {script: cleanUpOld + hiddenWrite, taken: true},
-		"a clean-up with a child": {script: cleanUp, taken: true},
-		"withdrawn by the job":    {script: write + "rm $ORRERY_RESULTS; ", taken: true},
-		"only empty files":        {script: find + "-empty -delete; ", taken: true},
-		"a clean-up with results": {script: find + "-delete; " + write},
-		"no job takes the result": {script: cleanUp + write, last: true},
+
+		"long before the write":   {script: cleanUp + awaitFolder + hiddenWrite, results: "5"},
+		"a late result by age":    {script: cleanUpOld + hiddenWrite, results: "5"},
+		"a clean-up with results": {script: find + "-delete; " + write, results: "5"},
+		"by an earlier job":       {script: write, results: "5"},
 		"only a clean-up":         {script: cleanUp},
-		"by an earlier job":       {script: write, taken: true},
+		"only empty files":        {script: find + "-empty -delete; "},
+		"withdrawn by the job":    {script: write + "rm $ORRERY_RESULTS; "},
+		"no job takes the result": {script: write + cleanUp, untaken: true},
 	} {
 		m.run(startOf(nextFence(), cleanUp))
 		p := startOf(nextFence(), c.script+"true")
-		if !c.last {
-			p.Run.HandOver = &orrerypb.HandOver{Taken: c.taken}
-		}
+		p.Run.HandOver = &orrerypb.HandOver{Taken: !c.untaken}
 		r := m.run(p)
-		if r.Reason != c.want {
-			t.Errorf("%s: %q, want %q: %s", name, r.Reason, c.want, r.Output)
+		if r.Reason != c.want || r.Results["n"] != c.results {
+			t.Errorf("%s: %q with %v, want %q: %s", name, r.Reason, r.Results, c.want, r.Output)
 		}
 	}
 }

@@ -3,10 +3,12 @@
 package shell
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"time"
 
@@ -27,6 +29,9 @@ import (
 //     a file was ever created in it, even after the folder has been deleted.
 //   - A marker file lies outside that folder. It is empty and very old, so any clean-up that deletes the results
 //     deletes the marker too. A command that withdraws its own results does not.
+//
+// If a clean-up deletes the folder before anything was written, the guard creates it again, so that the command can
+// still write its results.
 type resultsGuard struct {
 	sh      *Executor
 	user    platform.User
@@ -34,9 +39,21 @@ type resultsGuard struct {
 	results resultsFile
 	named   bool // the job's options mention $ORRERY_RESULTS
 
-	before     room      // what the disk could store at the start
-	folder     *os.File  // nil: the results have no folder of their own, or the command has not started
-	folderTime time.Time // the folder's modification time at the start
+	before room        // what the disk could store at the start
+	folder *heldFolder // nil: the results have no folder of their own, or the command has not started
+	stop   func()      // ends the watch over the folder, and waits for that; nil: there is none
+}
+
+// heldFolder is the open folder of a results file.
+type heldFolder struct {
+	*os.File
+	opened fs.FileInfo
+}
+
+// wasUsed reports whether a file has been created in the folder since it was opened.
+func (f *heldFolder) wasUsed() bool {
+	now, err := f.Stat()
+	return err == nil && !now.ModTime().Equal(f.opened.ModTime())
 }
 
 // room says what can still be written in the folder for results: no file, only empty files, or files with data.
@@ -55,22 +72,31 @@ const minBlock = 512
 // however coarse the file system's clock is. And a clean-up of old files spares the folder of a long job.
 const folderAhead = 365 * 24 * time.Hour
 
+// folderCheckInterval is how long a deleted folder for results can be missing.
+const folderCheckInterval = 100 * time.Millisecond
+
 // newResultsGuard returns the guard of an attempt that other jobs follow. The results get a folder of their own only if
-// something suggests that they matter, and the disk has room for it. It changes the disk, so call it through prepare.
+// one of those jobs may take them, and the disk has room for it. It changes the disk, so call it through prepare.
 func (sh *Executor) newResultsGuard(u platform.User, base string, run *orrerypb.RunAttempt) *resultsGuard {
 	g := &resultsGuard{sh: sh, user: u, base: base, results: resultsFile(base), named: task.NamesResults(run)}
-	if !g.named && !run.GetHandOver().GetTaken() {
-		return g
+	if run.GetHandOver().GetTaken() && u.Do(g.makeFolder) == nil {
+		g.results = resultsFile(filepath.Join(g.folderPath(), filepath.Base(base)))
+	}
+	return g
+}
+
+// makeFolder creates the folder for the results, and the user's folder above it if a clean-up has deleted that too.
+func (g *resultsGuard) makeFolder() error {
+	above := filepath.Dir(g.base)
+	_ = os.Mkdir(above, 0o700) // usually it exists
+	if !isOwnFolder(above, uidOf(g.user)) {
+		return fs.ErrPermission // somebody else has taken the name
+	}
+	if err := os.Mkdir(g.folderPath(), 0o700); err != nil {
+		return err
 	}
 	ahead := time.Now().Add(folderAhead)
-	_ = u.Do(func() error {
-		if err := os.Mkdir(g.folderPath(), 0o700); err != nil {
-			return err
-		}
-		g.results = resultsFile(filepath.Join(g.folderPath(), filepath.Base(base)))
-		return os.Chtimes(g.folderPath(), ahead, ahead)
-	})
-	return g
+	return os.Chtimes(g.folderPath(), ahead, ahead)
 }
 
 func (g *resultsGuard) folderPath() string { return g.base + ".d" }
@@ -84,7 +110,22 @@ func (g *resultsGuard) begin() {
 	}
 	g.before = g.tryWrite(g.markerPath())
 	_ = g.sh.prepare(func() error { return g.user.Do(g.makeMarkerDisposable) }) // some clean-ups notice it anyway
-	_ = g.user.Do(func() error {                                                // without the folder, only a clean-up goes unnoticed
+	g.folder = g.openFolder()
+	if g.folder == nil { // then only a clean-up goes unnoticed
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var watch sync.WaitGroup
+	watch.Go(func() { g.keepFolder(ctx) })
+	g.stop = func() {
+		cancel()
+		watch.Wait()
+	}
+}
+
+// openFolder opens the folder for the results, or returns nil.
+func (g *resultsGuard) openFolder() (held *heldFolder) {
+	_ = g.user.Do(func() error {
 		folder, err := os.OpenFile(g.folderPath(), os.O_RDONLY|syscall.O_DIRECTORY, 0)
 		if err != nil {
 			return err
@@ -93,10 +134,31 @@ func (g *resultsGuard) begin() {
 		if err != nil {
 			return errors.Join(err, folder.Close())
 		}
-		g.folder = folder
-		g.folderTime = info.ModTime()
+		held = &heldFolder{folder, info}
 		return nil
 	})
+	return held
+}
+
+// keepFolder replaces the folder for the results whenever it was deleted unused, until ctx ends.
+func (g *resultsGuard) keepFolder(ctx context.Context) {
+	for tick := time.Tick(folderCheckInterval); !g.folder.wasUsed(); {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+		if g.stat(g.folderPath()) != nil || g.folder.wasUsed() {
+			continue
+		}
+		if g.sh.prepare(func() error { return g.user.Do(g.makeFolder) }) != nil {
+			continue
+		}
+		if next := g.openFolder(); next != nil {
+			_ = g.folder.Close()
+			g.folder = next
+		}
+	}
 }
 
 // makeMarkerDisposable makes the marker empty and old.
@@ -111,7 +173,8 @@ func (g *resultsGuard) end() {
 	if g == nil {
 		return
 	}
-	if g.folder != nil {
+	if g.stop != nil {
+		g.stop()
 		_ = g.folder.Close()
 	}
 	_ = g.sh.tmp.Do(func() error {
@@ -138,16 +201,15 @@ func (g *resultsGuard) check(out *task.Output) error {
 // wereRemoved reports whether a clean-up has deleted the results, or the folder in which the command wanted to write
 // them. Results that were written after a clean-up count, since the command itself may have been that clean-up.
 func (g *resultsGuard) wereRemoved(out *task.Output) bool {
-	if g.folder == nil {
+	if g.stop == nil {
 		return false
 	}
-	held, err := g.folder.Stat()
-	wasUsed := err == nil && !held.ModTime().Equal(g.folderTime)
+	g.stop()
 	current := g.stat(g.folderPath())
 	switch {
-	case !wasUsed:
-		return current == nil && (g.named || out.ShowsNoFolderFor(string(g.results)))
-	case current == nil, !os.SameFile(held, current):
+	case !g.folder.wasUsed():
+		return (current == nil && g.named) || (g.stat(string(g.results)) == nil && out.ShowsNoFolderFor(string(g.results)))
+	case current == nil, !os.SameFile(g.folder.opened, current):
 		return true
 	}
 	return g.stat(string(g.results)) == nil && g.stat(g.markerPath()) == nil
@@ -169,6 +231,8 @@ func (g *resultsGuard) mayBeCut(out *task.Output) bool {
 		return true
 	case err == nil && info.Size()%minBlock != 0: // the last write had room
 		return false
+	case err == nil && out.ShowsNoSpace():
+		return true
 	}
 	least := min(g.before, g.tryWrite(g.probePath()))
 	if usesFile {

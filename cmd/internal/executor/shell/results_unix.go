@@ -26,19 +26,29 @@ type resultFolders struct {
 // name returns a new path for an attempt of u, from which the attempt derives the names of its files. If the folder
 // cannot be made, jobs still run: only those that write results fail.
 func (r *resultFolders) name(u platform.User, in Sockets) string {
-	uid := uint32(os.Geteuid())
-	if u.Credential != nil {
-		uid = u.Credential.Uid
-	}
+	uid := uidOf(u)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// Idle temporary folders get cleaned up, and anybody may then take their names.
-	if info, err := os.Lstat(r.byUser[uid]); err != nil || !info.IsDir() || info.Sys().(*syscall.Stat_t).Uid != uid {
+	if !isOwnFolder(r.byUser[uid], uid) {
 		r.byUser[uid] = in.next() + ".results"
 		_ = u.Do(func() error { return os.Mkdir(r.byUser[uid], 0o700) })
 	}
 	r.files++
 	return filepath.Join(r.byUser[uid], strconv.FormatUint(r.files, 10))
+}
+
+func uidOf(u platform.User) uint32 {
+	if u.Credential != nil {
+		return u.Credential.Uid
+	}
+	return uint32(os.Geteuid())
+}
+
+// isOwnFolder reports whether path is a folder of the user uid, and not a link.
+func isOwnFolder(path string, uid uint32) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.IsDir() && info.Sys().(*syscall.Stat_t).Uid == uid
 }
 
 func (r *resultFolders) remove() {

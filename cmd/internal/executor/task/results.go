@@ -43,11 +43,16 @@ var failedWritePhrase = regexp.MustCompile(
 // trace if the job has freed the space again, or has written inside a container.
 func (o *Output) ShowsFailedWrite() bool { return failedWritePhrase.Match(o.Bytes()) }
 
+// ShowsNoSpace reports whether the end of the output mentions a full disk, in the words of any program.
+func (o *Output) ShowsNoSpace() bool { return strings.Contains(string(o.Bytes()), noSpacePhrase) }
+
+// noSpacePhrase is the C library's text for ENOSPC.
+const noSpacePhrase = "No space left on device"
+
 // ShowsNoSpaceFor reports whether the end of the output says that a full disk has refused the file at path, as in
 // "sh: cannot create /tmp/a: No space left on device".
 func (o *Output) ShowsNoSpaceFor(path string) bool {
-	noSpacePhrase := path + ": No space left on device" // shells and coreutils write it
-	return strings.Contains(string(o.Bytes()), noSpacePhrase)
+	return strings.Contains(string(o.Bytes()), path+": "+noSpacePhrase)
 }
 
 // noFolderPhrases is what dash, BusyBox, and most other programs print after a path whose folder does not exist.
