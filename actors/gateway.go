@@ -496,6 +496,8 @@ func kindOf(r *orrerypb.Request) requestKind {
 		return readKind(b.Forecast.GetConsistent())
 	case *orrerypb.Request_Attention:
 		return readKind(b.Attention.GetConsistent())
+	case *orrerypb.Request_Work:
+		return readKind(b.Work.GetConsistent())
 	case *orrerypb.Request_Count:
 		return readKind(b.Count.GetConsistent())
 	case *orrerypb.Request_ListExecutions:

@@ -40,17 +40,19 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	e.ran = wire.Time(max(tally.GetLastSuccessNs(), tally.GetLastErrorNs()))
 	settled := e.settle()
 	keepsDue := e.keepsDue(job, settled)
-	if keepsDue {
-		settled = orrery.Decision{Next: settled.Due}
-	}
 	next, err := e.next(job, settled)
 	if err != nil {
 		return nil, err
 	}
+	if keepsDue {
+		next = settled.Due
+		settled = orrery.Decision{Next: next}
+	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
 		Settle: e.encode(settled),
-		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, KeepsDue: keepsDue, Skip: e.movedSkip(job),
+		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, Skip: e.movedSkip(job),
+		KeepsDue: keepsDue, WhilePaused: keepsDue && e.Paused,
 	}}, nil
 }
 

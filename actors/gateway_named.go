@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -74,12 +75,21 @@ func (e jobEdit) decide() (d orrery.Decision, heldBy string) {
 	return d, window.Pause
 }
 
-// keepsDue reports whether an edit leaves the job's past due times undecided instead of settling them.
-// That is so if a pause holds the job and the next version has the same schedule.
+// keepsDue reports whether an edit leaves the job's past due times undecided instead of settling them. That is so if
+// the scheduler is paused or a pause holds the job, and the next version has the same due times up to now.
 func (e jobEdit) keepsDue(job orrery.Job, settled orrery.Decision) bool {
-	if settled.Skipped.Pause == "" || job.Disabled || !e.Job.SameSchedule(job) {
+	if settled.Skipped.Reason != orrery.ReasonPaused || job.Disabled || !e.keepsPastDueTimes(job) {
 		return false
 	}
 	_, heldBy := e.decide()
-	return heldBy != ""
+	return heldBy != "" || (e.Paused && feature.Has(e.Version, feature.PausedEdits))
+}
+
+// keepsPastDueTimes reports whether a job has the stored job's schedule, apart from an expiry that is still ahead.
+func (e jobEdit) keepsPastDueTimes(job orrery.Job) bool {
+	isAhead := func(expiry time.Time) bool { return expiry.IsZero() || expiry.After(e.at) }
+	if isAhead(job.ExpiresAt) && isAhead(e.Job.ExpiresAt) {
+		job.ExpiresAt = e.Job.ExpiresAt
+	}
+	return e.Job.SameSchedule(job)
 }

@@ -83,6 +83,7 @@ func FromJob(j orrery.Job) *orrerypb.Job {
 		FormerRules:     uint32(j.Former.Rules),
 		FormerUntil:     int32(j.Former.Until),
 		ResourceQueue:   int64(j.ResourceQueue),
+		LatestOnly:      j.LatestOnly,
 
 		StopAfterPercent: int64(j.StopAfterPercent),
 		MemberOf:         j.MemberOf,
@@ -185,6 +186,7 @@ func ToJob(w *orrerypb.Job) orrery.Job {
 		StopAfter:      int(w.GetStopAfter()),
 		Rules:          orrery.Rules(narrow(w.GetRules())),
 		ResourceQueue:  int(w.GetResourceQueue()),
+		LatestOnly:     w.GetLatestOnly(),
 		Former: orrery.FormerRules{
 			Rules: orrery.Rules(narrow(w.GetFormerRules())),
 			Until: orrery.Date(w.GetFormerUntil()),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/raft"
 )
 
@@ -39,6 +40,8 @@ const (
 	probeReleased       = "worker-released"
 	probeCopyRefused    = "copy-refused"
 	probeCopyAccepted   = "copy-accepted"
+	probeEditKeptDue    = "edit-kept-due-times"
+	probeTriggerGone    = "booking-without-trigger"
 )
 
 var ownProbes = orrery.Probes{
@@ -85,6 +88,8 @@ var ownProbes = orrery.Probes{
 	{Name: probeReleased, Component: "link", Marks: "a worker that was forgotten or had resigned drew a new key"},
 	{Name: probeCopyRefused, Component: "link", Marks: "an agent exited because another one answered with its key"},
 	{Name: probeCopyAccepted, Component: "link", Marks: "a server accepted the copy of a remote worker"},
+	{Name: probeEditKeptDue, Component: "cluster", Marks: "an edit left the due times that a pause holds undecided"},
+	{Name: probeTriggerGone, Component: "cluster", Marks: "a member booked a file or a message for a job without a trigger"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
 
@@ -124,6 +129,18 @@ func (w *World) checkProbes() {
 		w.probe(probeNoLeader)
 	case leaders > 1:
 		w.probe(probeTwoLeaders)
+	}
+}
+
+// checkCommandProbes checks the probes that the commands of a committed entry show.
+func (w *World) checkCommandProbes(c *promise.Commit) {
+	for i, command := range c.Entry.GetCommands() {
+		if command.GetPutJob().GetKeepsDue() {
+			w.probe(probeEditKeptDue)
+		}
+		if command.GetBook() != nil && strings.Contains(c.Answers[i].GetText(), "no longer has a trigger") {
+			w.probe(probeTriggerGone)
+		}
 	}
 }
 

@@ -40,6 +40,7 @@ func (w *World) committed(m *member, c store.Committed) {
 	}
 	w.followWorkers(last)
 	w.followRenames(last)
+	w.checkCommandProbes(last)
 	for _, e := range events {
 		w.note(Noted, m.name, "state", e, "%s", e.GetKind())
 		if event, ok := script.StateEvents[e.GetKind()]; ok {

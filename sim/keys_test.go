@@ -58,6 +58,7 @@ var keyScenarios = map[string]string{
 	"job-former-rules":          otherRules,
 	"job-former-until":          otherRules,
 	"job-pause-after":           "job a every 10s fails always pause-after 2",
+	"job-latest-only":           "job a manually params n takes 1s fails 50% latest-only\nat 5s..50s run a with n=* every 5s",
 	"job-each":                  "job a every 20s each 3",
 	"job-parallel":              "job a every 20s takes 2s each 3 parallel 1",
 	"job-parallel-percent":      "job a every 20s takes 2s each 4 parallel 50%",

@@ -217,7 +217,10 @@ func TestAQuestionExpires(t *testing.T) {
 
 func TestWhoIsASecondPerson(t *testing.T) {
 	s := newApprovals(t, "put build", "put deploy needs=build")
-	s.edit(personNamed("editor"), demandSecondPerson)
+	s.edit(personNamed("editor"), func(j *orrerypb.Job) {
+		demandSecondPerson(j)
+		j.Tags = map[string]string{"role": "web"}
+	})
 	s.as(personNamed("other"), "disable deploy")
 	s.as(personNamed("other"), "enable deploy")
 	s.as(&orrerypb.Author{Who: "booker", Person: "idp#1"}, "book build k")
@@ -229,13 +232,22 @@ func TestWhoIsASecondPerson(t *testing.T) {
 	s.edit(personNamed("describer"), func(j *orrerypb.Job) { j.Description = "other" })
 
 	for _, who := range []*orrerypb.Author{
-		personNamed("Editor"), personNamed("marker"), personNamed("retrier"), personNamed("describer"),
+		personNamed("Editor"), personNamed("marker"), personNamed("retrier"),
 		{Who: "renamed", Person: "idp#1"},
 		{Who: "anonymous", Way: WayAnonymous, Role: uint32(orrery.RoleAdmin)},
 	} {
 		begins(t, s.answer(who, &orrerypb.Approve{Execution: 4}), "forbidden: this run needs a second person")
 	}
-	begins(t, s.answer(personNamed("other"), &orrerypb.Approve{Execution: 4}), "done")
+	begins(t, s.answer(personNamed("describer"), &orrerypb.Approve{Execution: 4}), "done")
+}
+
+func TestOnlyAnApproverMarksARejectedRunAsDone(t *testing.T) {
+	s := newApprovals(t, "put deploy")
+	s.edit(personNamed("editor"), demandSecondPerson)
+	s.as(personNamed("requester"), "run deploy")
+	begins(t, s.answer(personNamed("other"), &orrerypb.Approve{Execution: 1, Reject: true}), "done")
+	begins(t, s.as(personNamed("requester"), "mark-done 1"), "forbidden: this run needs a second person")
+	begins(t, s.as(personNamed("other"), "mark-done 1"), "done")
 }
 
 func TestAnAnswerNeedsTheRoleAndATokenCountsAsItsMaker(t *testing.T) {

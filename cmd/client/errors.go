@@ -32,6 +32,10 @@ type Error struct {
 	Status   int       // HTTP status; 0 if there was no response
 	Mistakes []Mistake // all that is wrong with a submitted job
 
+	// Override is set if a start was refused because it might repeat work, or change its values. It is "confirmed" if
+	// a person's confirmation would start it, and "again" if only a request without [Finish] would.
+	Override string
+
 	retryAfter time.Duration // the server's advice
 	cause      error
 }
@@ -62,10 +66,11 @@ func (e *Error) because(cause error) *Error {
 
 // problem is an error in the body of a response or in an event.
 type problem struct {
-	Code   Code
-	Detail string
-	Reason string // replaces Detail in /health
-	Errors []Mistake
+	Code     Code
+	Detail   string
+	Reason   string // replaces Detail in /health
+	Errors   []Mistake
+	Override string
 }
 
 // maxErrorBody limits the length of an error response: enough for a hundred errors in long schedules.
@@ -85,6 +90,7 @@ func errorOf(response *http.Response) *Error {
 		Message:    cmp.Or(p.Detail, p.Reason, strings.TrimSpace(string(text)), response.Status),
 		Status:     response.StatusCode,
 		Mistakes:   p.Errors,
+		Override:   p.Override,
 		retryAfter: time.Duration(seconds) * time.Second,
 	}
 	if e.Message == noRoutePhrase {

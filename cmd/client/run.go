@@ -44,6 +44,10 @@ func Date(date string) RunOption { return func(r *runRequest) { set(r.query, "da
 // it, and a booking ignores it.
 func Strict() RunOption { return func(r *runRequest) { r.query.Set("strict", "true") } }
 
+// Finish makes a run a Conflict if it would repeat work: for example, if a retry for the same date and values is under
+// way, or an earlier execution has done some of its items. A booking ignores it, and so do releases up to 1.2.0.
+func Finish() RunOption { return func(r *runRequest) { r.query.Set("intent", "finish") } }
+
 // booking is what a client needs to know about one.
 type booking struct{ Key, State, Execution string }
 
@@ -69,7 +73,8 @@ func (c *Client) Run(ctx context.Context, job string, options ...RunOption) (Run
 		return Run{}, errorf(Invalid, "run %s: OnlyItems cannot be combined with Key or At", job)
 	case o.items != nil:
 		body := itemRequest{Items: o.items, Values: o.params, Date: o.query.Get("date")}
-		r = Request{Method: http.MethodPost, Path: jobPath(job, "items:run"), Body: body}
+		r = Request{Method: http.MethodPost, Path: jobPath(job, "items:run"), Query: url.Values{}, Body: body}
+		set(r.Query, "intent", o.query.Get("intent"))
 	case booked:
 		var b booking
 		r.Path = jobPath(job, "bookings")

@@ -70,6 +70,7 @@ type Job struct {
 	Uses             map[string]Amount            `json:"uses,omitzero"`               // amounts that an execution holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'
 	ResourceQueue    int                          `json:"resource_queue,omitzero"`     // with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline
 	PauseAfter       int                          `json:"pause_after,omitzero"`        // pause the job after this many failures in a row; 0 is never
+	LatestOnly       bool                         `json:"latest_only,omitzero"`        // only the latest execution counts, as for a deployment: a success ends the undone work of all earlier executions, whatever their values
 	History          *int                         `json:"history,omitzero"`            // number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age
 	Notify           *Notify                      `json:"notify,omitzero"`             // webhooks of the job, and when to send notifications
 	Compat           string                       `json:"compat,omitzero"`             // dkron: behave like Dkron where the two differ. Default: the cluster's setting (none, dkron)
@@ -157,7 +158,7 @@ type Notify struct {
 // ApprovalRule makes each run of a job wait until a person approves it. The zero value has the defaults.
 type ApprovalRule struct {
 	Role         string   `json:"role,omitzero"`          // each execution waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true' (run, write, admin)
-	SecondPerson bool     `json:"second_person,omitzero"` // the person who started the execution or last edited the job cannot approve it
+	SecondPerson bool     `json:"second_person,omitzero"` // the person who started the execution or last changed what the job runs cannot approve it
 	Within       Duration `json:"within,omitzero"`        // skip an execution that nobody has approved or rejected in this time. Default: 24h
 }
 
@@ -309,21 +310,23 @@ type Progress struct {
 
 // Approval is the question whether an execution may start, and its answer.
 type Approval struct {
-	State         string    `json:"state,omitzero"` // withdrawn: the execution has ended otherwise, without an answer (waiting, approved, rejected, expired, withdrawn)
-	Role          string    `json:"role,omitzero"`  // that an answer needs (run, write, admin)
-	SecondPerson  bool      `json:"second_person,omitzero"`
-	Barred        []string  `json:"barred,omitzero"` // with second_person: who cannot approve
-	AskedAt       time.Time `json:"asked_at,omitzero"`
-	Until         time.Time `json:"until,omitzero"`       // when the question expires
-	Digest        string    `json:"digest,omitzero"`      // of what is approved; send it with the answer
-	AskedAgain    int       `json:"asked_again,omitzero"` // how often a change has renewed the question
-	Items         []string  `json:"items,omitzero"`       // the first of those that it would run
-	ItemCount     int       `json:"item_count,omitzero"`
-	By            string    `json:"by,omitzero"` // who has answered
-	At            time.Time `json:"at,omitzero"` // time of the answer
-	Note          string    `json:"note,omitzero"`
-	CannotApprove string    `json:"cannot_approve,omitzero"` // why the caller may not; only for a single execution that waits
-	CannotReject  string    `json:"cannot_reject,omitzero"`  // likewise
+	State         string       `json:"state,omitzero"` // withdrawn: the execution has ended otherwise, without an answer (waiting, approved, rejected, expired, withdrawn)
+	Role          string       `json:"role,omitzero"`  // that an answer needs (run, write, admin)
+	SecondPerson  bool         `json:"second_person,omitzero"`
+	Barred        []string     `json:"barred,omitzero"` // with second_person: who cannot approve
+	AskedAt       time.Time    `json:"asked_at,omitzero"`
+	Until         time.Time    `json:"until,omitzero"`       // when the question expires
+	Digest        string       `json:"digest,omitzero"`      // of what is approved; send it with the answer
+	AskedAgain    int          `json:"asked_again,omitzero"` // how often a change has renewed the question
+	Items         []string     `json:"items,omitzero"`       // the first of those that it would run
+	ItemCount     int          `json:"item_count,omitzero"`
+	By            string       `json:"by,omitzero"` // who has answered
+	At            time.Time    `json:"at,omitzero"` // time of the answer
+	Note          string       `json:"note,omitzero"`
+	CannotApprove string       `json:"cannot_approve,omitzero"` // why the caller may not; only for a single execution that waits
+	CannotReject  string       `json:"cannot_reject,omitzero"`  // likewise
+	ItemValues    []ItemValues `json:"item_values,omitzero"`    // all items that it would run, with their own values; only for a single execution that waits
+	Cautions      []string     `json:"cautions,omitzero"`       // other executions of the job that are newer or have the same values, in a sentence each; likewise
 }
 
 // Cost is what the processes of a command have used.
@@ -338,6 +341,12 @@ type Failure struct {
 	ID     string `json:"id,omitzero"`     // such as 17.3
 	Name   string `json:"name,omitzero"`   // of the item, shortened
 	Ending string `json:"ending,omitzero"` // such as 'exit code 3'
+}
+
+// ItemValues is an item that waits for an approval, with the values that only this item gets.
+type ItemValues struct {
+	Item   string  `json:"item,omitzero"`
+	Values []Value `json:"values,omitzero"`
 }
 
 // Mistake is an error in a job's definition.

@@ -1941,6 +1941,9 @@ func sizePutJob(m *orrerypb.PutJob) int {
 	if m.KeepsDue {
 		n += 1 + protowire.SizeVarint(protowire.EncodeBool(m.KeepsDue))
 	}
+	if m.WhilePaused {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.WhilePaused))
+	}
 	if m.Skip != nil {
 		n += 2 + protowire.SizeBytes(Size(m.Skip))
 	}
@@ -1956,6 +1959,9 @@ func putPutJob(w field.Writer, m *orrerypb.PutJob) field.Writer {
 	}
 	if m.Skip != nil {
 		w = PutNested(w, m.Skip).Wrap(4002, w.Free())
+	}
+	if m.WhilePaused {
+		w = w.Varint(3200, protowire.EncodeBool(m.WhilePaused))
 	}
 	if m.KeepsDue {
 		w = w.Varint(64, protowire.EncodeBool(m.KeepsDue))
@@ -2025,6 +2031,8 @@ func mergePutJob(m *orrerypb.PutJob, b []byte, depth int) bool {
 				m.Skip = new(orrerypb.MovedSkip)
 			}
 			r.Require(MergeNested(m.Skip, r.Bytes(), depth-1))
+		case 3200:
+			m.WhilePaused = r.Varint() != 0
 		default:
 			return false
 		}
@@ -2055,6 +2063,7 @@ func clonePutJob(m *orrerypb.PutJob) *orrerypb.PutJob {
 		c.Secrets = append(c.Secrets, m.Secrets...)
 	}
 	c.KeepsDue = m.KeepsDue
+	c.WhilePaused = m.WhilePaused
 	if m.Skip != nil {
 		c.Skip = field.OrNew(Clone(m.Skip))
 	}
@@ -2518,6 +2527,9 @@ func sizeFireTime(m *orrerypb.FireTime) int {
 	if m.Date != 0 {
 		n += 1 + protowire.SizeVarint(uint64(m.Date))
 	}
+	if m.SharesDate {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.SharesDate))
+	}
 	return n
 }
 
@@ -2527,6 +2539,9 @@ func putFireTime(w field.Writer, m *orrerypb.FireTime) field.Writer {
 	}
 	if b := *unknownFireTime.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.SharesDate {
+		w = w.Varint(3200, protowire.EncodeBool(m.SharesDate))
 	}
 	if m.Date != 0 {
 		w = w.Varint(24, uint64(m.Date))
@@ -2551,6 +2566,8 @@ func mergeFireTime(m *orrerypb.FireTime, b []byte, depth int) bool {
 			m.CatchUp = r.Varint() != 0
 		case 24:
 			m.Date = int32(r.Varint())
+		case 3200:
+			m.SharesDate = r.Varint() != 0
 		default:
 			return false
 		}
@@ -2566,6 +2583,7 @@ func cloneFireTime(m *orrerypb.FireTime) *orrerypb.FireTime {
 	c.DueNs = m.DueNs
 	c.CatchUp = m.CatchUp
 	c.Date = m.Date
+	c.SharesDate = m.SharesDate
 	if b := *unknownFireTime.In(m); len(b) > 0 {
 		*unknownFireTime.In(c) = append([]byte{}, b...)
 	}
@@ -4422,6 +4440,9 @@ func sizeJob(m *orrerypb.Job) int {
 	if m.Approval != nil {
 		n += 2 + protowire.SizeBytes(Size(m.Approval))
 	}
+	if m.LatestOnly {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.LatestOnly))
+	}
 	return n
 }
 
@@ -4431,6 +4452,9 @@ func putJob(w field.Writer, m *orrerypb.Job) field.Writer {
 	}
 	if b := *unknownJob.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.LatestOnly {
+		w = w.Varint(3200, protowire.EncodeBool(m.LatestOnly))
 	}
 	if m.Approval != nil {
 		w = PutNested(w, m.Approval).Wrap(2906, w.Free())
@@ -4876,6 +4900,8 @@ func mergeJob(m *orrerypb.Job, b []byte, depth int) bool {
 				m.Approval = new(orrerypb.ApprovalRule)
 			}
 			r.Require(MergeNested(m.Approval, r.Bytes(), depth-1))
+		case 3200:
+			m.LatestOnly = r.Varint() != 0
 		default:
 			return false
 		}
@@ -5014,6 +5040,7 @@ func cloneJob(m *orrerypb.Job) *orrerypb.Job {
 	if m.Approval != nil {
 		c.Approval = field.OrNew(Clone(m.Approval))
 	}
+	c.LatestOnly = m.LatestOnly
 	if b := *unknownJob.In(m); len(b) > 0 {
 		*unknownJob.In(c) = append([]byte{}, b...)
 	}
@@ -6920,6 +6947,17 @@ func sizeExecutionRecord(m *orrerypb.ExecutionRecord) int {
 	if m.StartNotified {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.StartNotified))
 	}
+	if m.Occurrence != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.Occurrence))
+	}
+	if m.Origin != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.Origin))
+	}
+	if len(m.DoneElsewhere) > 0 {
+		for _, v := range m.DoneElsewhere {
+			n += 2 + protowire.SizeBytes(Size(v))
+		}
+	}
 	if m.FirstCreatedNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.FirstCreatedNs))
 	}
@@ -6951,6 +6989,17 @@ func putExecutionRecord(w field.Writer, m *orrerypb.ExecutionRecord) field.Write
 	}
 	if m.FirstCreatedNs != 0 {
 		w = w.Varint(3264, uint64(m.FirstCreatedNs))
+	}
+	if len(m.DoneElsewhere) > 0 {
+		for i := len(m.DoneElsewhere) - 1; i >= 0; i-- {
+			w = PutNested(w, m.DoneElsewhere[i]).Wrap(3234, w.Free())
+		}
+	}
+	if m.Origin != 0 {
+		w = w.Varint(3224, uint64(m.Origin))
+	}
+	if m.Occurrence != 0 {
+		w = w.Varint(3216, uint64(m.Occurrence))
 	}
 	if m.StartNotified {
 		w = w.Varint(3208, protowire.EncodeBool(m.StartNotified))
@@ -7564,6 +7613,14 @@ func mergeExecutionRecord(m *orrerypb.ExecutionRecord, b []byte, depth int) bool
 			m.Refusals = uint32(r.Varint())
 		case 3208:
 			m.StartNotified = r.Varint() != 0
+		case 3216:
+			m.Occurrence = int64(r.Varint())
+		case 3224:
+			m.Origin = uint64(r.Varint())
+		case 3234:
+			v := new(orrerypb.ItemRow)
+			r.Require(MergeNested(v, r.Bytes(), depth-1))
+			m.DoneElsewhere = append(m.DoneElsewhere, v)
 		default:
 			return false
 		}
@@ -7746,6 +7803,14 @@ func cloneExecutionRecord(m *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord
 	c.Overtaken = m.Overtaken
 	c.Refusals = m.Refusals
 	c.StartNotified = m.StartNotified
+	c.Occurrence = m.Occurrence
+	c.Origin = m.Origin
+	if len(m.DoneElsewhere) > 0 {
+		c.DoneElsewhere = make([]*orrerypb.ItemRow, len(m.DoneElsewhere))
+		for i, v := range m.DoneElsewhere {
+			c.DoneElsewhere[i] = field.OrNew(Clone(v))
+		}
+	}
 	c.FirstCreatedNs = m.FirstCreatedNs
 	if len(m.Absent) > 0 {
 		c.Absent = append(c.Absent, m.Absent...)
@@ -12472,6 +12537,10 @@ func sizeRequest(m *orrerypb.Request) int {
 		if o != nil {
 			n += 2 + protowire.SizeBytes(Size(o.RepairItems))
 		}
+	case *orrerypb.Request_Work:
+		if o != nil {
+			n += 2 + protowire.SizeBytes(Size(o.Work))
+		}
 	}
 	return n
 }
@@ -12743,6 +12812,10 @@ func putRequest(w field.Writer, m *orrerypb.Request) field.Writer {
 	case *orrerypb.Request_RepairItems:
 		if o != nil {
 			w = PutNested(w, o.RepairItems).Wrap(2906, w.Free())
+		}
+	case *orrerypb.Request_Work:
+		if o != nil {
+			w = PutNested(w, o.Work).Wrap(3202, w.Free())
 		}
 	}
 	if m.Role != 0 {
@@ -13431,6 +13504,16 @@ func mergeRequest(m *orrerypb.Request, b []byte, depth int) bool {
 				o.RepairItems = new(orrerypb.Repair)
 			}
 			r.Require(MergeNested(o.RepairItems, r.Bytes(), depth-1))
+		case 3202:
+			o, ok := m.Body.(*orrerypb.Request_Work)
+			if !ok {
+				o = new(orrerypb.Request_Work)
+				m.Body = o
+			}
+			if o.Work == nil {
+				o.Work = new(orrerypb.WorkRequest)
+			}
+			r.Require(MergeNested(o.Work, r.Bytes(), depth-1))
 		default:
 			return false
 		}
@@ -13710,6 +13793,10 @@ func cloneRequest(m *orrerypb.Request) *orrerypb.Request {
 	case *orrerypb.Request_RepairItems:
 		if o != nil {
 			c.Body = &orrerypb.Request_RepairItems{RepairItems: field.OrNew(Clone(o.RepairItems))}
+		}
+	case *orrerypb.Request_Work:
+		if o != nil {
+			c.Body = &orrerypb.Request_Work{Work: field.OrNew(Clone(o.Work))}
 		}
 	}
 	if b := *unknownRequest.In(m); len(b) > 0 {
@@ -14124,6 +14211,14 @@ func sizeResponse(m *orrerypb.Response) int {
 	if m.RestoredNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.RestoredNs))
 	}
+	if m.Standing != nil {
+		n += 2 + protowire.SizeBytes(Size(m.Standing))
+	}
+	if len(m.AskedItems) > 0 {
+		for _, v := range m.AskedItems {
+			n += 2 + protowire.SizeBytes(Size(v))
+		}
+	}
 	return n
 }
 
@@ -14133,6 +14228,14 @@ func putResponse(w field.Writer, m *orrerypb.Response) field.Writer {
 	}
 	if b := *unknownResponse.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.AskedItems) > 0 {
+		for i := len(m.AskedItems) - 1; i >= 0; i-- {
+			w = PutNested(w, m.AskedItems[i]).Wrap(3234, w.Free())
+		}
+	}
+	if m.Standing != nil {
+		w = PutNested(w, m.Standing).Wrap(3226, w.Free())
 	}
 	if m.RestoredNs != 0 {
 		w = w.Varint(3216, uint64(m.RestoredNs))
@@ -14473,6 +14576,15 @@ func mergeResponse(m *orrerypb.Response, b []byte, depth int) bool {
 			m.OrderedFrom = uint64(r.Varint())
 		case 3216:
 			m.RestoredNs = int64(r.Varint())
+		case 3226:
+			if m.Standing == nil {
+				m.Standing = new(orrerypb.Standing)
+			}
+			r.Require(MergeNested(m.Standing, r.Bytes(), depth-1))
+		case 3234:
+			v := new(orrerypb.ItemValues)
+			r.Require(MergeNested(v, r.Bytes(), depth-1))
+			m.AskedItems = append(m.AskedItems, v)
 		default:
 			return false
 		}
@@ -14659,6 +14771,15 @@ func cloneResponse(m *orrerypb.Response) *orrerypb.Response {
 	}
 	c.OrderedFrom = m.OrderedFrom
 	c.RestoredNs = m.RestoredNs
+	if m.Standing != nil {
+		c.Standing = field.OrNew(Clone(m.Standing))
+	}
+	if len(m.AskedItems) > 0 {
+		c.AskedItems = make([]*orrerypb.ItemValues, len(m.AskedItems))
+		for i, v := range m.AskedItems {
+			c.AskedItems[i] = field.OrNew(Clone(v))
+		}
+	}
 	if b := *unknownResponse.In(m); len(b) > 0 {
 		*unknownResponse.In(c) = append([]byte{}, b...)
 	}

@@ -171,14 +171,18 @@ const (
 const (
 	_ Feature = 9*perVersion + iota
 
-	Abandoned    // the attempt of a deleted member can be resumed, and with on_lost: wait is not retried
-	MovedSkips   // when an edit moves a due time that `orrery job skip` has skipped, it stays skipped
-	KeptHolds    // a pause from release 1.0.0 keeps that release's semantics when it is edited
-	ShortOutput  // before rules 8, output that is too long for a parameter is cut instead of failing the run
-	Refusals     // an attempt that its machine could not start is placed again, a bounded number of times
-	PassedTurns  // with member_of, an item whose member is away passes its turn to an item of another member
-	LateSlots    // a run on all members keeps a slot for a member that has only just lost touch
-	OneStart     // an execution whose attempts were withdrawn does not notify its start again
-	LateCancel   // the jobs after an execution are cancelled if it has succeeded although a user had cancelled it
-	TakenResults // an attempt learns whether the jobs after it may take values from its results
+	Abandoned       // the attempt of a deleted member can be resumed, and with on_lost: wait is not retried
+	MovedSkips      // when an edit moves a due time that `orrery job skip` has skipped, it stays skipped
+	KeptHolds       // a pause from release 1.0.0 keeps that release's semantics when it is edited
+	ShortOutput     // before rules 8, output that is too long for a parameter is cut instead of failing the run
+	Refusals        // an attempt that its machine could not start is placed again, a bounded number of times
+	PassedTurns     // with member_of, an item whose member is away passes its turn to an item of another member
+	LateSlots       // a run on all members keeps a slot for a member that has only just lost touch
+	OneStart        // an execution whose attempts were withdrawn does not notify its start again
+	LateCancel      // the jobs after an execution are cancelled if it has succeeded although a user had cancelled it
+	TakenResults    // an attempt learns whether the jobs after it may take values from its results
+	Work            // work is told apart by due time and by chain; items are settled one by one; a retry has an intent
+	PausedEdits     // an edit keeps the due times that the pause of the whole scheduler holds
+	RemovedTriggers // a file or a message starts no job that has lost its trigger
+	Approvers       // marking an unapproved run as done needs an approver; an edit of the description bars nobody
 )

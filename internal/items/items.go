@@ -48,6 +48,9 @@ func (s State) Settled() bool { return s.GoesOn() || s == Skipped }
 // Left reports whether the item needs a repair.
 func (s State) Left() bool { return s == Failed || s == Lost || s == Cancelled || s == NotStarted }
 
+// Unsettled reports whether the item is left, awaited or away.
+func (s State) Unsettled() bool { return !s.Settled() }
+
 // HasRows reports whether the list of an execution is known. It may be empty.
 func HasRows(x *orrerypb.ExecutionRecord) bool {
 	return x.GetProgress() != nil || len(x.GetOthers()) > 0
@@ -77,6 +80,21 @@ func Rows(x *orrerypb.ExecutionRecord) (rows []*orrerypb.ItemRow) {
 		rows = append(rows, RowOf(x, i, slot))
 	}
 	Sort(rows)
+	return rows
+}
+
+// CurrentRows is [Rows] for a closed execution, but shows an item as succeeded if a run in another chain has done it
+// since. A repair starts from these rows.
+func CurrentRows(x *orrerypb.ExecutionRecord) []*orrerypb.ItemRow {
+	rows := Rows(x)
+	for _, done := range x.GetDoneElsewhere() {
+		i, found := slices.BinarySearchFunc(rows, done.Index, func(row *orrerypb.ItemRow, index uint32) int {
+			return cmp.Compare(row.Index, index)
+		})
+		if found {
+			rows[i] = proto.CloneOf(done)
+		}
+	}
 	return rows
 }
 

@@ -67,6 +67,7 @@ func InheritsLegacy(j, stored Job) bool {
 // modify j's maps.
 func WithNewerKeys(j, stored Job) Job {
 	j.Approval = cmp.Or(j.Approval, stored.Approval)
+	j.LatestOnly = j.LatestOnly || stored.LatestOnly
 	if len(j.Uses) > 0 {
 		j.ResourceQueue = cmp.Or(j.ResourceQueue, stored.ResourceQueue)
 	}

@@ -72,6 +72,8 @@ type Job struct {
 	Uses       map[string]int64 // amounts that each attempt holds, by name: see Resource
 	PauseAfter int              // failures in a row after which the job is paused; 0: never
 
+	LatestOnly bool // a success makes the undone work of all earlier runs needless, whatever their values
+
 	ResourceQueue int // due times that may wait for what the job uses; 0 is 10, or no limit with a StartDeadline
 
 	Each      Each     // the items of a run

@@ -130,3 +130,12 @@ func (j Job) OuterVariables() []string {
 	}
 	return option.OuterVariables(j.Translated().ExecutorConfig, j.Params.Names())
 }
+
+// CallsWithEffect reports whether a job makes an HTTP request that is not safe to repeat, such as a POST.
+func CallsWithEffect(j Job) bool {
+	set, known := option.OfExecutor(j.Executor)
+	if j.Executor != "http" || !known {
+		return false
+	}
+	return !slices.Contains([]string{"GET", "HEAD", "OPTIONS"}, set.Read(j.ExecutorConfig).Method("method"))
+}

@@ -43,7 +43,7 @@ var mayImport = map[string][]string{
 	"internal/gap":          {"internal/access", "proto/orrerypb"},
 	"internal/formerscope":  {"proto/orrerypb"},
 	"internal/items":        {"internal/check", "internal/execution", "proto/orrerypb"},
-	"internal/work":         {"internal/execution", "internal/items", "proto/orrerypb"},
+	"internal/work":         {"internal/check", "internal/execution", "internal/job", "proto/orrerypb"},
 	"internal/schedule":     {"internal/check", "internal/execution"},
 	"internal/option":       {"internal/check", "internal/schedule"},
 	"internal/placement":    {"internal/check", "internal/execution", "internal/option"},

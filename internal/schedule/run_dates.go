@@ -87,6 +87,16 @@ func (s *Schedule) dayOf(due time.Time) Date {
 	return unixDate + Date(floorDiv(local, secondsPerDay))
 }
 
+// SharesShiftedDate reports whether a schedule has a ForDate that moves its dates, and another due time is for the same
+// date as due.
+func SharesShiftedDate(s *Schedule, due time.Time) bool {
+	if s.spec.ForDate.Shift() == 0 {
+		return false
+	}
+	isForSameDate := func(other time.Time) bool { return !other.IsZero() && s.DateOf(other) == s.DateOf(due) }
+	return isForSameDate(s.Next(due)) || isForSameDate(s.Prev(due.Add(-1)))
+}
+
 // FirstFor returns the first due time whose run is for a date or a later one, or the zero time.
 func FirstFor(s *Schedule, date Date) time.Time {
 	due := s.Next((date - s.spec.ForDate.Shift()).Start(s.Zone()).Add(-1))

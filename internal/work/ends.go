@@ -1,5 +1,3 @@
-// Package work says what the end of an execution means for the work that the execution was to do. Its functions are
-// pure, and the store and the API share them.
 package work
 
 import (

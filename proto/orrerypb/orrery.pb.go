@@ -91,6 +91,7 @@ type Job struct {
 	StopAfterPercent int64                  `protobuf:"varint,361,opt,name=stop_after_percent,json=stopAfterPercent,proto3" json:"stop_after_percent,omitempty"`
 	MemberOf         string                 `protobuf:"bytes,362,opt,name=member_of,json=memberOf,proto3" json:"member_of,omitempty"`
 	Approval         *ApprovalRule          `protobuf:"bytes,363,opt,name=approval,proto3" json:"approval,omitempty"`
+	LatestOnly       bool                   `protobuf:"varint,400,opt,name=latest_only,json=latestOnly,proto3" json:"latest_only,omitempty"` // version 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -550,6 +551,13 @@ func (x *Job) GetApproval() *ApprovalRule {
 		return x.Approval
 	}
 	return nil
+}
+
+func (x *Job) GetLatestOnly() bool {
+	if x != nil {
+		return x.LatestOnly
+	}
+	return false
 }
 
 // CanaryStep mirrors orrery.Parallel.
@@ -2110,7 +2118,8 @@ type FireTime struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	DueNs         int64                  `protobuf:"varint,1,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"`
 	CatchUp       bool                   `protobuf:"varint,2,opt,name=catch_up,json=catchUp,proto3" json:"catch_up,omitempty"`
-	Date          int32                  `protobuf:"varint,3,opt,name=date,proto3" json:"date,omitempty"` // version 6: that the run is for
+	Date          int32                  `protobuf:"varint,3,opt,name=date,proto3" json:"date,omitempty"`                                 // version 6: that the run is for
+	SharesDate    bool                   `protobuf:"varint,400,opt,name=shares_date,json=sharesDate,proto3" json:"shares_date,omitempty"` // version 9, only with for_date: another due time is for the same date
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2164,6 +2173,13 @@ func (x *FireTime) GetDate() int32 {
 		return x.Date
 	}
 	return 0
+}
+
+func (x *FireTime) GetSharesDate() bool {
+	if x != nil {
+		return x.SharesDate
+	}
+	return false
 }
 
 type Result struct {
@@ -3868,12 +3884,13 @@ type PutJob struct {
 	Job           *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	CheckVersion  uint64                 `protobuf:"varint,2,opt,name=check_version,json=checkVersion,proto3" json:"check_version,omitempty"` // If-Match; 0: none
 	Base          *JobBase               `protobuf:"bytes,3,opt,name=base,proto3" json:"base,omitempty"`
-	Settle        *Decision              `protobuf:"bytes,4,opt,name=settle,proto3" json:"settle,omitempty"`                      // due times not after at_ns, decided under the old version first; absent: none
-	NextNs        int64                  `protobuf:"varint,5,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"`       // of the new version; 0: never; after at_ns and all decided due times
-	Tally         *Tally                 `protobuf:"bytes,6,opt,name=tally,proto3" json:"tally,omitempty"`                        // version 3: counters to import if the job is created; absent: none
-	Secrets       []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`                    // version 3: the secrets that the job refers to, sorted by name
-	KeepsDue      bool                   `protobuf:"varint,8,opt,name=keeps_due,json=keepsDue,proto3" json:"keeps_due,omitempty"` // version 6: the job is in a pause, and next_ns is its head, which stays undecided
-	Skip          *MovedSkip             `protobuf:"bytes,500,opt,name=skip,proto3" json:"skip,omitempty"`                        // version 9; absent: none
+	Settle        *Decision              `protobuf:"bytes,4,opt,name=settle,proto3" json:"settle,omitempty"`                                 // due times not after at_ns, decided under the old version first; absent: none
+	NextNs        int64                  `protobuf:"varint,5,opt,name=next_ns,json=nextNs,proto3" json:"next_ns,omitempty"`                  // of the new version; 0: never; after at_ns and all decided due times
+	Tally         *Tally                 `protobuf:"bytes,6,opt,name=tally,proto3" json:"tally,omitempty"`                                   // version 3: counters to import if the job is created; absent: none
+	Secrets       []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`                               // version 3: the secrets that the job refers to, sorted by name
+	KeepsDue      bool                   `protobuf:"varint,8,opt,name=keeps_due,json=keepsDue,proto3" json:"keeps_due,omitempty"`            // version 6: the job is in a pause, and next_ns is its head, which stays undecided
+	Skip          *MovedSkip             `protobuf:"bytes,500,opt,name=skip,proto3" json:"skip,omitempty"`                                   // version 9; absent: none
+	WhilePaused   bool                   `protobuf:"varint,400,opt,name=while_paused,json=whilePaused,proto3" json:"while_paused,omitempty"` // version 9, with keeps_due: the pause of the whole scheduler holds the job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3969,6 +3986,13 @@ func (x *PutJob) GetSkip() *MovedSkip {
 		return x.Skip
 	}
 	return nil
+}
+
+func (x *PutJob) GetWhilePaused() bool {
+	if x != nil {
+		return x.WhilePaused
+	}
+	return false
 }
 
 // MovedSkip gives the pause of job skip another window, because the due times that it skips have moved.
@@ -5071,6 +5095,8 @@ type Repair struct {
 	Sealed        map[string][]byte      `protobuf:"bytes,93,rep,name=sealed,proto3" json:"sealed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`  // with done; see Handed
 	Items         []string               `protobuf:"bytes,360,rep,name=items,proto3" json:"items,omitempty"`                                                                             // version 8, as is the following: only these items or members; none: all
 	Skip          bool                   `protobuf:"varint,361,opt,name=skip,proto3" json:"skip,omitempty"`                                                                              // with done and items: they are let go, and no job follows them
+	Intent        uint32                 `protobuf:"varint,400,opt,name=intent,proto3" json:"intent,omitempty"`                                                                          // version 9, as is the following: a work.Intent
+	Confirmed     bool                   `protobuf:"varint,401,opt,name=confirmed,proto3" json:"confirmed,omitempty"`                                                                    // a person accepts the doubts and the changed values
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5164,6 +5190,20 @@ func (x *Repair) GetItems() []string {
 func (x *Repair) GetSkip() bool {
 	if x != nil {
 		return x.Skip
+	}
+	return false
+}
+
+func (x *Repair) GetIntent() uint32 {
+	if x != nil {
+		return x.Intent
+	}
+	return 0
+}
+
+func (x *Repair) GetConfirmed() bool {
+	if x != nil {
+		return x.Confirmed
 	}
 	return false
 }
@@ -6216,10 +6256,13 @@ type Undone struct {
 	Values        *Values                `protobuf:"bytes,8,opt,name=values,proto3" json:"values,omitempty"`    // that were given to the run or its root; of sealed ones only the names
 	Chained       bool                   `protobuf:"varint,9,opt,name=chained,proto3" json:"chained,omitempty"` // it ran after other jobs
 	SinceNs       int64                  `protobuf:"varint,10,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`
-	AtNs          int64                  `protobuf:"varint,11,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // the end of that run
-	Former        bool                   `protobuf:"varint,12,opt,name=former,proto3" json:"former,omitempty"`         // from before version 8, so any success ends it
-	Reason        string                 `protobuf:"bytes,13,opt,name=reason,proto3" json:"reason,omitempty"`          // of that end
-	Behind        uint64                 `protobuf:"varint,14,opt,name=behind,proto3" json:"behind,omitempty"`         // it never had a run, as its chain stopped at this execution of another job; 0: it had one
+	AtNs          int64                  `protobuf:"varint,11,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`  // the end of that run
+	Former        bool                   `protobuf:"varint,12,opt,name=former,proto3" json:"former,omitempty"`          // from before version 8, so any success ends it
+	Reason        string                 `protobuf:"bytes,13,opt,name=reason,proto3" json:"reason,omitempty"`           // of that end
+	Behind        uint64                 `protobuf:"varint,14,opt,name=behind,proto3" json:"behind,omitempty"`          // it never had a run, as its chain stopped at this execution of another job; 0: it had one
+	Occurrence    int64                  `protobuf:"varint,400,opt,name=occurrence,proto3" json:"occurrence,omitempty"` // version 9, as are the following; see work.Key for this and the next
+	Origin        uint64                 `protobuf:"varint,401,opt,name=origin,proto3" json:"origin,omitempty"`
+	Input         uint64                 `protobuf:"fixed64,402,opt,name=input,proto3" json:"input,omitempty"` // a digest of the values that its latest run had; 0: it had none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6352,6 +6395,335 @@ func (x *Undone) GetBehind() uint64 {
 	return 0
 }
 
+func (x *Undone) GetOccurrence() int64 {
+	if x != nil {
+		return x.Occurrence
+	}
+	return 0
+}
+
+func (x *Undone) GetOrigin() uint64 {
+	if x != nil {
+		return x.Origin
+	}
+	return 0
+}
+
+func (x *Undone) GetInput() uint64 {
+	if x != nil {
+		return x.Input
+	}
+	return 0
+}
+
+// WorkRequest asks where the work stands that a retry or a new run would do. It has retry or run.
+type WorkRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Retry         *Repair                `protobuf:"bytes,1,opt,name=retry,proto3" json:"retry,omitempty"` // only with an execution
+	Run           *Manual                `protobuf:"bytes,2,opt,name=run,proto3" json:"run,omitempty"`     // with its date
+	Consistent    bool                   `protobuf:"varint,3,opt,name=consistent,proto3" json:"consistent,omitempty"`
+	Changed       map[string]string      `protobuf:"bytes,4,rep,name=changed,proto3" json:"changed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with retry: the values that a person has given now; they may select other work
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkRequest) Reset() {
+	*x = WorkRequest{}
+	mi := &file_orrery_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkRequest) ProtoMessage() {}
+
+func (x *WorkRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkRequest.ProtoReflect.Descriptor instead.
+func (*WorkRequest) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *WorkRequest) GetRetry() *Repair {
+	if x != nil {
+		return x.Retry
+	}
+	return nil
+}
+
+func (x *WorkRequest) GetRun() *Manual {
+	if x != nil {
+		return x.Run
+	}
+	return nil
+}
+
+func (x *WorkRequest) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
+func (x *WorkRequest) GetChanged() map[string]string {
+	if x != nil {
+		return x.Changed
+	}
+	return nil
+}
+
+// Standing says where a piece of work stands, and how a new execution for it would differ. See package work.
+type Standing struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	State         string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`                                       // a work.State
+	Execution     uint64                 `protobuf:"varint,2,opt,name=execution,proto3" json:"execution,omitempty"`                              // that has left the work undone; 0: none has
+	By            uint64                 `protobuf:"varint,3,opt,name=by,proto3" json:"by,omitempty"`                                            // the execution that the state is about, such as the one that has done the work; 0: unknown
+	Doubt         string                 `protobuf:"bytes,4,opt,name=doubt,proto3" json:"doubt,omitempty"`                                       // a work.Doubt
+	RepeatedItems []string               `protobuf:"bytes,5,rep,name=repeated_items,json=repeatedItems,proto3" json:"repeated_items,omitempty"`  // of a new run: the first of the items that have succeeded, and would run again
+	RepeatedCount uint32                 `protobuf:"varint,6,opt,name=repeated_count,json=repeatedCount,proto3" json:"repeated_count,omitempty"` // all of them
+	Dropped       []*Value               `protobuf:"bytes,7,rep,name=dropped,proto3" json:"dropped,omitempty"`                                   // values that were written for the work, and that the new execution would lack
+	Defaulted     []string               `protobuf:"bytes,8,rep,name=defaulted,proto3" json:"defaulted,omitempty"`                               // the parameters that would take their defaults, and did not before
+	Edited        []*EditedDefault       `protobuf:"bytes,9,rep,name=edited,proto3" json:"edited,omitempty"`
+	NewerSuccess  uint64                 `protobuf:"varint,10,opt,name=newer_success,json=newerSuccess,proto3" json:"newer_success,omitempty"` // the job's latest success, if it is later than execution; 0: none is known
+	Overwritten   []*Value               `protobuf:"bytes,11,rep,name=overwritten,proto3" json:"overwritten,omitempty"`                        // values of the work that the changed ones replace, if other work may be meant
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Standing) Reset() {
+	*x = Standing{}
+	mi := &file_orrery_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Standing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Standing) ProtoMessage() {}
+
+func (x *Standing) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Standing.ProtoReflect.Descriptor instead.
+func (*Standing) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *Standing) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *Standing) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
+func (x *Standing) GetBy() uint64 {
+	if x != nil {
+		return x.By
+	}
+	return 0
+}
+
+func (x *Standing) GetDoubt() string {
+	if x != nil {
+		return x.Doubt
+	}
+	return ""
+}
+
+func (x *Standing) GetRepeatedItems() []string {
+	if x != nil {
+		return x.RepeatedItems
+	}
+	return nil
+}
+
+func (x *Standing) GetRepeatedCount() uint32 {
+	if x != nil {
+		return x.RepeatedCount
+	}
+	return 0
+}
+
+func (x *Standing) GetDropped() []*Value {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
+func (x *Standing) GetDefaulted() []string {
+	if x != nil {
+		return x.Defaulted
+	}
+	return nil
+}
+
+func (x *Standing) GetEdited() []*EditedDefault {
+	if x != nil {
+		return x.Edited
+	}
+	return nil
+}
+
+func (x *Standing) GetNewerSuccess() uint64 {
+	if x != nil {
+		return x.NewerSuccess
+	}
+	return 0
+}
+
+func (x *Standing) GetOverwritten() []*Value {
+	if x != nil {
+		return x.Overwritten
+	}
+	return nil
+}
+
+// ItemValues is an item with the values that it has of its own.
+type ItemValues struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	Values        []*Value               `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemValues) Reset() {
+	*x = ItemValues{}
+	mi := &file_orrery_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemValues) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemValues) ProtoMessage() {}
+
+func (x *ItemValues) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemValues.ProtoReflect.Descriptor instead.
+func (*ItemValues) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *ItemValues) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ItemValues) GetValues() []*Value {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+// EditedDefault is a parameter that takes its default both times, but whose default has been edited.
+type EditedDefault struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Before        string                 `protobuf:"bytes,2,opt,name=before,proto3" json:"before,omitempty"`
+	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EditedDefault) Reset() {
+	*x = EditedDefault{}
+	mi := &file_orrery_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EditedDefault) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EditedDefault) ProtoMessage() {}
+
+func (x *EditedDefault) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EditedDefault.ProtoReflect.Descriptor instead.
+func (*EditedDefault) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *EditedDefault) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *EditedDefault) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *EditedDefault) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
 // Dismiss lets undone work of a job go: all of it, or only what matches each field that is set.
 type Dismiss struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6365,7 +6737,7 @@ type Dismiss struct {
 
 func (x *Dismiss) Reset() {
 	*x = Dismiss{}
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6377,7 +6749,7 @@ func (x *Dismiss) String() string {
 func (*Dismiss) ProtoMessage() {}
 
 func (x *Dismiss) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[67]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6390,7 +6762,7 @@ func (x *Dismiss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismiss.ProtoReflect.Descriptor instead.
 func (*Dismiss) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{67}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Dismiss) GetJob() string {
@@ -6440,7 +6812,7 @@ type Stuck struct {
 
 func (x *Stuck) Reset() {
 	*x = Stuck{}
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6452,7 +6824,7 @@ func (x *Stuck) String() string {
 func (*Stuck) ProtoMessage() {}
 
 func (x *Stuck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[68]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6465,7 +6837,7 @@ func (x *Stuck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stuck.ProtoReflect.Descriptor instead.
 func (*Stuck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{68}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Stuck) GetExecution() uint64 {
@@ -6550,7 +6922,7 @@ type CountCalls struct {
 
 func (x *CountCalls) Reset() {
 	*x = CountCalls{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6562,7 +6934,7 @@ func (x *CountCalls) String() string {
 func (*CountCalls) ProtoMessage() {}
 
 func (x *CountCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6575,7 +6947,7 @@ func (x *CountCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountCalls.ProtoReflect.Descriptor instead.
 func (*CountCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *CountCalls) GetJob() string {
@@ -6611,7 +6983,7 @@ type RefusedCalls struct {
 
 func (x *RefusedCalls) Reset() {
 	*x = RefusedCalls{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6623,7 +6995,7 @@ func (x *RefusedCalls) String() string {
 func (*RefusedCalls) ProtoMessage() {}
 
 func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6636,7 +7008,7 @@ func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedCalls.ProtoReflect.Descriptor instead.
 func (*RefusedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RefusedCalls) GetCount() uint64 {
@@ -6676,7 +7048,7 @@ type AcknowledgeProblem struct {
 
 func (x *AcknowledgeProblem) Reset() {
 	*x = AcknowledgeProblem{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6688,7 +7060,7 @@ func (x *AcknowledgeProblem) String() string {
 func (*AcknowledgeProblem) ProtoMessage() {}
 
 func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6701,7 +7073,7 @@ func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeProblem.ProtoReflect.Descriptor instead.
 func (*AcknowledgeProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AcknowledgeProblem) GetId() string {
@@ -6765,7 +7137,7 @@ type KnownProblem struct {
 
 func (x *KnownProblem) Reset() {
 	*x = KnownProblem{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6777,7 +7149,7 @@ func (x *KnownProblem) String() string {
 func (*KnownProblem) ProtoMessage() {}
 
 func (x *KnownProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6790,7 +7162,7 @@ func (x *KnownProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownProblem.ProtoReflect.Descriptor instead.
 func (*KnownProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *KnownProblem) GetId() string {
@@ -6831,7 +7203,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6843,7 +7215,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6856,7 +7228,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Acknowledgement) GetKinds() []string {
@@ -6927,7 +7299,7 @@ type AttentionRequest struct {
 
 func (x *AttentionRequest) Reset() {
 	*x = AttentionRequest{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6939,7 +7311,7 @@ func (x *AttentionRequest) String() string {
 func (*AttentionRequest) ProtoMessage() {}
 
 func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6952,7 +7324,7 @@ func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
 func (*AttentionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *AttentionRequest) GetConsistent() bool {
@@ -7005,13 +7377,14 @@ type Concern struct {
 	Secrets         []string               `protobuf:"bytes,352,rep,name=secrets,proto3" json:"secrets,omitempty"`                                // that are not set
 	RefusedCalls    uint64                 `protobuf:"varint,353,opt,name=refused_calls,json=refusedCalls,proto3" json:"refused_calls,omitempty"` // trigger: in a row
 	Approval        *Approval              `protobuf:"bytes,360,opt,name=approval,proto3" json:"approval,omitempty"`                              // of that kind
+	Standing        *Standing              `protobuf:"bytes,400,opt,name=standing,proto3" json:"standing,omitempty"`                              // of the work of broken; absent without one
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Concern) Reset() {
 	*x = Concern{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7023,7 +7396,7 @@ func (x *Concern) String() string {
 func (*Concern) ProtoMessage() {}
 
 func (x *Concern) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7036,7 +7409,7 @@ func (x *Concern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Concern.ProtoReflect.Descriptor instead.
 func (*Concern) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Concern) GetJob() string {
@@ -7221,6 +7594,13 @@ func (x *Concern) GetApproval() *Approval {
 	return nil
 }
 
+func (x *Concern) GetStanding() *Standing {
+	if x != nil {
+		return x.Standing
+	}
+	return nil
+}
+
 // Holds lists the pauses of jobs that are in force. Only the leader computes times, so it tells the state, which keeps
 // the latest list.
 type Holds struct {
@@ -7232,7 +7612,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7244,7 +7624,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7257,7 +7637,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -7282,7 +7662,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7294,7 +7674,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7307,7 +7687,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Hold) GetPause() string {
@@ -7362,7 +7742,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7374,7 +7754,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7387,7 +7767,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -7410,7 +7790,7 @@ type Approve struct {
 
 func (x *Approve) Reset() {
 	*x = Approve{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7422,7 +7802,7 @@ func (x *Approve) String() string {
 func (*Approve) ProtoMessage() {}
 
 func (x *Approve) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7435,7 +7815,7 @@ func (x *Approve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approve.ProtoReflect.Descriptor instead.
 func (*Approve) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Approve) GetExecution() uint64 {
@@ -7479,7 +7859,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7491,7 +7871,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7504,7 +7884,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -7554,7 +7934,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7566,7 +7946,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7579,7 +7959,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -7662,7 +8042,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7674,7 +8054,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7687,7 +8067,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -7714,7 +8094,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7726,7 +8106,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7739,7 +8119,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -7759,7 +8139,7 @@ type SetClusterConfig struct {
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7771,7 +8151,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7784,7 +8164,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -7812,7 +8192,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7824,7 +8204,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7837,7 +8217,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -7872,7 +8252,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7884,7 +8264,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7897,7 +8277,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -7936,7 +8316,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7948,7 +8328,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7961,7 +8341,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -8010,7 +8390,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8022,7 +8402,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8035,7 +8415,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -8058,7 +8438,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8070,7 +8450,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8083,7 +8463,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PutSecret) GetName() string {
@@ -8124,7 +8504,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8136,7 +8516,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8149,7 +8529,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -8183,7 +8563,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8195,7 +8575,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8208,7 +8588,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -8309,7 +8689,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8321,7 +8701,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8334,7 +8714,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Note) GetAction() string {
@@ -8373,7 +8753,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8385,7 +8765,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8398,7 +8778,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -8452,7 +8832,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8464,7 +8844,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8477,7 +8857,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -8542,7 +8922,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8554,7 +8934,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8567,7 +8947,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -8594,7 +8974,7 @@ type Drained struct {
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8606,7 +8986,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8619,7 +8999,7 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Drained) GetNotification() []uint64 {
@@ -8657,7 +9037,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8669,7 +9049,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8682,7 +9062,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Answer) GetCode() string {
@@ -8863,7 +9243,7 @@ type StateMeta struct {
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8875,7 +9255,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8888,7 +9268,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -9163,7 +9543,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9175,7 +9555,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9188,7 +9568,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Restored) GetAtNs() int64 {
@@ -9244,7 +9624,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9256,7 +9636,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9269,7 +9649,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -9477,7 +9857,7 @@ type JobState struct {
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9489,7 +9869,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9502,7 +9882,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -10104,7 +10484,7 @@ type UsualItems struct {
 
 func (x *UsualItems) Reset() {
 	*x = UsualItems{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10116,7 +10496,7 @@ func (x *UsualItems) String() string {
 func (*UsualItems) ProtoMessage() {}
 
 func (x *UsualItems) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10129,7 +10509,7 @@ func (x *UsualItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
 func (*UsualItems) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *UsualItems) GetCount() uint32 {
@@ -10158,7 +10538,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10170,7 +10550,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10183,7 +10563,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *FormerName) GetName() string {
@@ -10219,7 +10599,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10231,7 +10611,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10244,7 +10624,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -10283,7 +10663,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10295,7 +10675,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10308,7 +10688,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -10371,7 +10751,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10383,7 +10763,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10396,7 +10776,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Forecast) GetJob() string {
@@ -10475,7 +10855,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10487,7 +10867,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10500,7 +10880,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -10550,14 +10930,15 @@ type BackfillRecord struct {
 	CreatedNs     int64                  `protobuf:"varint,7,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`
 	ClosedNs      int64                  `protobuf:"varint,8,opt,name=closed_ns,json=closedNs,proto3" json:"closed_ns,omitempty"`
 	Author        *Author                `protobuf:"bytes,9,opt,name=author,proto3" json:"author,omitempty"`
-	Reach         []string               `protobuf:"bytes,100,rep,name=reach,proto3" json:"reach,omitempty"` // version 7: the scopes in which its author had the role run; none: all
+	Reach         []string               `protobuf:"bytes,100,rep,name=reach,proto3" json:"reach,omitempty"`      // version 7: the scopes in which its author had the role run; none: all
+	Stopped       bool                   `protobuf:"varint,400,opt,name=stopped,proto3" json:"stopped,omitempty"` // version 9: stop_on_failure has cancelled it, so it still owes the runs that did not start
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10569,7 +10950,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10582,7 +10963,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -10655,6 +11036,13 @@ func (x *BackfillRecord) GetReach() []string {
 	return nil
 }
 
+func (x *BackfillRecord) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
+	}
+	return false
+}
+
 // BackfillJob counts the executions of one job in a backfill.
 type BackfillJob struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10665,16 +11053,17 @@ type BackfillJob struct {
 	Failed        uint64                 `protobuf:"varint,5,opt,name=failed,proto3" json:"failed,omitempty"` // or lost
 	Cancelled     uint64                 `protobuf:"varint,6,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
 	Skipped       uint64                 `protobuf:"varint,7,opt,name=skipped,proto3" json:"skipped,omitempty"`
-	Ends          []uint32               `protobuf:"varint,8,rep,packed,name=ends,proto3" json:"ends,omitempty"`                                   // as in JobState; only while the backfill is open
-	FailedDates   []int32                `protobuf:"varint,80,rep,packed,name=failed_dates,json=failedDates,proto3" json:"failed_dates,omitempty"` // version 7: on which a run did not succeed, ascending
-	Scope         string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                                       // version 7: of the job when it joined
+	Ends          []uint32               `protobuf:"varint,8,rep,packed,name=ends,proto3" json:"ends,omitempty"`                                      // as in JobState; only while the backfill is open
+	FailedDates   []int32                `protobuf:"varint,80,rep,packed,name=failed_dates,json=failedDates,proto3" json:"failed_dates,omitempty"`    // version 7: on which a run did not succeed, ascending
+	Scope         string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                                          // version 7: of the job when it joined
+	FailedDueNs   []int64                `protobuf:"varint,400,rep,packed,name=failed_due_ns,json=failedDueNs,proto3" json:"failed_due_ns,omitempty"` // version 9: of the failed dates with several due times, those that failed, ascending
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10686,7 +11075,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10699,7 +11088,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -10772,6 +11161,13 @@ func (x *BackfillJob) GetScope() string {
 	return ""
 }
 
+func (x *BackfillJob) GetFailedDueNs() []int64 {
+	if x != nil {
+		return x.FailedDueNs
+	}
+	return nil
+}
+
 // Spans is a histogram of durations, with four buckets per doubling.
 type Spans struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10783,7 +11179,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10795,7 +11191,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10808,7 +11204,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -10927,13 +11323,16 @@ type ExecutionRecord struct {
 	PartOfList    bool              `protobuf:"varint,368,opt,name=part_of_list,json=partOfList,proto3" json:"part_of_list,omitempty"`                                                // its root was started for chosen items, so its end is not that of its date
 	Refusals      uint32            `protobuf:"varint,400,opt,name=refusals,proto3" json:"refusals,omitempty"`                                                                        // version 9: while it has no slots, the refusals that its next slots begin with
 	StartNotified bool              `protobuf:"varint,401,opt,name=start_notified,json=startNotified,proto3" json:"start_notified,omitempty"`                                         // version 9: its start was notified, and then all its attempts were withdrawn
+	Occurrence    int64             `protobuf:"varint,402,opt,name=occurrence,proto3" json:"occurrence,omitempty"`                                                                    // version 9, as are the following; see work.Key for this and the next
+	Origin        uint64            `protobuf:"varint,403,opt,name=origin,proto3" json:"origin,omitempty"`
+	DoneElsewhere []*ItemRow        `protobuf:"bytes,404,rep,name=done_elsewhere,json=doneElsewhere,proto3" json:"done_elsewhere,omitempty"` // the items that it left, and that a run in another chain has done since
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10945,7 +11344,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10958,7 +11357,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -11647,6 +12046,27 @@ func (x *ExecutionRecord) GetStartNotified() bool {
 	return false
 }
 
+func (x *ExecutionRecord) GetOccurrence() int64 {
+	if x != nil {
+		return x.Occurrence
+	}
+	return 0
+}
+
+func (x *ExecutionRecord) GetOrigin() uint64 {
+	if x != nil {
+		return x.Origin
+	}
+	return 0
+}
+
+func (x *ExecutionRecord) GetDoneElsewhere() []*ItemRow {
+	if x != nil {
+		return x.DoneElsewhere
+	}
+	return nil
+}
+
 // Waiver is what a person has released a run from. A pause or a disabled job leaves it when it ends.
 type Waiver struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -11660,7 +12080,7 @@ type Waiver struct {
 
 func (x *Waiver) Reset() {
 	*x = Waiver{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11672,7 +12092,7 @@ func (x *Waiver) String() string {
 func (*Waiver) ProtoMessage() {}
 
 func (x *Waiver) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11685,7 +12105,7 @@ func (x *Waiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiver.ProtoReflect.Descriptor instead.
 func (*Waiver) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Waiver) GetJobs() []uint64 {
@@ -11730,7 +12150,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11742,7 +12162,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11755,7 +12175,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Item) GetIndex() uint32 {
@@ -11811,7 +12231,7 @@ type ItemRow struct {
 
 func (x *ItemRow) Reset() {
 	*x = ItemRow{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11823,7 +12243,7 @@ func (x *ItemRow) String() string {
 func (*ItemRow) ProtoMessage() {}
 
 func (x *ItemRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11836,7 +12256,7 @@ func (x *ItemRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemRow.ProtoReflect.Descriptor instead.
 func (*ItemRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ItemRow) GetIndex() uint32 {
@@ -11916,7 +12336,7 @@ type ItemTable struct {
 
 func (x *ItemTable) Reset() {
 	*x = ItemTable{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11928,7 +12348,7 @@ func (x *ItemTable) String() string {
 func (*ItemTable) ProtoMessage() {}
 
 func (x *ItemTable) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11941,7 +12361,7 @@ func (x *ItemTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemTable.ProtoReflect.Descriptor instead.
 func (*ItemTable) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ItemTable) GetRows() []*ItemRow {
@@ -12002,7 +12422,7 @@ type Approval struct {
 
 func (x *Approval) Reset() {
 	*x = Approval{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12014,7 +12434,7 @@ func (x *Approval) String() string {
 func (*Approval) ProtoMessage() {}
 
 func (x *Approval) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12027,7 +12447,7 @@ func (x *Approval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approval.ProtoReflect.Descriptor instead.
 func (*Approval) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Approval) GetRule() *ApprovalRule {
@@ -12164,7 +12584,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12176,7 +12596,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12189,7 +12609,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Progress) GetSlots() uint32 {
@@ -12395,7 +12815,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12407,7 +12827,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12420,7 +12840,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -12490,7 +12910,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12502,7 +12922,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12515,7 +12935,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Parent) GetJob() string {
@@ -12710,7 +13130,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12722,7 +13142,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12735,7 +13155,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -12897,7 +13317,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12909,7 +13329,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12922,7 +13342,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -13016,13 +13436,15 @@ type OutboxRow struct {
 	Subject       uint64                 `protobuf:"fixed64,321,opt,name=subject,proto3" json:"subject,omitempty"`
 	OwnDate       bool                   `protobuf:"varint,322,opt,name=own_date,json=ownDate,proto3" json:"own_date,omitempty"`
 	PartOfList    bool                   `protobuf:"varint,360,opt,name=part_of_list,json=partOfList,proto3" json:"part_of_list,omitempty"`
+	Occurrence    int64                  `protobuf:"varint,400,opt,name=occurrence,proto3" json:"occurrence,omitempty"` // version 9, as is the following: see work.Key
+	Origin        uint64                 `protobuf:"varint,401,opt,name=origin,proto3" json:"origin,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13034,7 +13456,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13047,7 +13469,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -13127,6 +13549,20 @@ func (x *OutboxRow) GetPartOfList() bool {
 	return false
 }
 
+func (x *OutboxRow) GetOccurrence() int64 {
+	if x != nil {
+		return x.Occurrence
+	}
+	return 0
+}
+
+func (x *OutboxRow) GetOrigin() uint64 {
+	if x != nil {
+		return x.Origin
+	}
+	return 0
+}
+
 // TreeRecord tracks the executions of one root that has dependents, so that a job with several
 // needs is decided once, after everything it might wait for has ended.
 type TreeRecord struct {
@@ -13148,7 +13584,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13160,7 +13596,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13173,7 +13609,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -13264,7 +13700,7 @@ type Correction struct {
 
 func (x *Correction) Reset() {
 	*x = Correction{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13276,7 +13712,7 @@ func (x *Correction) String() string {
 func (*Correction) ProtoMessage() {}
 
 func (x *Correction) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13289,7 +13725,7 @@ func (x *Correction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Correction.ProtoReflect.Descriptor instead.
 func (*Correction) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Correction) GetUid() uint64 {
@@ -13320,7 +13756,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13332,7 +13768,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13345,7 +13781,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -13418,7 +13854,7 @@ type Notification struct {
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13430,7 +13866,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13443,7 +13879,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -13577,7 +14013,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13589,7 +14025,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13602,7 +14038,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -13641,7 +14077,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13653,7 +14089,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13666,7 +14102,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -13735,7 +14171,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13747,7 +14183,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13760,7 +14196,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -13896,7 +14332,7 @@ type Booking struct {
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13908,7 +14344,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13921,7 +14357,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Booking) GetKey() string {
@@ -14069,7 +14505,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14081,7 +14517,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14094,7 +14530,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Body) GetContent() []byte {
@@ -14135,7 +14571,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14147,7 +14583,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14160,7 +14596,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -14232,7 +14668,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14244,7 +14680,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14257,7 +14693,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -14309,7 +14745,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14321,7 +14757,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14334,7 +14770,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -14429,7 +14865,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14441,7 +14877,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14454,7 +14890,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -14497,7 +14933,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14509,7 +14945,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14522,7 +14958,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -14549,7 +14985,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14561,7 +14997,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14574,7 +15010,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -14634,7 +15070,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14646,7 +15082,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14659,7 +15095,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -14909,7 +15345,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14921,7 +15357,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14934,7 +15370,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -15029,7 +15465,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15041,7 +15477,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15054,7 +15490,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -15293,7 +15729,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15305,7 +15741,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15318,7 +15754,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -15357,7 +15793,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15369,7 +15805,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15382,7 +15818,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -15475,7 +15911,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15487,7 +15923,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15500,7 +15936,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -15538,7 +15974,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15550,7 +15986,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15563,7 +15999,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *AskHash) GetMember() string {
@@ -15616,7 +16052,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15628,7 +16064,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15641,7 +16077,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -15709,7 +16145,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15721,7 +16157,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15734,7 +16170,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -15848,7 +16284,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15860,7 +16296,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15873,7 +16309,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -15908,7 +16344,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15920,7 +16356,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15933,7 +16369,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -15962,7 +16398,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15974,7 +16410,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15987,7 +16423,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -16015,7 +16451,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16027,7 +16463,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16040,7 +16476,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -16073,7 +16509,7 @@ type CheckRoute struct {
 
 func (x *CheckRoute) Reset() {
 	*x = CheckRoute{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16085,7 +16521,7 @@ func (x *CheckRoute) String() string {
 func (*CheckRoute) ProtoMessage() {}
 
 func (x *CheckRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16098,7 +16534,7 @@ func (x *CheckRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRoute.ProtoReflect.Descriptor instead.
 func (*CheckRoute) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *CheckRoute) GetTerm() uint64 {
@@ -16148,7 +16584,7 @@ type AskLeases struct {
 
 func (x *AskLeases) Reset() {
 	*x = AskLeases{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16160,7 +16596,7 @@ func (x *AskLeases) String() string {
 func (*AskLeases) ProtoMessage() {}
 
 func (x *AskLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16173,7 +16609,7 @@ func (x *AskLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeases.ProtoReflect.Descriptor instead.
 func (*AskLeases) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *AskLeases) GetTerm() uint64 {
@@ -16203,7 +16639,7 @@ type LeasesLeft struct {
 
 func (x *LeasesLeft) Reset() {
 	*x = LeasesLeft{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16215,7 +16651,7 @@ func (x *LeasesLeft) String() string {
 func (*LeasesLeft) ProtoMessage() {}
 
 func (x *LeasesLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16228,7 +16664,7 @@ func (x *LeasesLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesLeft.ProtoReflect.Descriptor instead.
 func (*LeasesLeft) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *LeasesLeft) GetTerm() uint64 {
@@ -16258,7 +16694,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16270,7 +16706,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16283,7 +16719,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -16322,7 +16758,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16334,7 +16770,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16347,7 +16783,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -16428,7 +16864,7 @@ type RunAttempt struct {
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16440,7 +16876,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16453,7 +16889,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -16689,7 +17125,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16701,7 +17137,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16714,7 +17150,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -16765,7 +17201,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16777,7 +17213,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16790,7 +17226,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -16833,7 +17269,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16845,7 +17281,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16858,7 +17294,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *Confinement) GetScope() string {
@@ -16896,7 +17332,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16908,7 +17344,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16921,7 +17357,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -16975,7 +17411,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16987,7 +17423,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17000,7 +17436,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -17058,7 +17494,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17070,7 +17506,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17083,7 +17519,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -17127,7 +17563,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17139,7 +17575,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17152,7 +17588,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -17191,7 +17627,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17203,7 +17639,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17216,7 +17652,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -17271,7 +17707,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17283,7 +17719,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17296,7 +17732,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -17324,7 +17760,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17336,7 +17772,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17349,7 +17785,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -17412,7 +17848,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17424,7 +17860,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17437,7 +17873,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -17536,6 +17972,7 @@ type Request struct {
 	//	*Request_RunItems
 	//	*Request_CancelItems
 	//	*Request_RepairItems
+	//	*Request_Work
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -17543,7 +17980,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17555,7 +17992,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17568,7 +18005,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *Request) GetRequestId() string {
@@ -18198,6 +18635,15 @@ func (x *Request) GetRepairItems() *Repair {
 	return nil
 }
 
+func (x *Request) GetWork() *WorkRequest {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Work); ok {
+			return x.Work
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -18464,6 +18910,10 @@ type Request_RepairItems struct {
 	RepairItems *Repair `protobuf:"bytes,363,opt,name=repair_items,json=repairItems,proto3,oneof"` // as repair, with items
 }
 
+type Request_Work struct {
+	Work *WorkRequest `protobuf:"bytes,400,opt,name=work,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -18594,6 +19044,8 @@ func (*Request_CancelItems) isRequest_Body() {}
 
 func (*Request_RepairItems) isRequest_Body() {}
 
+func (*Request_Work) isRequest_Body() {}
+
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -18605,7 +19057,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18617,7 +19069,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18630,7 +19082,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -18659,7 +19111,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18671,7 +19123,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18684,7 +19136,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -18717,7 +19169,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18729,7 +19181,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18742,7 +19194,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -18807,7 +19259,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18819,7 +19271,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18832,7 +19284,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *Objection) GetKind() string {
@@ -18874,7 +19326,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18886,7 +19338,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18899,7 +19351,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *Detach) GetJob() string {
@@ -18933,7 +19385,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18945,7 +19397,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18958,7 +19410,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -19028,7 +19480,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19040,7 +19492,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19053,7 +19505,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -19091,7 +19543,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19103,7 +19555,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19116,7 +19568,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *Pipeline) GetName() string {
@@ -19166,7 +19618,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19178,7 +19630,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19191,7 +19643,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -19227,7 +19679,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19239,7 +19691,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19252,7 +19704,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -19282,7 +19734,7 @@ type PutJobRequest struct {
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19294,7 +19746,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19307,7 +19759,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -19355,7 +19807,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19367,7 +19819,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19380,7 +19832,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *JobRequest) GetName() string {
@@ -19411,7 +19863,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19423,7 +19875,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19436,7 +19888,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -19479,7 +19931,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19491,7 +19943,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19504,7 +19956,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *RunRequest) GetName() string {
@@ -19544,7 +19996,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19556,7 +20008,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19569,7 +20021,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -19590,7 +20042,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19602,7 +20054,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19615,7 +20067,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -19651,13 +20103,17 @@ type StartBackfillRequest struct {
 	Dates         []int32                `protobuf:"varint,80,rep,packed,name=dates,proto3" json:"dates,omitempty"`                                 // version 7, as is the following: only these dates of the range, ascending; none: all
 	StopOnFailure bool                   `protobuf:"varint,81,opt,name=stop_on_failure,json=stopOnFailure,proto3" json:"stop_on_failure,omitempty"` // the first run that fails or is lost cancels those that have not started
 	Repairs       []uint64               `protobuf:"varint,360,rep,packed,name=repairs,proto3" json:"repairs,omitempty"`                            // version 8: executions that are repaired as part of it. With these, no dates means none
+	OnlyDueNs     []int64                `protobuf:"varint,400,rep,packed,name=only_due_ns,json=onlyDueNs,proto3" json:"only_due_ns,omitempty"`     // version 9, as is the following: a date that has one of these runs only those, ascending
+	Finishes      bool                   `protobuf:"varint,401,opt,name=finishes,proto3" json:"finishes,omitempty"`                                 // it is refused if a repair would repeat work
+	Corrects      bool                   `protobuf:"varint,402,opt,name=corrects,proto3" json:"corrects,omitempty"`                                 // the repairs get the values too
+	Replaces      []uint64               `protobuf:"varint,403,rep,packed,name=replaces,proto3" json:"replaces,omitempty"`                          // executions whose dates run from the start with corrected values; they are dismissed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19669,7 +20125,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19682,7 +20138,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -19748,6 +20204,34 @@ func (x *StartBackfillRequest) GetRepairs() []uint64 {
 	return nil
 }
 
+func (x *StartBackfillRequest) GetOnlyDueNs() []int64 {
+	if x != nil {
+		return x.OnlyDueNs
+	}
+	return nil
+}
+
+func (x *StartBackfillRequest) GetFinishes() bool {
+	if x != nil {
+		return x.Finishes
+	}
+	return false
+}
+
+func (x *StartBackfillRequest) GetCorrects() bool {
+	if x != nil {
+		return x.Corrects
+	}
+	return false
+}
+
+func (x *StartBackfillRequest) GetReplaces() []uint64 {
+	if x != nil {
+		return x.Replaces
+	}
+	return nil
+}
+
 // ListBackfillsRequest asks for backfills, newest first.
 type ListBackfillsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -19760,7 +20244,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19772,7 +20256,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19785,7 +20269,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -19822,7 +20306,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19834,7 +20318,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19847,7 +20331,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -19881,7 +20365,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19893,7 +20377,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19906,7 +20390,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -19934,7 +20418,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19946,7 +20430,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19959,7 +20443,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -19987,7 +20471,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19999,7 +20483,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20012,7 +20496,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -20048,7 +20532,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20060,7 +20544,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20073,7 +20557,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -20115,7 +20599,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20127,7 +20611,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20140,7 +20624,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -20186,7 +20670,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20198,7 +20682,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20211,7 +20695,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -20367,7 +20851,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20379,7 +20863,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20392,7 +20876,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -20426,7 +20910,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20438,7 +20922,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20451,7 +20935,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -20481,7 +20965,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20493,7 +20977,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20506,7 +20990,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -20552,7 +21036,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20564,7 +21048,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20577,7 +21061,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -20634,7 +21118,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20646,7 +21130,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20659,7 +21143,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -20703,7 +21187,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20715,7 +21199,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20728,7 +21212,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -20763,7 +21247,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20775,7 +21259,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20788,7 +21272,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -20817,7 +21301,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20829,7 +21313,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20842,7 +21326,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -20878,7 +21362,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20890,7 +21374,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20903,7 +21387,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -20958,7 +21442,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20970,7 +21454,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20983,7 +21467,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -21160,7 +21644,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21172,7 +21656,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21185,7 +21669,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -21237,7 +21721,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21249,7 +21733,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21262,7 +21746,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -21326,7 +21810,7 @@ type BookRequest struct {
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21338,7 +21822,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21351,7 +21835,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *BookRequest) GetName() string {
@@ -21480,7 +21964,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21492,7 +21976,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21505,7 +21989,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *PingRequest) GetName() string {
@@ -21626,7 +22110,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21638,7 +22122,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21651,7 +22135,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -21744,7 +22228,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21756,7 +22240,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21769,7 +22253,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -21819,7 +22303,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21831,7 +22315,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21844,7 +22328,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -21927,7 +22411,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21939,7 +22423,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21952,7 +22436,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -22015,13 +22499,15 @@ type Response struct {
 	FormerScopes    []*FormerScope         `protobuf:"bytes,400,rep,name=former_scopes,json=formerScopes,proto3" json:"former_scopes,omitempty"`             // version 8: with archive_rows, those that limit the reader
 	OrderedFrom     uint64                 `protobuf:"varint,401,opt,name=ordered_from,json=orderedFrom,proto3" json:"ordered_from,omitempty"`               // version 8: from this id on, audit entries are in the order of their times; 0: not known
 	RestoredNs      int64                  `protobuf:"varint,402,opt,name=restored_ns,json=restoredNs,proto3" json:"restored_ns,omitempty"`                  // version 8, with status: when a snapshot was last restored; 0: never, or not known
+	Standing        *Standing              `protobuf:"bytes,403,opt,name=standing,proto3" json:"standing,omitempty"`                                         // work
+	AskedItems      []*ItemValues          `protobuf:"bytes,404,rep,name=asked_items,json=askedItems,proto3" json:"asked_items,omitempty"`                   // get_execution, while it waits for an approval: the items that it would run
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22033,7 +22519,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22046,7 +22532,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -22357,6 +22843,20 @@ func (x *Response) GetRestoredNs() int64 {
 	return 0
 }
 
+func (x *Response) GetStanding() *Standing {
+	if x != nil {
+		return x.Standing
+	}
+	return nil
+}
+
+func (x *Response) GetAskedItems() []*ItemValues {
+	if x != nil {
+		return x.AskedItems
+	}
+	return nil
+}
+
 // JobRuns holds the current and latest runs of a job.
 type JobRuns struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -22374,7 +22874,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22386,7 +22886,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22399,7 +22899,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -22470,7 +22970,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22482,7 +22982,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22495,7 +22995,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -22535,7 +23035,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22547,7 +23047,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22560,7 +23060,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *Run) GetId() uint64 {
@@ -22637,7 +23137,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22649,7 +23149,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22662,7 +23162,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -22795,7 +23295,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22807,7 +23307,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22820,7 +23320,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -22855,7 +23355,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22867,7 +23367,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22880,7 +23380,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *SecretView) GetName() string {
@@ -22964,7 +23464,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22976,7 +23476,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22989,7 +23489,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -23070,7 +23570,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23082,7 +23582,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23095,7 +23595,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *Fill) GetOf() string {
@@ -23153,7 +23653,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23165,7 +23665,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23178,7 +23678,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{221}
+	return file_orrery_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -23232,7 +23732,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23244,7 +23744,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23257,7 +23757,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{222}
+	return file_orrery_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *TestHold) GetId() string {
@@ -23325,7 +23825,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23337,7 +23837,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23350,7 +23850,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{223}
+	return file_orrery_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -23438,7 +23938,7 @@ type ArchiveLocation struct {
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23450,7 +23950,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23463,7 +23963,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{224}
+	return file_orrery_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -23513,7 +24013,7 @@ type ArchiveIdentity struct {
 
 func (x *ArchiveIdentity) Reset() {
 	*x = ArchiveIdentity{}
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23525,7 +24025,7 @@ func (x *ArchiveIdentity) String() string {
 func (*ArchiveIdentity) ProtoMessage() {}
 
 func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23538,7 +24038,7 @@ func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveIdentity.ProtoReflect.Descriptor instead.
 func (*ArchiveIdentity) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{225}
+	return file_orrery_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *ArchiveIdentity) GetId() string {
@@ -23598,7 +24098,7 @@ type ArchiveState struct {
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23610,7 +24110,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23623,7 +24123,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{226}
+	return file_orrery_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -23828,7 +24328,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23840,7 +24340,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23853,7 +24353,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{227}
+	return file_orrery_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -23897,7 +24397,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23909,7 +24409,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23922,7 +24422,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{228}
+	return file_orrery_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -24020,7 +24520,7 @@ type ArchiveLink struct {
 
 func (x *ArchiveLink) Reset() {
 	*x = ArchiveLink{}
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24032,7 +24532,7 @@ func (x *ArchiveLink) String() string {
 func (*ArchiveLink) ProtoMessage() {}
 
 func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24045,7 +24545,7 @@ func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLink.ProtoReflect.Descriptor instead.
 func (*ArchiveLink) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{229}
+	return file_orrery_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *ArchiveLink) GetPrevious() string {
@@ -24080,7 +24580,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24092,7 +24592,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24105,7 +24605,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{230}
+	return file_orrery_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -24184,7 +24684,7 @@ type FormerScope struct {
 
 func (x *FormerScope) Reset() {
 	*x = FormerScope{}
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24196,7 +24696,7 @@ func (x *FormerScope) String() string {
 func (*FormerScope) ProtoMessage() {}
 
 func (x *FormerScope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24209,7 +24709,7 @@ func (x *FormerScope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerScope.ProtoReflect.Descriptor instead.
 func (*FormerScope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{231}
+	return file_orrery_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *FormerScope) GetName() string {
@@ -24254,7 +24754,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24266,7 +24766,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24279,7 +24779,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{232}
+	return file_orrery_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -24319,7 +24819,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24331,7 +24831,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24344,7 +24844,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{233}
+	return file_orrery_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -24405,7 +24905,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24417,7 +24917,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24430,7 +24930,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{234}
+	return file_orrery_proto_rawDescGZIP(), []int{238}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -24442,7 +24942,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24454,7 +24954,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24467,7 +24967,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{235}
+	return file_orrery_proto_rawDescGZIP(), []int{239}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -24479,7 +24979,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24491,7 +24991,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24504,7 +25004,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{236}
+	return file_orrery_proto_rawDescGZIP(), []int{240}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -24520,7 +25020,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24532,7 +25032,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24545,7 +25045,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{237}
+	return file_orrery_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *Archived) GetName() string {
@@ -24594,7 +25094,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24606,7 +25106,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24619,7 +25119,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{238}
+	return file_orrery_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -24699,7 +25199,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24711,7 +25211,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24724,7 +25224,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{239}
+	return file_orrery_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -24776,7 +25276,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24788,7 +25288,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24801,7 +25301,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{240}
+	return file_orrery_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -24851,7 +25351,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24863,7 +25363,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24876,7 +25376,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{241}
+	return file_orrery_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -24919,7 +25419,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24931,7 +25431,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24944,7 +25444,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{242}
+	return file_orrery_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -25080,7 +25580,7 @@ type WorkerCopy struct {
 
 func (x *WorkerCopy) Reset() {
 	*x = WorkerCopy{}
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25092,7 +25592,7 @@ func (x *WorkerCopy) String() string {
 func (*WorkerCopy) ProtoMessage() {}
 
 func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25105,7 +25605,7 @@ func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
 func (*WorkerCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{243}
+	return file_orrery_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *WorkerCopy) GetName() string {
@@ -25160,7 +25660,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25172,7 +25672,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25185,7 +25685,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{244}
+	return file_orrery_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -25299,7 +25799,7 @@ type WorkerRef struct {
 
 func (x *WorkerRef) Reset() {
 	*x = WorkerRef{}
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25311,7 +25811,7 @@ func (x *WorkerRef) String() string {
 func (*WorkerRef) ProtoMessage() {}
 
 func (x *WorkerRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25324,7 +25824,7 @@ func (x *WorkerRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRef.ProtoReflect.Descriptor instead.
 func (*WorkerRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{245}
+	return file_orrery_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *WorkerRef) GetName() string {
@@ -25351,7 +25851,7 @@ type SeenWorkers struct {
 
 func (x *SeenWorkers) Reset() {
 	*x = SeenWorkers{}
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25363,7 +25863,7 @@ func (x *SeenWorkers) String() string {
 func (*SeenWorkers) ProtoMessage() {}
 
 func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25376,7 +25876,7 @@ func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorkers.ProtoReflect.Descriptor instead.
 func (*SeenWorkers) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{246}
+	return file_orrery_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *SeenWorkers) GetWorkers() []*SeenWorker {
@@ -25400,7 +25900,7 @@ type SeenWorker struct {
 
 func (x *SeenWorker) Reset() {
 	*x = SeenWorker{}
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25412,7 +25912,7 @@ func (x *SeenWorker) String() string {
 func (*SeenWorker) ProtoMessage() {}
 
 func (x *SeenWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25425,7 +25925,7 @@ func (x *SeenWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorker.ProtoReflect.Descriptor instead.
 func (*SeenWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{247}
+	return file_orrery_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *SeenWorker) GetName() string {
@@ -25482,7 +25982,7 @@ type ChangeWorker struct {
 
 func (x *ChangeWorker) Reset() {
 	*x = ChangeWorker{}
-	mi := &file_orrery_proto_msgTypes[248]
+	mi := &file_orrery_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25494,7 +25994,7 @@ func (x *ChangeWorker) String() string {
 func (*ChangeWorker) ProtoMessage() {}
 
 func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[248]
+	mi := &file_orrery_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25507,7 +26007,7 @@ func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeWorker.ProtoReflect.Descriptor instead.
 func (*ChangeWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{248}
+	return file_orrery_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *ChangeWorker) GetName() string {
@@ -25542,7 +26042,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[249]
+	mi := &file_orrery_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25554,7 +26054,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[249]
+	mi := &file_orrery_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25567,7 +26067,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{249}
+	return file_orrery_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -25601,7 +26101,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[250]
+	mi := &file_orrery_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25613,7 +26113,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[250]
+	mi := &file_orrery_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25626,7 +26126,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{250}
+	return file_orrery_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -25647,7 +26147,7 @@ var File_orrery_proto protoreflect.FileDescriptor
 
 const file_orrery_proto_rawDesc = "" +
 	"\n" +
-	"\forrery.proto\x12\torrery.v1\"\xd0\x14\n" +
+	"\forrery.proto\x12\torrery.v1\"\xf2\x14\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
 	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12 \n" +
@@ -25721,7 +26221,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06canary\x18\xe8\x02 \x03(\v2\x15.orrery.v1.CanaryStepR\x06canary\x12-\n" +
 	"\x12stop_after_percent\x18\xe9\x02 \x01(\x03R\x10stopAfterPercent\x12\x1c\n" +
 	"\tmember_of\x18\xea\x02 \x01(\tR\bmemberOf\x124\n" +
-	"\bapproval\x18\xeb\x02 \x01(\v2\x17.orrery.v1.ApprovalRuleR\bapproval\x1a7\n" +
+	"\bapproval\x18\xeb\x02 \x01(\v2\x17.orrery.v1.ApprovalRuleR\bapproval\x12 \n" +
+	"\vlatest_only\x18\x90\x03 \x01(\bR\n" +
+	"latestOnly\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
@@ -25908,11 +26410,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05fires\x18\x05 \x03(\v2\x13.orrery.v1.FireTimeR\x05fires\x12\x17\n" +
 	"\anext_ns\x18\x06 \x01(\x03R\x06nextNs\x12#\n" +
 	"\rskipped_pause\x18\a \x01(\tR\fskippedPause\x12$\n" +
-	"\rskipped_dates\x18\xc0\x02 \x03(\x05R\fskippedDates\"P\n" +
+	"\rskipped_dates\x18\xc0\x02 \x03(\x05R\fskippedDates\"r\n" +
 	"\bFireTime\x12\x15\n" +
 	"\x06due_ns\x18\x01 \x01(\x03R\x05dueNs\x12\x19\n" +
 	"\bcatch_up\x18\x02 \x01(\bR\acatchUp\x12\x12\n" +
-	"\x04date\x18\x03 \x01(\x05R\x04date\"\x97\x03\n" +
+	"\x04date\x18\x03 \x01(\x05R\x04date\x12 \n" +
+	"\vshares_date\x18\x90\x03 \x01(\bR\n" +
+	"sharesDate\"\x97\x03\n" +
 	"\x06Result\x12\x1c\n" +
 	"\tsucceeded\x18\x01 \x01(\bR\tsucceeded\x12\x1b\n" +
 	"\texit_code\x18\x02 \x01(\x03R\bexitCode\x12\x16\n" +
@@ -26055,7 +26559,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06commit\x18\x03 \x01(\tR\x06commit\"5\n" +
 	"\aJobBase\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\x04R\aversion\"\xc7\x02\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\"\xeb\x02\n" +
 	"\x06PutJob\x12 \n" +
 	"\x03job\x18\x01 \x01(\v2\x0e.orrery.v1.JobR\x03job\x12#\n" +
 	"\rcheck_version\x18\x02 \x01(\x04R\fcheckVersion\x12&\n" +
@@ -26065,7 +26569,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05tally\x18\x06 \x01(\v2\x10.orrery.v1.TallyR\x05tally\x12\x18\n" +
 	"\asecrets\x18\a \x03(\tR\asecrets\x12\x1b\n" +
 	"\tkeeps_due\x18\b \x01(\bR\bkeepsDue\x12)\n" +
-	"\x04skip\x18\xf4\x03 \x01(\v2\x14.orrery.v1.MovedSkipR\x04skip\"\x8b\x01\n" +
+	"\x04skip\x18\xf4\x03 \x01(\v2\x14.orrery.v1.MovedSkipR\x04skip\x12\"\n" +
+	"\fwhile_paused\x18\x90\x03 \x01(\bR\vwhilePaused\"\x8b\x01\n" +
 	"\tMovedSkip\x12\x14\n" +
 	"\x05pause\x18\x01 \x01(\tR\x05pause\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x17\n" +
@@ -26144,7 +26649,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0eCancelBackfill\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\bR\arunning\x12\x14\n" +
-	"\x05reach\x18d \x03(\tR\x05reach\"\xa5\x03\n" +
+	"\x05reach\x18d \x03(\tR\x05reach\"\xdd\x03\n" +
 	"\x06Repair\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\bR\x04done\x128\n" +
@@ -26154,7 +26659,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\\ \x01(\v2\x11.orrery.v1.ValuesR\x06values\x125\n" +
 	"\x06sealed\x18] \x03(\v2\x1d.orrery.v1.Repair.SealedEntryR\x06sealed\x12\x15\n" +
 	"\x05items\x18\xe8\x02 \x03(\tR\x05items\x12\x13\n" +
-	"\x04skip\x18\xe9\x02 \x01(\bR\x04skip\x1a:\n" +
+	"\x04skip\x18\xe9\x02 \x01(\bR\x04skip\x12\x17\n" +
+	"\x06intent\x18\x90\x03 \x01(\rR\x06intent\x12\x1d\n" +
+	"\tconfirmed\x18\x91\x03 \x01(\bR\tconfirmed\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
@@ -26234,7 +26741,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05kinds\x18\x02 \x03(\tR\x05kinds\x12\x12\n" +
 	"\x04note\x18\x03 \x01(\tR\x04note\x12\x15\n" +
 	"\x06for_ns\x18\x04 \x01(\x03R\x05forNs\x12\x19\n" +
-	"\alasting\x18\xc0\x02 \x01(\bR\alasting\"\xed\x02\n" +
+	"\alasting\x18\xc0\x02 \x01(\bR\alasting\"\xbe\x03\n" +
 	"\x06Undone\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x16\n" +
 	"\x06missed\x18\x02 \x01(\bR\x06missed\x12\x12\n" +
@@ -26250,7 +26757,43 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05at_ns\x18\v \x01(\x03R\x04atNs\x12\x16\n" +
 	"\x06former\x18\f \x01(\bR\x06former\x12\x16\n" +
 	"\x06reason\x18\r \x01(\tR\x06reason\x12\x16\n" +
-	"\x06behind\x18\x0e \x01(\x04R\x06behind\"a\n" +
+	"\x06behind\x18\x0e \x01(\x04R\x06behind\x12\x1f\n" +
+	"\n" +
+	"occurrence\x18\x90\x03 \x01(\x03R\n" +
+	"occurrence\x12\x17\n" +
+	"\x06origin\x18\x91\x03 \x01(\x04R\x06origin\x12\x15\n" +
+	"\x05input\x18\x92\x03 \x01(\x06R\x05input\"\xf6\x01\n" +
+	"\vWorkRequest\x12'\n" +
+	"\x05retry\x18\x01 \x01(\v2\x11.orrery.v1.RepairR\x05retry\x12#\n" +
+	"\x03run\x18\x02 \x01(\v2\x11.orrery.v1.ManualR\x03run\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x03 \x01(\bR\n" +
+	"consistent\x12=\n" +
+	"\achanged\x18\x04 \x03(\v2#.orrery.v1.WorkRequest.ChangedEntryR\achanged\x1a:\n" +
+	"\fChangedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x87\x03\n" +
+	"\bStanding\x12\x14\n" +
+	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\x04R\x02by\x12\x14\n" +
+	"\x05doubt\x18\x04 \x01(\tR\x05doubt\x12%\n" +
+	"\x0erepeated_items\x18\x05 \x03(\tR\rrepeatedItems\x12%\n" +
+	"\x0erepeated_count\x18\x06 \x01(\rR\rrepeatedCount\x12*\n" +
+	"\adropped\x18\a \x03(\v2\x10.orrery.v1.ValueR\adropped\x12\x1c\n" +
+	"\tdefaulted\x18\b \x03(\tR\tdefaulted\x120\n" +
+	"\x06edited\x18\t \x03(\v2\x18.orrery.v1.EditedDefaultR\x06edited\x12#\n" +
+	"\rnewer_success\x18\n" +
+	" \x01(\x04R\fnewerSuccess\x122\n" +
+	"\voverwritten\x18\v \x03(\v2\x10.orrery.v1.ValueR\voverwritten\"J\n" +
+	"\n" +
+	"ItemValues\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12(\n" +
+	"\x06values\x18\x02 \x03(\v2\x10.orrery.v1.ValueR\x06values\"Q\n" +
+	"\rEditedDefault\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"a\n" +
 	"\aDismiss\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x12\n" +
@@ -26303,7 +26846,7 @@ const file_orrery_proto_rawDesc = "" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x15\n" +
 	"\x06now_ns\x18\x02 \x01(\x03R\x05nowNs\x12\x10\n" +
-	"\x03job\x18\x03 \x01(\tR\x03job\"\xa9\x06\n" +
+	"\x03job\x18\x03 \x01(\tR\x03job\"\xdb\x06\n" +
 	"\aConcern\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -26333,7 +26876,8 @@ const file_orrery_proto_rawDesc = "" +
 	"unreported\x12\x19\n" +
 	"\asecrets\x18\xe0\x02 \x03(\tR\asecrets\x12$\n" +
 	"\rrefused_calls\x18\xe1\x02 \x01(\x04R\frefusedCalls\x120\n" +
-	"\bapproval\x18\xe8\x02 \x01(\v2\x13.orrery.v1.ApprovalR\bapproval\".\n" +
+	"\bapproval\x18\xe8\x02 \x01(\v2\x13.orrery.v1.ApprovalR\bapproval\x120\n" +
+	"\bstanding\x18\x90\x03 \x01(\v2\x13.orrery.v1.StandingR\bstanding\".\n" +
 	"\x05Holds\x12%\n" +
 	"\x05holds\x18\x01 \x03(\v2\x0f.orrery.v1.HoldR\x05holds\"\xa1\x01\n" +
 	"\x04Hold\x12\x14\n" +
@@ -26671,7 +27215,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0flatest_start_ns\x18\x02 \x01(\x03R\rlatestStartNs\x12\x1b\n" +
 	"\tmedian_ns\x18\x03 \x01(\x03R\bmedianNs\x12\x1a\n" +
 	"\bmeasured\x18\x04 \x01(\bR\bmeasured\x12\x12\n" +
-	"\x04done\x18\x05 \x01(\bR\x04done\"\xed\x02\n" +
+	"\x04done\x18\x05 \x01(\bR\x04done\"\x88\x03\n" +
 	"\x0eBackfillRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x129\n" +
 	"\arequest\x18\x02 \x01(\v2\x1f.orrery.v1.StartBackfillRequestR\arequest\x12*\n" +
@@ -26683,7 +27227,8 @@ const file_orrery_proto_rawDesc = "" +
 	"created_ns\x18\a \x01(\x03R\tcreatedNs\x12\x1b\n" +
 	"\tclosed_ns\x18\b \x01(\x03R\bclosedNs\x12)\n" +
 	"\x06author\x18\t \x01(\v2\x11.orrery.v1.AuthorR\x06author\x12\x14\n" +
-	"\x05reach\x18d \x03(\tR\x05reach\"\x84\x02\n" +
+	"\x05reach\x18d \x03(\tR\x05reach\x12\x19\n" +
+	"\astopped\x18\x90\x03 \x01(\bR\astopped\"\xa9\x02\n" +
 	"\vBackfillJob\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -26694,10 +27239,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\askipped\x18\a \x01(\x04R\askipped\x12\x12\n" +
 	"\x04ends\x18\b \x03(\rR\x04ends\x12!\n" +
 	"\ffailed_dates\x18P \x03(\x05R\vfailedDates\x12\x14\n" +
-	"\x05scope\x18d \x01(\tR\x05scope\"5\n" +
+	"\x05scope\x18d \x01(\tR\x05scope\x12#\n" +
+	"\rfailed_due_ns\x18\x90\x03 \x03(\x03R\vfailedDueNs\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xe6\x1a\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xdc\x1b\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -26809,7 +27355,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\fpart_of_list\x18\xf0\x02 \x01(\bR\n" +
 	"partOfList\x12\x1b\n" +
 	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\x12&\n" +
-	"\x0estart_notified\x18\x91\x03 \x01(\bR\rstartNotified\x1aM\n" +
+	"\x0estart_notified\x18\x91\x03 \x01(\bR\rstartNotified\x12\x1f\n" +
+	"\n" +
+	"occurrence\x18\x92\x03 \x01(\x03R\n" +
+	"occurrence\x12\x17\n" +
+	"\x06origin\x18\x93\x03 \x01(\x04R\x06origin\x12:\n" +
+	"\x0edone_elsewhere\x18\x94\x03 \x03(\v2\x12.orrery.v1.ItemRowR\rdoneElsewhere\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -26973,7 +27524,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06result\x18\b \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x12\n" +
 	"\x04late\x18\t \x01(\bR\x04late\x12\x18\n" +
 	"\aresumed\x18P \x01(\bR\aresumed\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xe3\x02\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\x9d\x03\n" +
 	"\tOutboxRow\x12&\n" +
 	"\x03key\x18\x01 \x01(\v2\x14.orrery.v1.OutboxKeyR\x03key\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12+\n" +
@@ -26987,7 +27538,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\asubject\x18\xc1\x02 \x01(\x06R\asubject\x12\x1a\n" +
 	"\bown_date\x18\xc2\x02 \x01(\bR\aownDate\x12!\n" +
 	"\fpart_of_list\x18\xe8\x02 \x01(\bR\n" +
-	"partOfList\"\xb0\x03\n" +
+	"partOfList\x12\x1f\n" +
+	"\n" +
+	"occurrence\x18\x90\x03 \x01(\x03R\n" +
+	"occurrence\x12\x17\n" +
+	"\x06origin\x18\x91\x03 \x01(\x04R\x06origin\"\xb0\x03\n" +
 	"\n" +
 	"TreeRecord\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x12\n" +
@@ -27429,7 +27984,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x87\x1f\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xb6\x1f\n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -27516,7 +28071,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\aapprove\x18\xe8\x02 \x01(\v2\x12.orrery.v1.ApproveH\x00R\aapprove\x125\n" +
 	"\trun_items\x18\xe9\x02 \x01(\v2\x15.orrery.v1.RunRequestH\x00R\brunItems\x12>\n" +
 	"\fcancel_items\x18\xea\x02 \x01(\v2\x18.orrery.v1.CancelRequestH\x00R\vcancelItems\x127\n" +
-	"\frepair_items\x18\xeb\x02 \x01(\v2\x11.orrery.v1.RepairH\x00R\vrepairItemsB\x06\n" +
+	"\frepair_items\x18\xeb\x02 \x01(\v2\x11.orrery.v1.RepairH\x00R\vrepairItems\x12-\n" +
+	"\x04work\x18\x90\x03 \x01(\v2\x16.orrery.v1.WorkRequestH\x00R\x04workB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -27610,7 +28166,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fBackfillRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\afrom_ns\x18\x02 \x01(\x03R\x06fromNs\x12\x13\n" +
-	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\xa5\x02\n" +
+	"\x05to_ns\x18\x03 \x01(\x03R\x04toNs\"\x9d\x03\n" +
 	"\x14StartBackfillRequest\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x1b\n" +
 	"\tfrom_date\x18\x02 \x01(\x05R\bfromDate\x12\x17\n" +
@@ -27620,7 +28176,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06values\x18\x06 \x01(\v2\x11.orrery.v1.ValuesR\x06values\x12\x14\n" +
 	"\x05dates\x18P \x03(\x05R\x05dates\x12&\n" +
 	"\x0fstop_on_failure\x18Q \x01(\bR\rstopOnFailure\x12\x19\n" +
-	"\arepairs\x18\xe8\x02 \x03(\x04R\arepairs\"X\n" +
+	"\arepairs\x18\xe8\x02 \x03(\x04R\arepairs\x12\x1f\n" +
+	"\vonly_due_ns\x18\x90\x03 \x03(\x03R\tonlyDueNs\x12\x1b\n" +
+	"\bfinishes\x18\x91\x03 \x01(\bR\bfinishes\x12\x1b\n" +
+	"\bcorrects\x18\x92\x03 \x01(\bR\bcorrects\x12\x1b\n" +
+	"\breplaces\x18\x93\x03 \x03(\x04R\breplaces\"X\n" +
 	"\x14ListBackfillsRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
@@ -27848,7 +28408,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xc8\x0e\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xb3\x0f\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -27899,7 +28459,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\rformer_scopes\x18\x90\x03 \x03(\v2\x16.orrery.v1.FormerScopeR\fformerScopes\x12\"\n" +
 	"\fordered_from\x18\x91\x03 \x01(\x04R\vorderedFrom\x12 \n" +
 	"\vrestored_ns\x18\x92\x03 \x01(\x03R\n" +
-	"restoredNs\"\x80\x02\n" +
+	"restoredNs\x120\n" +
+	"\bstanding\x18\x93\x03 \x01(\v2\x13.orrery.v1.StandingR\bstanding\x127\n" +
+	"\vasked_items\x18\x94\x03 \x03(\v2\x15.orrery.v1.ItemValuesR\n" +
+	"askedItems\"\x80\x02\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
@@ -28221,7 +28784,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 294)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 299)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
@@ -28290,272 +28853,277 @@ var file_orrery_proto_goTypes = []any{
 	(*RerunEarly)(nil),             // 64: orrery.v1.RerunEarly
 	(*Acknowledge)(nil),            // 65: orrery.v1.Acknowledge
 	(*Undone)(nil),                 // 66: orrery.v1.Undone
-	(*Dismiss)(nil),                // 67: orrery.v1.Dismiss
-	(*Stuck)(nil),                  // 68: orrery.v1.Stuck
-	(*CountCalls)(nil),             // 69: orrery.v1.CountCalls
-	(*RefusedCalls)(nil),           // 70: orrery.v1.RefusedCalls
-	(*AcknowledgeProblem)(nil),     // 71: orrery.v1.AcknowledgeProblem
-	(*KnownProblem)(nil),           // 72: orrery.v1.KnownProblem
-	(*Acknowledgement)(nil),        // 73: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),       // 74: orrery.v1.AttentionRequest
-	(*Concern)(nil),                // 75: orrery.v1.Concern
-	(*Holds)(nil),                  // 76: orrery.v1.Holds
-	(*Hold)(nil),                   // 77: orrery.v1.Hold
-	(*Release)(nil),                // 78: orrery.v1.Release
-	(*Approve)(nil),                // 79: orrery.v1.Approve
-	(*Cancel)(nil),                 // 80: orrery.v1.Cancel
-	(*Forget)(nil),                 // 81: orrery.v1.Forget
-	(*ExpiredJob)(nil),             // 82: orrery.v1.ExpiredJob
-	(*Slow)(nil),                   // 83: orrery.v1.Slow
-	(*SetClusterConfig)(nil),       // 84: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),              // 85: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),           // 86: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),           // 87: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),           // 88: orrery.v1.ClearHistory
-	(*PutSecret)(nil),              // 89: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),           // 90: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),             // 91: orrery.v1.WriteToken
-	(*Note)(nil),                   // 92: orrery.v1.Note
-	(*MoveDue)(nil),                // 93: orrery.v1.MoveDue
-	(*MovedDue)(nil),               // 94: orrery.v1.MovedDue
-	(*SetClock)(nil),               // 95: orrery.v1.SetClock
-	(*Drained)(nil),                // 96: orrery.v1.Drained
-	(*Answer)(nil),                 // 97: orrery.v1.Answer
-	(*StateMeta)(nil),              // 98: orrery.v1.StateMeta
-	(*Restored)(nil),               // 99: orrery.v1.Restored
-	(*JobRecord)(nil),              // 100: orrery.v1.JobRecord
-	(*JobState)(nil),               // 101: orrery.v1.JobState
-	(*UsualItems)(nil),             // 102: orrery.v1.UsualItems
-	(*FormerName)(nil),             // 103: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 104: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 105: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 106: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 107: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 108: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 109: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 110: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 111: orrery.v1.ExecutionRecord
-	(*Waiver)(nil),                 // 112: orrery.v1.Waiver
-	(*Item)(nil),                   // 113: orrery.v1.Item
-	(*ItemRow)(nil),                // 114: orrery.v1.ItemRow
-	(*ItemTable)(nil),              // 115: orrery.v1.ItemTable
-	(*Approval)(nil),               // 116: orrery.v1.Approval
-	(*Progress)(nil),               // 117: orrery.v1.Progress
-	(*Watch)(nil),                  // 118: orrery.v1.Watch
-	(*Parent)(nil),                 // 119: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 120: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 121: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 122: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 123: orrery.v1.TreeRecord
-	(*Correction)(nil),             // 124: orrery.v1.Correction
-	(*RequestRecord)(nil),          // 125: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 126: orrery.v1.Notification
-	(*DayCount)(nil),               // 127: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 128: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 129: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 130: orrery.v1.Booking
-	(*Body)(nil),                   // 131: orrery.v1.Body
-	(*NamedRecord)(nil),            // 132: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 133: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 134: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 135: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 136: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 137: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 138: orrery.v1.Event
-	(*Envelope)(nil),               // 139: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 140: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 141: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 142: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 143: orrery.v1.Watches
-	(*AskHash)(nil),                // 144: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 145: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 146: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 147: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 148: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 149: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 150: orrery.v1.AskLeader
-	(*CheckRoute)(nil),             // 151: orrery.v1.CheckRoute
-	(*AskLeases)(nil),              // 152: orrery.v1.AskLeases
-	(*LeasesLeft)(nil),             // 153: orrery.v1.LeasesLeft
-	(*OfferAttempts)(nil),          // 154: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 155: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 156: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 157: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 158: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 159: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 160: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 161: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 162: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 163: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 164: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 165: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 166: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 167: orrery.v1.ClientReply
-	(*Request)(nil),                // 168: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 169: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 170: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 171: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 172: orrery.v1.Objection
-	(*Detach)(nil),                 // 173: orrery.v1.Detach
-	(*RenameJob)(nil),              // 174: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 175: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 176: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 177: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 178: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 179: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 180: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 181: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 182: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 183: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 184: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 185: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 186: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 187: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 188: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 189: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 190: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 191: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 192: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 193: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 194: orrery.v1.ListPart
-	(*ListRest)(nil),               // 195: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 196: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 197: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 198: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 199: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 200: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 201: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 202: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 203: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 204: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 205: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 206: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 207: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 208: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 209: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 210: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 211: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 212: orrery.v1.Response
-	(*JobRuns)(nil),                // 213: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 214: orrery.v1.Streak
-	(*Run)(nil),                    // 215: orrery.v1.Run
-	(*Count)(nil),                  // 216: orrery.v1.Count
-	(*ReadyJob)(nil),               // 217: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 218: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 219: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 220: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 221: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 222: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 223: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 224: orrery.v1.ArchiveLocation
-	(*ArchiveIdentity)(nil),        // 225: orrery.v1.ArchiveIdentity
-	(*ArchiveState)(nil),           // 226: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 227: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 228: orrery.v1.ArchiveRow
-	(*ArchiveLink)(nil),            // 229: orrery.v1.ArchiveLink
-	(*ArchiveGap)(nil),             // 230: orrery.v1.ArchiveGap
-	(*FormerScope)(nil),            // 231: orrery.v1.FormerScope
-	(*ArchiveFile)(nil),            // 232: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 233: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 234: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 235: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 236: orrery.v1.Seal
-	(*Archived)(nil),               // 237: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 238: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 239: orrery.v1.NamedView
-	(*JobView)(nil),                // 240: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 241: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 242: orrery.v1.WorkerRecord
-	(*WorkerCopy)(nil),             // 243: orrery.v1.WorkerCopy
-	(*WriteWorker)(nil),            // 244: orrery.v1.WriteWorker
-	(*WorkerRef)(nil),              // 245: orrery.v1.WorkerRef
-	(*SeenWorkers)(nil),            // 246: orrery.v1.SeenWorkers
-	(*SeenWorker)(nil),             // 247: orrery.v1.SeenWorker
-	(*ChangeWorker)(nil),           // 248: orrery.v1.ChangeWorker
-	(*AdmitWorker)(nil),            // 249: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 250: orrery.v1.ListWorkersRequest
-	nil,                            // 251: orrery.v1.Job.TagsEntry
-	nil,                            // 252: orrery.v1.Job.MetadataEntry
-	nil,                            // 253: orrery.v1.Job.LabelsEntry
-	nil,                            // 254: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 255: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 256: orrery.v1.Job.ParamsEntry
-	nil,                            // 257: orrery.v1.Job.UsesEntry
-	nil,                            // 258: orrery.v1.Each.ParamsEntry
-	nil,                            // 259: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 260: orrery.v1.Values.PlainEntry
-	nil,                            // 261: orrery.v1.Values.SealedEntry
-	nil,                            // 262: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 263: orrery.v1.Processor.ConfigEntry
-	nil,                            // 264: orrery.v1.Scope.MembersEntry
-	nil,                            // 265: orrery.v1.Scope.QuotasEntry
-	nil,                            // 266: orrery.v1.Pause.MembersEntry
-	nil,                            // 267: orrery.v1.Result.ResultsEntry
-	nil,                            // 268: orrery.v1.Handed.SealedEntry
-	nil,                            // 269: orrery.v1.Repair.ResultsEntry
-	nil,                            // 270: orrery.v1.Repair.SealedEntry
-	nil,                            // 271: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 272: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 273: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 274: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 275: orrery.v1.Parent.ResultsEntry
-	nil,                            // 276: orrery.v1.Notification.SecretsEntry
-	nil,                            // 277: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 278: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 279: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 280: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 281: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 282: orrery.v1.LeasesLeft.LeftNsEntry
-	nil,                            // 283: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 284: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 285: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 286: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 287: orrery.v1.Confinement.MembersEntry
-	nil,                            // 288: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 289: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 290: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 291: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 292: orrery.v1.TestHold.UsesEntry
-	nil,                            // 293: orrery.v1.WorkerRecord.TagsEntry
+	(*WorkRequest)(nil),            // 67: orrery.v1.WorkRequest
+	(*Standing)(nil),               // 68: orrery.v1.Standing
+	(*ItemValues)(nil),             // 69: orrery.v1.ItemValues
+	(*EditedDefault)(nil),          // 70: orrery.v1.EditedDefault
+	(*Dismiss)(nil),                // 71: orrery.v1.Dismiss
+	(*Stuck)(nil),                  // 72: orrery.v1.Stuck
+	(*CountCalls)(nil),             // 73: orrery.v1.CountCalls
+	(*RefusedCalls)(nil),           // 74: orrery.v1.RefusedCalls
+	(*AcknowledgeProblem)(nil),     // 75: orrery.v1.AcknowledgeProblem
+	(*KnownProblem)(nil),           // 76: orrery.v1.KnownProblem
+	(*Acknowledgement)(nil),        // 77: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 78: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 79: orrery.v1.Concern
+	(*Holds)(nil),                  // 80: orrery.v1.Holds
+	(*Hold)(nil),                   // 81: orrery.v1.Hold
+	(*Release)(nil),                // 82: orrery.v1.Release
+	(*Approve)(nil),                // 83: orrery.v1.Approve
+	(*Cancel)(nil),                 // 84: orrery.v1.Cancel
+	(*Forget)(nil),                 // 85: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 86: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 87: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 88: orrery.v1.SetClusterConfig
+	(*SetPaused)(nil),              // 89: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 90: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 91: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 92: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 93: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 94: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 95: orrery.v1.WriteToken
+	(*Note)(nil),                   // 96: orrery.v1.Note
+	(*MoveDue)(nil),                // 97: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 98: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 99: orrery.v1.SetClock
+	(*Drained)(nil),                // 100: orrery.v1.Drained
+	(*Answer)(nil),                 // 101: orrery.v1.Answer
+	(*StateMeta)(nil),              // 102: orrery.v1.StateMeta
+	(*Restored)(nil),               // 103: orrery.v1.Restored
+	(*JobRecord)(nil),              // 104: orrery.v1.JobRecord
+	(*JobState)(nil),               // 105: orrery.v1.JobState
+	(*UsualItems)(nil),             // 106: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 107: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 108: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 109: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 110: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 111: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 112: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 113: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 114: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 115: orrery.v1.ExecutionRecord
+	(*Waiver)(nil),                 // 116: orrery.v1.Waiver
+	(*Item)(nil),                   // 117: orrery.v1.Item
+	(*ItemRow)(nil),                // 118: orrery.v1.ItemRow
+	(*ItemTable)(nil),              // 119: orrery.v1.ItemTable
+	(*Approval)(nil),               // 120: orrery.v1.Approval
+	(*Progress)(nil),               // 121: orrery.v1.Progress
+	(*Watch)(nil),                  // 122: orrery.v1.Watch
+	(*Parent)(nil),                 // 123: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 124: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 125: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 126: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 127: orrery.v1.TreeRecord
+	(*Correction)(nil),             // 128: orrery.v1.Correction
+	(*RequestRecord)(nil),          // 129: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 130: orrery.v1.Notification
+	(*DayCount)(nil),               // 131: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 132: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 133: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 134: orrery.v1.Booking
+	(*Body)(nil),                   // 135: orrery.v1.Body
+	(*NamedRecord)(nil),            // 136: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 137: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 138: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 139: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 140: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 141: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 142: orrery.v1.Event
+	(*Envelope)(nil),               // 143: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 144: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 145: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 146: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 147: orrery.v1.Watches
+	(*AskHash)(nil),                // 148: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 149: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 150: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 151: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 152: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 153: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 154: orrery.v1.AskLeader
+	(*CheckRoute)(nil),             // 155: orrery.v1.CheckRoute
+	(*AskLeases)(nil),              // 156: orrery.v1.AskLeases
+	(*LeasesLeft)(nil),             // 157: orrery.v1.LeasesLeft
+	(*OfferAttempts)(nil),          // 158: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 159: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 160: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 161: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 162: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 163: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 164: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 165: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 166: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 167: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 168: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 169: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 170: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 171: orrery.v1.ClientReply
+	(*Request)(nil),                // 172: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 173: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 174: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 175: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 176: orrery.v1.Objection
+	(*Detach)(nil),                 // 177: orrery.v1.Detach
+	(*RenameJob)(nil),              // 178: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 179: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 180: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 181: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 182: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 183: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 184: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 185: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 186: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 187: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 188: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 189: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 190: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 191: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 192: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 193: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 194: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 195: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 196: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 197: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 198: orrery.v1.ListPart
+	(*ListRest)(nil),               // 199: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 200: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 201: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 202: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 203: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 204: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 205: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 206: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 207: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 208: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 209: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 210: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 211: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 212: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 213: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 214: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 215: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 216: orrery.v1.Response
+	(*JobRuns)(nil),                // 217: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 218: orrery.v1.Streak
+	(*Run)(nil),                    // 219: orrery.v1.Run
+	(*Count)(nil),                  // 220: orrery.v1.Count
+	(*ReadyJob)(nil),               // 221: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 222: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 223: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 224: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 225: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 226: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 227: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 228: orrery.v1.ArchiveLocation
+	(*ArchiveIdentity)(nil),        // 229: orrery.v1.ArchiveIdentity
+	(*ArchiveState)(nil),           // 230: orrery.v1.ArchiveState
+	(*HistoryCopy)(nil),            // 231: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 232: orrery.v1.ArchiveRow
+	(*ArchiveLink)(nil),            // 233: orrery.v1.ArchiveLink
+	(*ArchiveGap)(nil),             // 234: orrery.v1.ArchiveGap
+	(*FormerScope)(nil),            // 235: orrery.v1.FormerScope
+	(*ArchiveFile)(nil),            // 236: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 237: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 238: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 239: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 240: orrery.v1.Seal
+	(*Archived)(nil),               // 241: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 242: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 243: orrery.v1.NamedView
+	(*JobView)(nil),                // 244: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 245: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 246: orrery.v1.WorkerRecord
+	(*WorkerCopy)(nil),             // 247: orrery.v1.WorkerCopy
+	(*WriteWorker)(nil),            // 248: orrery.v1.WriteWorker
+	(*WorkerRef)(nil),              // 249: orrery.v1.WorkerRef
+	(*SeenWorkers)(nil),            // 250: orrery.v1.SeenWorkers
+	(*SeenWorker)(nil),             // 251: orrery.v1.SeenWorker
+	(*ChangeWorker)(nil),           // 252: orrery.v1.ChangeWorker
+	(*AdmitWorker)(nil),            // 253: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 254: orrery.v1.ListWorkersRequest
+	nil,                            // 255: orrery.v1.Job.TagsEntry
+	nil,                            // 256: orrery.v1.Job.MetadataEntry
+	nil,                            // 257: orrery.v1.Job.LabelsEntry
+	nil,                            // 258: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 259: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 260: orrery.v1.Job.ParamsEntry
+	nil,                            // 261: orrery.v1.Job.UsesEntry
+	nil,                            // 262: orrery.v1.Each.ParamsEntry
+	nil,                            // 263: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 264: orrery.v1.Values.PlainEntry
+	nil,                            // 265: orrery.v1.Values.SealedEntry
+	nil,                            // 266: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 267: orrery.v1.Processor.ConfigEntry
+	nil,                            // 268: orrery.v1.Scope.MembersEntry
+	nil,                            // 269: orrery.v1.Scope.QuotasEntry
+	nil,                            // 270: orrery.v1.Pause.MembersEntry
+	nil,                            // 271: orrery.v1.Result.ResultsEntry
+	nil,                            // 272: orrery.v1.Handed.SealedEntry
+	nil,                            // 273: orrery.v1.Repair.ResultsEntry
+	nil,                            // 274: orrery.v1.Repair.SealedEntry
+	nil,                            // 275: orrery.v1.WorkRequest.ChangedEntry
+	nil,                            // 276: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 277: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 278: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 279: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 280: orrery.v1.Parent.ResultsEntry
+	nil,                            // 281: orrery.v1.Notification.SecretsEntry
+	nil,                            // 282: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 283: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 284: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 285: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 286: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 287: orrery.v1.LeasesLeft.LeftNsEntry
+	nil,                            // 288: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 289: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 290: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 291: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 292: orrery.v1.Confinement.MembersEntry
+	nil,                            // 293: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 294: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 295: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 296: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 297: orrery.v1.TestHold.UsesEntry
+	nil,                            // 298: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	251, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	252, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	253, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	255, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	256, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	257, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	9,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	10,  // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	254, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	255, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	258, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	259, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	11,  // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	8,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	10,  // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	256, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	260, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	5,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	257, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	261, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	3,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
 	1,   // 14: orrery.v1.Job.canary:type_name -> orrery.v1.CanaryStep
 	2,   // 15: orrery.v1.Job.approval:type_name -> orrery.v1.ApprovalRule
-	258, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	259, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	260, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	261, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	262, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	263, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	264, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	265, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	12,  // 20: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	12,  // 21: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	262, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	263, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	266, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	267, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	17,  // 24: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	15,  // 25: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	264, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	268, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	16,  // 27: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	176, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	265, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	180, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	269, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	8,   // 30: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	266, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	270, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	20,  // 32: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	267, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	271, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	24,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
 	22,  // 35: orrery.v1.Result.cost:type_name -> orrery.v1.Cost
-	268, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	272, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	27,  // 37: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	28,  // 38: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	29,  // 39: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -28567,20 +29135,20 @@ var file_orrery_proto_depIdxs = []int32{
 	55,  // 45: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
 	58,  // 46: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
 	60,  // 47: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	80,  // 48: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	81,  // 49: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	84,  // 50: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	85,  // 51: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	86,  // 52: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	96,  // 53: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	88,  // 54: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	89,  // 55: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	90,  // 56: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	92,  // 57: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	93,  // 58: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	83,  // 59: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	84,  // 48: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	85,  // 49: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	88,  // 50: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	89,  // 51: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	90,  // 52: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	100, // 53: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	92,  // 54: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	93,  // 55: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	94,  // 56: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	96,  // 57: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	97,  // 58: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	87,  // 59: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
 	35,  // 60: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	95,  // 61: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	99,  // 61: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
 	34,  // 62: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
 	46,  // 63: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
 	47,  // 64: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
@@ -28588,29 +29156,29 @@ var file_orrery_proto_depIdxs = []int32{
 	50,  // 66: orrery.v1.Command.book:type_name -> orrery.v1.Book
 	52,  // 67: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
 	48,  // 68: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	91,  // 69: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	95,  // 69: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	51,  // 70: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	173, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	174, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	177, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	178, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
 	62,  // 73: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
 	64,  // 74: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	76,  // 75: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	78,  // 76: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	80,  // 75: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	82,  // 76: orrery.v1.Command.release:type_name -> orrery.v1.Release
 	65,  // 77: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	233, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	234, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	235, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	236, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	237, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	244, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	223, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	237, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	238, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	239, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	240, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	241, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	248, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	227, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
 	53,  // 85: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
-	67,  // 86: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
-	68,  // 87: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
-	69,  // 88: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
-	71,  // 89: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	71,  // 86: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
+	72,  // 87: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
+	73,  // 88: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
+	75,  // 89: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
 	63,  // 90: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
-	79,  // 91: orrery.v1.Command.approve:type_name -> orrery.v1.Approve
+	83,  // 91: orrery.v1.Command.approve:type_name -> orrery.v1.Approve
 	29,  // 92: orrery.v1.Author.maker:type_name -> orrery.v1.Author
 	30,  // 93: orrery.v1.Author.run:type_name -> orrery.v1.PipelineRun
 	0,   // 94: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
@@ -28638,15 +29206,15 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 116: orrery.v1.Manual.values:type_name -> orrery.v1.Values
 	6,   // 117: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
 	45,  // 118: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	185, // 119: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	269, // 120: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	189, // 119: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	273, // 120: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
 	6,   // 121: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	270, // 122: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	106, // 123: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	105, // 124: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	206, // 125: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	274, // 122: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	110, // 123: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	109, // 124: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	210, // 125: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
 	31,  // 126: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	207, // 127: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	211, // 127: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
 	31,  // 128: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
 	19,  // 129: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
 	56,  // 130: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
@@ -28663,309 +29231,321 @@ var file_orrery_proto_depIdxs = []int32{
 	31,  // 141: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
 	46,  // 142: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
 	6,   // 143: orrery.v1.Undone.values:type_name -> orrery.v1.Values
-	73,  // 144: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	214, // 145: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	106, // 146: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	73,  // 147: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	66,  // 148: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
-	68,  // 149: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
-	116, // 150: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
-	77,  // 151: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	82,  // 152: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	18,  // 153: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	18,  // 154: orrery.v1.SetClusterConfig.replaces:type_name -> orrery.v1.ClusterConfig
-	87,  // 155: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 156: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	31,  // 157: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	129, // 158: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	94,  // 159: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	33,  // 160: orrery.v1.MovedDue.skip:type_name -> orrery.v1.MovedSkip
-	18,  // 161: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	226, // 162: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	202, // 163: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	202, // 164: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	222, // 165: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
-	99,  // 166: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
-	0,   // 167: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	29,  // 168: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	147, // 169: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	29,  // 170: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
-	110, // 171: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	110, // 172: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	105, // 173: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	106, // 174: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	104, // 175: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	104, // 176: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	73,  // 177: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	202, // 178: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	103, // 179: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	102, // 180: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	68,  // 181: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
-	70,  // 182: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
-	107, // 183: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	185, // 184: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	109, // 185: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	47,  // 186: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	29,  // 187: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	119, // 188: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	120, // 189: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	118, // 190: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	6,   // 191: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	6,   // 192: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	29,  // 193: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	271, // 194: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	272, // 195: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	23,  // 196: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	273, // 197: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	7,   // 198: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	117, // 199: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	113, // 200: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	112, // 201: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	274, // 202: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
-	114, // 203: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
-	116, // 204: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
-	6,   // 205: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
-	114, // 206: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
-	6,   // 207: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
-	114, // 208: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
-	2,   // 209: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
-	29,  // 210: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
-	29,  // 211: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	22,  // 212: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
-	275, // 213: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	6,   // 214: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	115, // 215: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
-	121, // 216: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	24,  // 217: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	113, // 218: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	22,  // 219: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
-	21,  // 220: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	54,  // 221: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	119, // 222: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	6,   // 223: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	119, // 224: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	6,   // 225: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	111, // 226: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
-	124, // 227: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
-	29,  // 228: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
-	115, // 229: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
-	6,   // 230: orrery.v1.Correction.values:type_name -> orrery.v1.Values
-	97,  // 231: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	12,  // 232: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	111, // 233: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	276, // 234: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	106, // 235: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	68,  // 236: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
-	29,  // 237: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	29,  // 238: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	277, // 239: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	6,   // 240: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	29,  // 241: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	131, // 242: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	14,  // 243: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	29,  // 244: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	132, // 245: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	18,  // 246: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	29,  // 247: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	25,  // 248: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	222, // 249: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	141, // 250: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	278, // 251: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	279, // 252: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	25,  // 253: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	146, // 254: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	5,   // 255: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	280, // 256: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	281, // 257: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	147, // 258: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	159, // 259: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	5,   // 260: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	282, // 261: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
-	25,  // 262: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	283, // 263: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	284, // 264: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	119, // 265: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	285, // 266: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	6,   // 267: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	159, // 268: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	23,  // 269: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	158, // 270: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	286, // 271: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	159, // 272: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	287, // 273: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	25,  // 274: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 275: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 276: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 277: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 278: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 279: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	168, // 280: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	212, // 281: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	29,  // 282: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	179, // 283: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	180, // 284: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	181, // 285: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	182, // 286: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	188, // 287: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	189, // 288: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	84,  // 289: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	190, // 290: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	193, // 291: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	203, // 292: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	211, // 293: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	184, // 294: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	191, // 295: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	183, // 296: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	192, // 297: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	89,  // 298: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	90,  // 299: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	204, // 300: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	92,  // 301: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	210, // 302: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	193, // 303: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	199, // 304: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	200, // 305: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	201, // 306: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	177, // 307: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	178, // 308: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	34,  // 309: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	205, // 310: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	182, // 311: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	185, // 312: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	47,  // 313: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	186, // 314: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	187, // 315: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	206, // 316: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	52,  // 317: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	208, // 318: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	209, // 319: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	48,  // 320: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	91,  // 321: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	169, // 322: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	170, // 323: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	171, // 324: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	173, // 325: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	175, // 326: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	207, // 327: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	180, // 328: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	78,  // 329: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	74,  // 330: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	65,  // 331: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	233, // 332: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	234, // 333: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	238, // 334: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	197, // 335: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	244, // 336: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	250, // 337: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	223, // 338: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	53,  // 339: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	67,  // 340: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	68,  // 341: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	69,  // 342: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	71,  // 343: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	79,  // 344: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	182, // 345: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	188, // 346: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	48,  // 347: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	288, // 348: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 349: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	35,  // 350: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	31,  // 351: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 352: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	33,  // 353: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
-	289, // 354: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	179, // 355: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	180, // 356: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 357: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	36,  // 358: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 359: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 360: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	290, // 361: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	291, // 362: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	194, // 363: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	196, // 364: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	196, // 365: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	100, // 366: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	194, // 367: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 368: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	131, // 369: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	97,  // 370: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	240, // 371: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	111, // 372: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 373: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	127, // 374: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	218, // 375: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	134, // 376: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	213, // 377: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	216, // 378: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	239, // 379: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	108, // 380: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	106, // 381: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	130, // 382: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	219, // 383: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 384: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	129, // 385: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 386: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	172, // 387: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	87,  // 388: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	75,  // 389: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	195, // 390: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	198, // 391: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	220, // 392: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	220, // 393: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	226, // 394: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	228, // 395: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	242, // 396: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	72,  // 397: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	231, // 398: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	215, // 399: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	214, // 400: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	217, // 401: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	29,  // 402: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	221, // 403: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	221, // 404: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	292, // 405: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	222, // 406: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	222, // 407: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	225, // 408: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	224, // 409: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	232, // 410: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	230, // 411: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	227, // 412: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	225, // 413: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	230, // 414: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	111, // 415: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	134, // 416: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	230, // 417: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	229, // 418: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	224, // 419: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	224, // 420: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	132, // 421: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	132, // 422: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	100, // 423: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	101, // 424: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	100, // 425: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	156, // 426: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 427: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	293, // 428: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	243, // 429: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	249, // 430: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	246, // 431: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	245, // 432: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	248, // 433: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	243, // 434: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	247, // 435: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 436: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 437: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 438: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 439: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 440: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 441: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	442, // [442:442] is the sub-list for method output_type
-	442, // [442:442] is the sub-list for method input_type
-	442, // [442:442] is the sub-list for extension type_name
-	442, // [442:442] is the sub-list for extension extendee
-	0,   // [0:442] is the sub-list for field type_name
+	48,  // 144: orrery.v1.WorkRequest.retry:type_name -> orrery.v1.Repair
+	44,  // 145: orrery.v1.WorkRequest.run:type_name -> orrery.v1.Manual
+	275, // 146: orrery.v1.WorkRequest.changed:type_name -> orrery.v1.WorkRequest.ChangedEntry
+	7,   // 147: orrery.v1.Standing.dropped:type_name -> orrery.v1.Value
+	70,  // 148: orrery.v1.Standing.edited:type_name -> orrery.v1.EditedDefault
+	7,   // 149: orrery.v1.Standing.overwritten:type_name -> orrery.v1.Value
+	7,   // 150: orrery.v1.ItemValues.values:type_name -> orrery.v1.Value
+	77,  // 151: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	218, // 152: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	110, // 153: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	77,  // 154: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	66,  // 155: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
+	72,  // 156: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
+	120, // 157: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
+	68,  // 158: orrery.v1.Concern.standing:type_name -> orrery.v1.Standing
+	81,  // 159: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	86,  // 160: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	18,  // 161: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	18,  // 162: orrery.v1.SetClusterConfig.replaces:type_name -> orrery.v1.ClusterConfig
+	91,  // 163: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 164: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	31,  // 165: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	133, // 166: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	98,  // 167: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	33,  // 168: orrery.v1.MovedDue.skip:type_name -> orrery.v1.MovedSkip
+	18,  // 169: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	230, // 170: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	206, // 171: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	206, // 172: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	226, // 173: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	103, // 174: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
+	0,   // 175: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	29,  // 176: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	151, // 177: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	29,  // 178: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
+	114, // 179: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	114, // 180: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	109, // 181: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	110, // 182: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	108, // 183: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	108, // 184: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	77,  // 185: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	206, // 186: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	107, // 187: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	106, // 188: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	72,  // 189: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
+	74,  // 190: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
+	111, // 191: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	189, // 192: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	113, // 193: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	47,  // 194: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	29,  // 195: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	123, // 196: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	124, // 197: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	122, // 198: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	6,   // 199: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	6,   // 200: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	29,  // 201: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	276, // 202: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	277, // 203: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	23,  // 204: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	278, // 205: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	7,   // 206: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	121, // 207: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	117, // 208: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	116, // 209: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
+	279, // 210: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	118, // 211: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
+	120, // 212: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
+	6,   // 213: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
+	118, // 214: orrery.v1.ExecutionRecord.done_elsewhere:type_name -> orrery.v1.ItemRow
+	118, // 215: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
+	6,   // 216: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
+	118, // 217: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
+	2,   // 218: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
+	29,  // 219: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
+	29,  // 220: orrery.v1.Approval.by:type_name -> orrery.v1.Author
+	22,  // 221: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
+	280, // 222: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	6,   // 223: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	119, // 224: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
+	125, // 225: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	24,  // 226: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	117, // 227: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	22,  // 228: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
+	21,  // 229: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	54,  // 230: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	123, // 231: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	6,   // 232: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	123, // 233: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	6,   // 234: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	115, // 235: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	128, // 236: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	29,  // 237: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
+	119, // 238: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
+	6,   // 239: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	101, // 240: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	12,  // 241: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	115, // 242: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	281, // 243: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	110, // 244: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	72,  // 245: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	29,  // 246: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	29,  // 247: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	282, // 248: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	6,   // 249: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	29,  // 250: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	135, // 251: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	14,  // 252: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	29,  // 253: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	136, // 254: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	18,  // 255: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	29,  // 256: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	25,  // 257: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	226, // 258: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	145, // 259: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	283, // 260: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	284, // 261: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	25,  // 262: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	150, // 263: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	5,   // 264: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	285, // 265: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	286, // 266: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	151, // 267: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	163, // 268: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	5,   // 269: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	287, // 270: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
+	25,  // 271: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	288, // 272: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	289, // 273: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	123, // 274: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	290, // 275: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 276: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	163, // 277: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	23,  // 278: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	162, // 279: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	291, // 280: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	163, // 281: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	292, // 282: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	25,  // 283: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 284: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 285: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 286: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 287: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 288: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	172, // 289: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	216, // 290: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	29,  // 291: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	183, // 292: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	184, // 293: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	185, // 294: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	186, // 295: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	192, // 296: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	193, // 297: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	88,  // 298: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	194, // 299: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	197, // 300: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	207, // 301: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	215, // 302: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	188, // 303: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	195, // 304: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	187, // 305: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	196, // 306: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	93,  // 307: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	94,  // 308: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	208, // 309: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	96,  // 310: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	214, // 311: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	197, // 312: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	203, // 313: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	204, // 314: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	205, // 315: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	181, // 316: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	182, // 317: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	34,  // 318: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	209, // 319: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	186, // 320: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	189, // 321: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	47,  // 322: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	190, // 323: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	191, // 324: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	210, // 325: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	52,  // 326: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	212, // 327: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	213, // 328: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	48,  // 329: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	95,  // 330: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	173, // 331: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	174, // 332: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	175, // 333: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	177, // 334: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	179, // 335: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	211, // 336: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	184, // 337: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	82,  // 338: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	78,  // 339: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	65,  // 340: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	237, // 341: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	238, // 342: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	242, // 343: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	201, // 344: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	248, // 345: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	254, // 346: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	227, // 347: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	53,  // 348: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	71,  // 349: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	72,  // 350: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	73,  // 351: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	75,  // 352: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	83,  // 353: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	186, // 354: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	192, // 355: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	48,  // 356: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	67,  // 357: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
+	293, // 358: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 359: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	35,  // 360: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	31,  // 361: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 362: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	33,  // 363: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
+	294, // 364: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	183, // 365: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	184, // 366: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 367: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	36,  // 368: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 369: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 370: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	295, // 371: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	296, // 372: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	198, // 373: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	200, // 374: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	200, // 375: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	104, // 376: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	198, // 377: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 378: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	135, // 379: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	101, // 380: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	244, // 381: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	115, // 382: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 383: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	131, // 384: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	222, // 385: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	138, // 386: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	217, // 387: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	220, // 388: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	243, // 389: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	112, // 390: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	110, // 391: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	134, // 392: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	223, // 393: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 394: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	133, // 395: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 396: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	176, // 397: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	91,  // 398: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	79,  // 399: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	199, // 400: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	202, // 401: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	224, // 402: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	224, // 403: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	230, // 404: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	232, // 405: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	246, // 406: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	76,  // 407: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	235, // 408: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	68,  // 409: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
+	69,  // 410: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
+	219, // 411: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	218, // 412: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	221, // 413: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 414: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	225, // 415: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	225, // 416: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	297, // 417: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	226, // 418: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	226, // 419: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	229, // 420: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	228, // 421: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	236, // 422: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	234, // 423: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	231, // 424: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	229, // 425: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	234, // 426: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	115, // 427: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	138, // 428: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	234, // 429: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	233, // 430: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	228, // 431: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	228, // 432: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	136, // 433: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	136, // 434: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	104, // 435: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	105, // 436: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	104, // 437: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	160, // 438: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 439: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	298, // 440: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	247, // 441: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	253, // 442: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	250, // 443: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	249, // 444: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	252, // 445: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	247, // 446: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	251, // 447: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 448: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 449: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 450: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 451: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 452: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 453: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	454, // [454:454] is the sub-list for method output_type
+	454, // [454:454] is the sub-list for method input_type
+	454, // [454:454] is the sub-list for extension type_name
+	454, // [454:454] is the sub-list for extension extendee
+	0,   // [0:454] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -29034,14 +29614,14 @@ func file_orrery_proto_init() {
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[91].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[95].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[168].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[172].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -29107,24 +29687,25 @@ func file_orrery_proto_init() {
 		(*Request_RunItems)(nil),
 		(*Request_CancelItems)(nil),
 		(*Request_RepairItems)(nil),
+		(*Request_Work)(nil),
 	}
-	file_orrery_proto_msgTypes[207].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[211].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[223].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[227].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[228].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[232].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
 	}
-	file_orrery_proto_msgTypes[244].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[248].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 		(*WriteWorker_Seen)(nil),
@@ -29132,14 +29713,14 @@ func file_orrery_proto_init() {
 		(*WriteWorker_Set)(nil),
 		(*WriteWorker_Copied)(nil),
 	}
-	file_orrery_proto_msgTypes[248].OneofWrappers = []any{}
+	file_orrery_proto_msgTypes[252].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   294,
+			NumMessages:   299,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

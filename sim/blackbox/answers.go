@@ -45,6 +45,7 @@ func (j *judge) answerAboutRun(r *orrerypb.Request) (a answer) {
 		return a
 	case repair != nil:
 		a = answer{asked: "repair", refusal: j.ref.CheckRepair(run, repairOf(repair))}
+		a.mayRefuse = run != nil && repair.GetDone() && j.ref.MayRefuseMark(run, who)
 	case cancel != nil:
 		a = answer{asked: "cancel", refusal: j.ref.CheckCancel(run, cancel.GetItems())}
 	case r.GetRelease() != nil:

@@ -83,6 +83,7 @@ func (ns *numberedScheduler) jobOf(w *orrerypb.Job) scenario.Job {
 		History:       int(w.GetHistory()),
 		Retries:       int(retry.GetMax()),
 		PauseAfter:    int(w.GetPauseAfter()),
+		LatestOnly:    w.GetLatestOnly(),
 		ResourceQueue: int(w.GetResourceQueue()),
 		Rules:         cmp.Or(int(w.GetRules()), min(ns.version, latestRules)),
 		RetryOn:       word(retry.GetNode(), "", scenario.RetryOnSame, scenario.RetryOnDifferent),

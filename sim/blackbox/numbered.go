@@ -123,6 +123,7 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 		ns.version = max(ns.version, int(body.RaiseVersion.GetVersion()))
 		ns.ref.Former = ns.version < version
 		ns.ref.RetriesAbandoned = ns.version < versionAbandoned
+		ns.ref.CoarseWork = ns.version < versionWork
 		ns.ref.IgnoresLateCancels = ns.version < versionLateCancel
 	case *orrerypb.Command_SetPaused:
 		ns.setPaused(body.SetPaused)

@@ -23,6 +23,9 @@ const (
 
 	// versionLateCancel is the first version in which a cancel stops the chain even if the run succeeds.
 	versionLateCancel = 9
+
+	// versionWork is the first version that tells work apart by its due time and its chain.
+	versionWork = 9
 )
 
 // recall is the state of a judge that only tells the reference what happened: until the state has the latest version

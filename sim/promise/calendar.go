@@ -1,6 +1,9 @@
 package promise
 
-import "math"
+import (
+	"math"
+	"time"
+)
 
 // calendar compares the decisions for each job with an oracle: each fired due time, both
 // ends of each skipped span, and each next due time left by a decision or a write must be
@@ -44,9 +47,10 @@ func (w *calendarWalk) written(v *version) {
 		w.latest = v.stamp
 	}
 	fired := w.version != nil && !w.version.def.Disabled
-	same := v.revised || (w.version != nil && w.version.def.SameSchedule(v.def))
+	same := v.revised || (w.version != nil && v.continuesSchedule(w.version))
+	hasOtherExpiry := same && w.version != nil && !w.version.def.ExpiresAt.Equal(v.def.ExpiresAt)
 	w.version = v
-	if !same || v.revised || v.reach != 0 {
+	if !same || hasOtherExpiry || v.revised || v.reach != 0 {
 		w.read(v)
 	}
 	if w.oracle == nil || v.def.Disabled || (fired && same) {
@@ -61,6 +65,17 @@ func (w *calendarWalk) written(v *version) {
 		w.violation(v.at, "%s was written at %s to be due at %s next; by the calendar %q is due at %s",
 			w.job.name, moment(v.at), headText(w.History, v.next), v.def.Schedule, headText(w.History, want))
 	}
+}
+
+// continuesSchedule reports whether a version goes on where the former one has stopped. It does if the schedule is the
+// same. It also does if only an expiry differs that is still ahead, and a pause has kept a past due time undecided.
+func (v *version) continuesSchedule(former *version) bool {
+	def := v.def
+	isAhead := func(expiry time.Time) bool { return expiry.IsZero() || expiry.UnixNano() > v.stamp }
+	if isAhead(def.ExpiresAt) && isAhead(former.def.ExpiresAt) && v.next != 0 && v.next <= v.stamp {
+		def.ExpiresAt = former.def.ExpiresAt
+	}
+	return former.def.SameSchedule(def)
 }
 
 // onlyDue returns the due time of a schedule that has only one, if it passed just before the

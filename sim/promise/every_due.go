@@ -99,8 +99,9 @@ func (w *dueWalk) written(v *version) {
 		w.latest = v.stamp
 	}
 	former := w.version
-	same := former != nil && !former.def.Disabled && !v.def.Disabled && (v.revised || former.def.SameSchedule(v.def))
-	if former != nil && !v.revised && !(same && w.ledger().pausedUpTo(former, v.point)) {
+	same := former != nil && !former.def.Disabled && !v.def.Disabled && (v.revised || v.continuesSchedule(former))
+	isHeld := same && (w.ledger().pausedUpTo(former, v.point) || w.ledger().schedulerPausedAt(v.point))
+	if former != nil && !v.revised && !isHeld {
 		w.requireUntil(v.stamp, v.at, "the job was written")
 	}
 	w.version = v
@@ -113,7 +114,8 @@ func (w *dueWalk) written(v *version) {
 		return
 	}
 	if same {
-		if v.reach != former.reach || v.config.Compat != former.config.Compat || v.config.Zone != former.config.Zone {
+		hasOtherBounds := v.reach != former.reach || !v.def.ExpiresAt.Equal(former.def.ExpiresAt)
+		if hasOtherBounds || v.config.Compat != former.config.Compat || v.config.Zone != former.config.Zone {
 			w.schedule = w.parse(v)
 		}
 		return

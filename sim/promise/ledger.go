@@ -373,10 +373,10 @@ func readLog(h *History) *ledger {
 		},
 	}
 	r := reader{
-		ledger:    l,
-		afterOwed: map[chainKey]bool{},
-		config:    orrery.ClusterConfig{}.WithDefaults(),
-		wrote:     make(map[uint64]*Logged, len(h.Logged)),
+		ledger: l,
+		after:  map[chainKey]work{},
+		config: orrery.ClusterConfig{}.WithDefaults(),
+		wrote:  make(map[uint64]*Logged, len(h.Logged)),
 	}
 	for i := range h.Logged {
 		r.wrote[h.Logged[i].Index] = &h.Logged[i] // the latest variant is the one that is committed

@@ -13,6 +13,7 @@ type backfill struct {
 	request    *orrerypb.StartBackfillRequest // nil: it is not known
 	executions []*execution
 	cancelled  point
+	owesRest   bool  // a failure has cancelled it, so its cancelled executions are undone
 	stopped    point // when it was cancelled together with its running executions
 }
 
@@ -31,6 +32,7 @@ func (r *reader) cancelled(b *backfill) {
 		b.cancelled = r.point
 	}
 	if len(r.stops) == 0 { // a failure has stopped it
+		b.owesRest = r.raised >= fineWorkFrom
 		return
 	}
 	if r.stops[0] && !b.stopped.happened() {

@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +14,9 @@ import (
 
 // owedFrom is the version of Apply since which work is owed.
 const owedFrom = 8
+
+// fineWorkFrom is the version of Apply since which work is told apart by its due time and its chain.
+const fineWorkFrom = 9
 
 // work is what an execution is for.
 type work struct {
@@ -27,6 +31,15 @@ type work struct {
 type task struct {
 	day     orrery.Date
 	subject string // the booking or the given values of its root; "": that has none of its own
+
+	dueOfRoot int64              // if each due time of the date counts; else 0
+	chain     orrery.ExecutionID // its root, if it or an execution before it has got results or items; else 0
+}
+
+// covers reports whether a success of p does other too. A task without a due time or a chain is for any.
+func (p task) covers(other task) bool {
+	return p.day == other.day && p.subject == other.subject &&
+		cmp.Or(other.dueOfRoot, p.dueOfRoot) == p.dueOfRoot && cmp.Or(other.chain, p.chain) == p.chain
 }
 
 func (p task) String() string {
@@ -49,6 +62,7 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 	case origin != nil:
 		w = origin.work
 		w.owed = w.owed || x.owed // an edit may have made the run before it owed
+		w.chain = cmp.Or(w.chain, x.chain)
 	case x.cause == orrery.CauseChain, x.cause == orrery.CauseRepair, x.version == nil:
 		w.unknown = true
 	case r.raised < owedFrom:
@@ -62,9 +76,12 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 	if x.date != 0 {
 		w.day = x.date
 	}
+	if r.raised >= fineWorkFrom && x.version != nil && x.repairs == nil {
+		w = r.refine(w, x)
+	}
 	if r.raised >= owedFrom {
 		w.ownDate = w.ownDate || birth.GetBackfill() != 0
-		w.owed = w.owed || w.ownDate || w.subject != "" || (w.day != 0 && r.isDated(x.job)) || r.inPipeline(x.job)
+		w.owed = w.owed || w.ownDate || w.subject != "" || w.chain != 0 || (w.day != 0 && r.isDated(x.job)) || r.inPipeline(x.job)
 	}
 	return w
 }

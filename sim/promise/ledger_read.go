@@ -24,10 +24,10 @@ type reader struct {
 	alive    int    // jobs, so far
 	latest   int64  // of all stamps since the cluster's time was set
 
-	dated     map[string]bool   // see datedJobs; nil: a job has changed since
-	piped     map[*job]bool     // see inPipeline; likewise
-	endedOwed bool              // the execution that ended last was
-	afterOwed map[chainKey]bool // the decisions that followed such an end
+	dated map[string]bool   // see datedJobs; nil: a job has changed since
+	piped map[*job]bool     // see inPipeline; likewise
+	ended work              // of the execution that ended last
+	after map[chainKey]work // for each decision, that of the end that it followed
 
 	deletedPause orrery.Pause // the latest
 
@@ -313,14 +313,13 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventAttemptResumed:
 		r.resumed(e)
 	case store.EventOutboxAdded:
-		if r.endedOwed {
-			r.afterOwed[chainKey{orrery.ExecutionID(e.GetParent()), orrery.UID(e.GetUid())}] = true
-		}
+		r.after[chainKey{orrery.ExecutionID(e.GetParent()), orrery.UID(e.GetUid())}] = r.ended
 	case store.EventOutboxSettled:
 		x := r.execution(e)
 		x.cause = orrery.CauseChain
 		key := chainKey{orrery.ExecutionID(e.GetParent()), x.job.uid}
-		x.owed = r.afterOwed[key]
+		x.owed = r.after[key].owed
+		x.chain = r.after[key].chain
 		x.work = r.workOf(x, e) // one that is refused is never created
 		if !r.predatesHistory(x) {
 			r.facts = append(r.facts, fact{point: r.point, chained: &chainDecision{key, x}})
@@ -677,7 +676,11 @@ func (r *reader) closed(e *orrerypb.Event) {
 		x.job.over = r.point
 	}
 	x.newer = x.newerOutcome()
-	r.endedOwed = x.owed
+	isDropped := x.outcome == orrery.OutcomeSkipped || x.outcome == orrery.OutcomeCancelled
+	if isDropped && x.cause != orrery.CauseChain && x.repairs == nil && !x.missed.happened() && !x.ownDate {
+		x.dueOfRoot = 0 // any other due time makes up for it
+	}
+	r.ended = x.work
 	r.trackWork(x, e)
 	r.requireEnd(x)
 	if !r.predatesHistory(x) {

@@ -83,7 +83,7 @@ func (u *undone) doneBy(x *execution, cause orrery.CauseKind) bool {
 		return false
 	case u.former:
 		return !x.ofBackfill()
-	case x.task == u.task, x.corrected() == u.task:
+	case x.covers(u.task), x.corrected() == u.task:
 		return true
 	case u.owed, x.subject != "", x.ownDate:
 		return false
@@ -101,7 +101,7 @@ func (x *execution) corrected() task {
 	for last.given == nil && last.repairs != nil {
 		last = last.repairs
 	}
-	return task{x.day, cmp.Or(last.ownValues(x.version), x.subject)}
+	return task{day: x.day, subject: cmp.Or(last.ownValues(x.version), x.subject)}
 }
 
 // trackWork notes what an execution that has just ended has done, or leaves undone.
@@ -110,6 +110,9 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 	left := &undone{task: x.task, x: x, at: r.at, owed: x.owed, missed: !isFailure(x.outcome), former: r.raised < owedFrom}
 	if left.former && ran {
 		b.undone = nil // only the latest run counted
+	}
+	if r.raised >= fineWorkFrom {
+		b.forgetUncertain(x, r.isAskedFor(x))
 	}
 	i := slices.IndexFunc(b.undone, func(u *undone) bool { return u.continuedBy(x) })
 	x.settled = false
@@ -130,13 +133,39 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 		b.undone = slices.Delete(b.undone, i, i+1)
 		b.leave(left)
 	case x.formerEnds != nil: // its first end was dealt with
+	case r.raised >= fineWorkFrom && r.mayRetryOtherWork(x):
+		b.partial = true
 	case isFailure(x.outcome), x.missed.happened() && x.outcome == orrery.OutcomeSkipped, r.wasDropped(x):
 		b.leave(left)
 	}
 	b.count(r.commit.Index)
-	if ran && x.standsForDate() && x.reason != orrery.ReasonOver {
+	lacksOthers := r.raised >= fineWorkFrom && x.outcome == orrery.OutcomeSucceeded && x.subject != "" && b.owes(x.day)
+	if ran && x.standsForDate() && x.reason != orrery.ReasonOver && !lacksOthers {
 		b.noteEnd(orrery.Date(end.GetDate()), x.outcome)
 	}
+}
+
+// isAskedFor reports whether a person has started the chain of an execution.
+func (r *reader) isAskedFor(x *execution) bool {
+	root := cmp.Or(r.byID[x.root], x)
+	return root.cause == orrery.CauseManual || root.cause == orrery.CauseBackfill
+}
+
+// mayRetryOtherWork reports whether a failure may be a person's attempt at work that is listed already.
+func (r *reader) mayRetryOtherWork(x *execution) bool {
+	return isFailure(x.outcome) && x.subject != "" && x.original().cause != orrery.CauseChain && r.isAskedFor(x) &&
+		slices.ContainsFunc(x.job.backlog.undone, func(u *undone) bool { return u.mayShareValues(x) })
+}
+
+// forgetUncertain stops tracking undone work that x may have done, if the log does not show whether it has. A later
+// failure of that work is tracked again.
+func (b *backlog) forgetUncertain(x *execution, byHand bool) {
+	b.remove(func(u *undone) bool {
+		isReplaced := isFailure(x.outcome) && x.task == u.task && x.version == u.x.version && x.version.def.Each.From == ""
+		isUncertain := u.mayEndByInput(x, byHand) && !isReplaced
+		b.partial = b.partial || isUncertain
+		return isUncertain
+	})
 }
 
 func (b *backlog) noteEnd(date orrery.Date, outcome orrery.Outcome) {
@@ -160,7 +189,7 @@ func (j *job) succeededOn(date orrery.Date) bool {
 
 // wasDropped reports whether an execution has ended early, and its work is still owed.
 func (r *reader) wasDropped(x *execution) bool {
-	if !x.owed || (x.subject == "" && !x.ownDate && x.job.succeededOn(x.day)) {
+	if !x.owed || (x.task == task{day: x.day} && !x.ownDate && x.job.succeededOn(x.day)) {
 		return false
 	}
 	switch x.reason {
@@ -169,7 +198,10 @@ func (r *reader) wasDropped(x *execution) bool {
 		return true
 	case orrery.ReasonUser:
 		withParent := x.cause == orrery.CauseChain && x.closed.stamp == x.created.stamp // no user is that quick
-		return (len(x.attempts) > 0 || withParent) && !x.ofBackfill()
+		if x.ofBackfill() {
+			return x.backfill.owesRest
+		}
+		return len(x.attempts) > 0 || withParent
 	case orrery.ReasonDisabled:
 		return x.subject != "" || r.isDated(x.job)
 	case orrery.ReasonEarly, orrery.ReasonOver:
@@ -216,7 +248,7 @@ func (o *timetable) datesOf(first, last int64) (dates []orrery.Date) {
 
 // owes reports whether the regular work for a date is undone.
 func (b *backlog) owes(date orrery.Date) bool {
-	return slices.ContainsFunc(b.undone, func(u *undone) bool { return u.owed && u.task == task{day: date} })
+	return slices.ContainsFunc(b.undone, func(u *undone) bool { return u.owed && u.day == date && u.subject == "" })
 }
 
 func (b *backlog) remove(match func(*undone) bool) { b.undone = slices.DeleteFunc(b.undone, match) }
@@ -244,6 +276,9 @@ func (b *backlog) settle(x *execution, cause orrery.CauseKind) bool {
 	}
 	before := len(b.undone)
 	b.remove(func(u *undone) bool { return u.doneBy(x, cause) })
+	if x.job.current().def.LatestOnly && !x.someItems && !x.completes {
+		b.remove(func(u *undone) bool { return cmp.Or(u.x.root, u.x.id) < cmp.Or(x.root, x.id) && u.day <= x.day })
+	}
 	reaches := x.day == b.late || (x.day > b.late && !x.ownDate)
 	if b.late != 0 && reaches && !b.owes(b.late) {
 		b.late = 0

@@ -137,6 +137,7 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 		w.violation(c.At, "%s was written at %s; it was deleted at %s", e.GetJob(), moment(c.At), moment(j.deleted))
 	case e.GetReason() == string(orrery.ReasonOver): // it is no longer due once it has succeeded
 	case j.head == e.GetNextNs() && len(w.ledger().catalogs) > 1: // every-due-decided-once checks that it is in a pause
+	case j.head == e.GetNextNs() && w.isWrittenInPause(e): // likewise, and that the due time is decided afterwards
 	case w.isRewrite(e) && (e.GetNextNs() == j.head || e.GetNextNs() == 0): // it keeps the head, or disables the job
 	case j.head != 0 && j.head <= e.GetAtNs():
 		w.violation(c.At, "%s was %s at %s, when the due time at %s of version %d was not decided",
@@ -163,6 +164,12 @@ func (w *revisions) written(c *Commit, e *orrerypb.Event) {
 		w.violation(c.At, "%s was %s at %s, and is due at %s next; its due times are decided up to %s",
 			e.GetJob(), writeVerb(e.GetKind()), moment(c.At), moment(w.wall(j.head)), moment(w.wall(j.latest)))
 	}
+}
+
+// isWrittenInPause reports whether an event has written a version of a job while the whole scheduler was paused.
+func (h *History) isWrittenInPause(e *orrerypb.Event) bool {
+	v := h.ledger().byUID[orrery.UID(e.GetUid())].version(e.GetVersion())
+	return v != nil && h.ledger().schedulerPausedAt(v.point)
 }
 
 // isRewrite reports whether a rename or a detach has caused an event.

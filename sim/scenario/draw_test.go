@@ -201,6 +201,7 @@ func drawJob(t *rapid.T) Job {
 		Watches:       drawText(t, "/in/*.csv"),
 		Listens:       drawText(t, "orders"),
 		ResourceQueue: count("resource queue"),
+		LatestOnly:    rapid.Bool().Draw(t, "latest only"),
 		Rules:         count("rules"),
 		Settles:       drawOptional(t),
 		Broker:        drawText(t, "typo:9092"),

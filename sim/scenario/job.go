@@ -72,6 +72,7 @@ type Job struct {
 	ResourceQueue int
 	Rules         int // 0: the current ones
 	PauseAfter    int
+	LatestOnly    bool
 	Watches       string        // a pattern of files; not validated here
 	Listens       string        // a topic
 	Settles       time.Duration // of its files; 0: [Settle]

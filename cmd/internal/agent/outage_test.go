@@ -205,7 +205,7 @@ func TestAWorkerComesBackAfterItsLossesAreFinal_long(t *testing.T) {
 	skipped := retry("skipped")
 	s.gets("/v1/executions/"+skipped+"/why", "It was skipped")
 	s.gets("/v1/attention?job=skipped", "which may come back with the result")
-	s.warns("/v1/jobs/warned/bookings/k/retry", "may still come back with the result")
+	s.warns("/v1/jobs/warned/bookings/k/retry", "may have done its work")
 	repair := decoded[api.Booking](s, "GET", "/v1/jobs/warned/bookings/k").Execution
 	s.warns("/v1/jobs/warned/executions/"+lost["warned"]+"/cancel", "Its repair, execution "+repair+", is not cancelled")
 	s.must("POST", "/v1/jobs/warned/executions/"+repair+"/cancel", nil)

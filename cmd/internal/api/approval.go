@@ -17,7 +17,7 @@ import (
 // ApprovalRule says who approves the runs of a job. It is also written as true for the defaults, or false for none.
 type ApprovalRule struct {
 	Role         string   `json:"role,omitempty" enum:"run,write,admin" doc:"each execution waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true'"`
-	SecondPerson bool     `json:"second_person,omitempty" doc:"the person who started the execution or last edited the job cannot approve it"`
+	SecondPerson bool     `json:"second_person,omitempty" doc:"the person who started the execution or last changed what the job runs cannot approve it"`
 	Within       Duration `json:"within,omitempty" doc:"skip an execution that nobody has approved or rejected in this time. Default: 24h"`
 
 	Off bool `json:"-"` // it was written as false
@@ -91,6 +91,15 @@ type Approval struct {
 
 	CannotApprove string `json:"cannot_approve,omitempty" doc:"why the caller may not; only for a single execution that waits"`
 	CannotReject  string `json:"cannot_reject,omitempty" doc:"likewise"`
+
+	ItemValues []ItemValues `json:"item_values,omitempty" doc:"all items that it would run, with their own values; only for a single execution that waits"`
+	Cautions   []string     `json:"cautions,omitempty" doc:"other executions of the job that are newer or have the same values, in a sentence each; likewise"`
+}
+
+// ItemValues is an item that waits for an approval, with the values that only this item gets.
+type ItemValues struct {
+	Item   string  `json:"item"`
+	Values []Value `json:"values,omitempty"`
 }
 
 // ApprovalOf returns the approval of an execution, or nil if it has not asked for one.

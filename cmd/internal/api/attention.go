@@ -26,6 +26,7 @@ type Attention struct {
 
 	Owed        bool              `json:"owed,omitempty" doc:"no run for another date, or with other values, ends it"`
 	Date        string            `json:"date,omitempty" doc:"that the owed or late work is for"`
+	Due         time.Time         `json:"due,omitzero" doc:"of owed work that is for one of several due times on its date"`
 	Params      map[string]string `json:"params,omitempty" doc:"that were given for the owed work; secret ones are masked"`
 	Booking     string            `json:"booking,omitempty" doc:"the key of the booking, file, call or message that the owed work is for"`
 	Bookings    int               `json:"bookings,omitempty" doc:"it sums up this many failed or held bookings"`
@@ -47,8 +48,10 @@ type Cure struct {
 	Advice    string `json:"advice,omitempty" doc:"what to do, as a clause, where the action does not say it"`
 	Command   string `json:"command" doc:"the action on the command line"`
 
+	NewerSuccess string `json:"newer_success,omitempty" doc:"with retry: an execution of that job that has succeeded since, for other work"`
+
 	Date   string            `json:"date,omitempty" doc:"with run: the date to run for; absent: today"`
-	Params map[string]string `json:"params,omitempty" doc:"with run: the values to give"`
+	Params map[string]string `json:"params,omitempty" doc:"with run or retry: the values to give"`
 	Secret string            `json:"secret,omitempty" doc:"with set_secret; absent unless the caller has the role write"`
 }
 
@@ -70,10 +73,14 @@ const (
 
 // String returns the advice and the command.
 func (c Cure) String() string {
-	if c.Advice == "" {
+	advice := c.Advice
+	if advice == "" && c.NewerSuccess != "" {
+		advice = "execution " + c.NewerSuccess + " has succeeded since, but for other work; if this work is still needed"
+	}
+	if advice == "" {
 		return c.Command
 	}
-	return c.Advice + ": " + c.Command
+	return advice + ": " + c.Command
 }
 
 // Acknowledgement says that a person knows of a problem. It ends when the problem is cured, unless it is lasting.

@@ -11,10 +11,19 @@ type Backfill struct {
 	LatestFirst bool     `json:"latest_first,omitempty"`
 
 	Dates         []string `json:"dates,omitempty" doc:"only these dates between from and to"`
-	Failed        bool     `json:"failed,omitempty" doc:"instead of from, to and dates: the dates that did not succeed in the latest backfill of the first job, by default with its values. Where a job has fanned out, only what did not succeed is repaired"`
+	Failed        bool     `json:"failed,omitempty" doc:"instead of from, to and dates: repair what did not succeed in the latest backfill of the first job, and is still undone. Params correct the values of the repairs"`
 	StopOnFailure bool     `json:"stop_on_failure,omitempty" doc:"the first run that fails cancels those that have not started"`
 
+	// Missing has its own range, so that an earlier release refuses the request instead of running all dates again.
+	Missing *DateRange `json:"missing,omitempty" doc:"instead of from and to: only the due times that have never run with these values; needs a single job"`
+
 	Params map[string]Scalar `json:"params,omitempty" doc:"values; each job gets those that it declares"`
+}
+
+// DateRange is a range of dates, including both ends.
+type DateRange struct {
+	From string `json:"from" doc:"first date, such as 2027-03-01"`
+	To   string `json:"to" doc:"last date"`
 }
 
 // BackfillJob counts the runs of one job in a backfill.

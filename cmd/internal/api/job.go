@@ -83,6 +83,7 @@ type Job struct {
 	Uses          map[string]Amount `json:"uses,omitempty" doc:"amounts that an execution holds, by name: of a resource of the cluster, or else of the member, such as 'slots: 4' or 'memory: 2GB'"`
 	ResourceQueue int               `json:"resource_queue,omitempty" minimum:"0" doc:"with uses: maximum number of due times that wait for resources; further ones are missed. Default: 10, or no limit with start_deadline"`
 	PauseAfter    int               `json:"pause_after,omitempty" minimum:"0" doc:"pause the job after this many failures in a row; 0 is never"`
+	LatestOnly    bool              `json:"latest_only,omitempty" doc:"only the latest execution counts, as for a deployment: a success ends the undone work of all earlier executions, whatever their values"`
 	History       CountOrDefault    `json:"history,omitempty" doc:"number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age"`
 	Notify        *Notify           `json:"notify,omitempty" doc:"webhooks of the job, and when to send notifications"`
 	Compat        string            `json:"compat,omitempty" enum:"none,dkron" doc:"dkron: behave like Dkron where the two differ. Default: the cluster's setting"`

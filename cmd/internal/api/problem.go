@@ -11,8 +11,15 @@ type Problem struct {
 	Code       orrery.Code `json:"code"`
 	Dependents []string    `json:"dependents,omitempty" doc:"jobs that need this job or use this calendar, and so prevent its deletion"`
 	Errors     []Mistake   `json:"errors,omitempty" doc:"all errors in the submitted jobs, with their positions"`
+	Override   string      `json:"override,omitempty" enum:"confirmed,again" doc:"of a start that might repeat work or change its values: it starts with the parameter confirmed, or only with intent=again"`
 	At         *int        `json:"at,omitempty" doc:"offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown"`
 }
+
+// The values of [Problem.Override].
+const (
+	OverrideConfirmed = "confirmed"
+	OverrideAgain     = "again"
+)
 
 // Mistake is an error in a job's definition, with its position in the submitted text.
 type Mistake struct {

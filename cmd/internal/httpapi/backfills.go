@@ -35,12 +35,17 @@ var backfillRoutes = []operation{{
 	handler:  withParams(cancelBackfill),
 }}
 
-func startBackfill(c *call, q dryRunParams) error {
+type backfillParams struct {
+	dryRunParams
+	Confirmed bool `query:"confirmed" doc:"with failed: also retry work that may have happened, as after a lost attempt"`
+}
+
+func startBackfill(c *call, q backfillParams) error {
 	var b api.Backfill
 	if err := c.decodeBody(&b); err != nil {
 		return err
 	}
-	return c.reply(runs.StartBackfill(c.client(), b, q.DryRun))
+	return c.reply(runs.StartBackfill(c.client(), b, q.DryRun, q.Confirmed))
 }
 
 func showBackfill(c *call) error { return c.reply(runs.Backfill(c.client(), c.r.PathValue("job"))) }

@@ -63,7 +63,7 @@ var bookingRoutes = []operation{{
 	common:   prettyWrite,
 	body:     bodyValues,
 	response: typeOf[[]api.Execution](),
-	handler:  plain(retryBooking),
+	handler:  withParams(retryBooking),
 }, {
 	method:   "POST",
 	path:     "/v1/jobs/{job}/bookings:release",
@@ -143,12 +143,16 @@ func cancelBooking(c *call) error {
 	return c.reply(runs.CancelBooking(c.client(), c.r.PathValue("job"), c.r.PathValue("key")))
 }
 
-func retryBooking(c *call) error {
+func retryBooking(c *call, q wishParams) error {
+	wish, err := q.wish()
+	if err != nil {
+		return err
+	}
 	values, err := c.values()
 	if err != nil {
 		return err
 	}
-	return c.replyRepair(runs.RetryBooking(c.client(), c.r.PathValue("job"), c.r.PathValue("key"), values))
+	return c.replyRepair(runs.RetryBooking(c.client(), c.r.PathValue("job"), c.r.PathValue("key"), values, wish))
 }
 
 type settleHeldParams struct {

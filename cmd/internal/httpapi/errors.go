@@ -72,6 +72,7 @@ func (c *call) reject(err error) {
 		text, _ := json.Marshal(api.Problem{ // strings and numbers never fail
 			Type: "urn:orrery:" + string(r.Cause.Code), Title: http.StatusText(status), Status: status,
 			Detail: r.Cause.Text + r.Advice, Code: r.Cause.Code, Dependents: r.Dependents, Errors: r.Mistakes, At: r.At,
+			Override: r.Override,
 		})
 		_ = c.send(status, c.indented(text))
 		return

@@ -16,7 +16,7 @@ var itemRoutes = []operation{{
 	common:   prettyWrite,
 	body:     bodyItemRun,
 	response: typeOf[[]api.Execution](),
-	handler:  plain(runItems),
+	handler:  withParams(runItems),
 }, {
 	method:   "POST",
 	path:     "/v1/executions/{id}/items:retry",
@@ -26,7 +26,7 @@ var itemRoutes = []operation{{
 	common:   prettyWrite,
 	body:     bodyItemRepair,
 	response: typeOf[[]api.Execution](),
-	handler:  plain(retryItems),
+	handler:  withParams(retryItems),
 }, {
 	method:   "POST",
 	path:     "/v1/executions/{id}/items:done",
@@ -49,15 +49,23 @@ var itemRoutes = []operation{{
 	handler:  plain(cancelItems),
 }}
 
-func runItems(c *call) error {
+func runItems(c *call, q wishParams) error {
+	wish, err := q.wish()
+	if err != nil {
+		return err
+	}
 	var request api.ItemRun
 	if err := c.decodeExactBody(&request); err != nil {
 		return err
 	}
-	return c.replyRepair(runs.StartItems(c.client(), c.r.PathValue("job"), request))
+	return c.replyRepair(runs.StartItems(c.client(), c.r.PathValue("job"), request, wish))
 }
 
-func retryItems(c *call) error {
+func retryItems(c *call, q wishParams) error {
+	wish, err := q.wish()
+	if err != nil {
+		return err
+	}
 	request, target, err := c.itemRepair()
 	if err != nil {
 		return err
@@ -65,7 +73,7 @@ func retryItems(c *call) error {
 	if request.Skip {
 		return orrery.Invalidf("skip: this route runs the items: expected items:done")
 	}
-	return c.replyRepair(runs.Retry(c.client(), target, request.Values))
+	return c.replyRepair(runs.Retry(c.client(), target, request.Values, wish))
 }
 
 func markItemsDone(c *call, q markDoneParams) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/work"
 )
 
 var runRoutes = []operation{{
@@ -70,7 +71,7 @@ var runRoutes = []operation{{
 	common:   prettyWrite,
 	body:     bodyValues,
 	response: typeOf[[]api.Execution](),
-	handler:  plain(retryExecution),
+	handler:  withParams(retryExecution),
 }, {
 	method:   "POST",
 	path:     "/v1/executions/{id}/done",
@@ -83,7 +84,19 @@ var runRoutes = []operation{{
 	handler:  withParams(markDone),
 }}
 
+// wishParams say what a start should do if its work may have happened already.
+type wishParams struct {
+	Intent    string `query:"intent" doc:"finish: refuse to repeat work that is done, dismissed or under way. again, the default: start anyway, with a warning"`
+	Confirmed bool   `query:"confirmed" doc:"start although the work may have happened, as after a lost attempt, or an edit has changed its values"`
+}
+
+func (q wishParams) wish() (runs.Wish, error) {
+	intent, err := work.ParseIntent(q.Intent)
+	return runs.Wish{Intent: intent, Confirmed: q.Confirmed}, err
+}
+
 type runParams struct {
+	wishParams
 	Wait   time.Duration `query:"wait" max:"1h" doc:"how long to wait for the execution to end, such as 30s"`
 	Date   string        `query:"date" doc:"the date that the run is for, such as 2027-05-06; default today, moved by for_date"`
 	Strict bool          `query:"strict" doc:"refuse values for a job without params, instead of ignoring the body; and a run whose list only a parent has, instead of letting it fail"`
@@ -103,6 +116,11 @@ func runJob(c *call, q runParams) error {
 	case c.r.ContentLength != 0:
 		request.Values = c.values
 	}
+	wish, err := q.wish()
+	if err != nil {
+		return err
+	}
+	request.Wish = wish
 	done, view, err := runs.Start(client, request)
 	if err != nil {
 		return err
@@ -136,7 +154,11 @@ func cancelExecution(c *call) error {
 func releaseExecution(c *call) error { return c.reply(runs.Release(c.client(), c.r.PathValue("id"))) }
 
 // retryExecution ignores a body that is not an object: release 1.0.0 has ignored any.
-func retryExecution(c *call) error {
+func retryExecution(c *call, q wishParams) error {
+	wish, err := q.wish()
+	if err != nil {
+		return err
+	}
 	body, err := c.body()
 	if err != nil {
 		return err
@@ -147,7 +169,7 @@ func retryExecution(c *call) error {
 	} else if err != nil {
 		c.warn("the body is ignored: " + err.Error())
 	}
-	return c.replyRepair(runs.Retry(c.client(), runs.Target{ID: c.r.PathValue("id")}, values))
+	return c.replyRepair(runs.Retry(c.client(), runs.Target{ID: c.r.PathValue("id")}, values, wish))
 }
 
 type markDoneParams struct {

@@ -44,12 +44,16 @@ export interface Approval {
   cannot_approve?: string;
   /** likewise */
   cannot_reject?: string;
+  /** all items that it would run, with their own values; only for a single execution that waits */
+  item_values?: Array<ItemValues>;
+  /** other executions of the job that are newer or have the same values, in a sentence each; likewise */
+  cautions?: Array<string>;
 }
 
 export interface ApprovalRule {
   /** each execution waits until somebody with this role in the job's scope approves it. For all defaults, set approval to 'true' */
   role?: "run" | "write" | "admin";
-  /** the person who started the execution or last edited the job cannot approve it */
+  /** the person who started the execution or last changed what the job runs cannot approve it */
   second_person?: boolean;
   /** skip an execution that nobody has approved or rejected in this time. Default: 24h */
   within?: string;
@@ -143,6 +147,8 @@ export interface Attention {
   owed?: boolean;
   /** that the owed or late work is for */
   date?: string;
+  /** of owed work that is for one of several due times on its date */
+  due?: string;
   /** that were given for the owed work; secret ones are masked */
   params?: Record<string, string>;
   /** the key of the booking, file, call or message that the owed work is for */
@@ -512,9 +518,11 @@ export interface Cure {
   advice?: string;
   /** the action on the command line */
   command: string;
+  /** with retry: an execution of that job that has succeeded since, for other work */
+  newer_success?: string;
   /** with run: the date to run for; absent: today */
   date?: string;
-  /** with run: the values to give */
+  /** with run or retry: the values to give */
   params?: Record<string, string>;
   /** with set_secret; absent unless the caller has the role write */
   secret?: string;
@@ -963,6 +971,11 @@ export interface ImportedCalendar {
   years: Array<Year>;
 }
 
+export interface ItemValues {
+  item: string;
+  values?: Array<Value>;
+}
+
 export interface Job {
   /** the name */
   id: string;
@@ -1084,6 +1097,8 @@ export interface Job {
   resource_queue?: number;
   /** pause the job after this many failures in a row; 0 is never */
   pause_after?: number;
+  /** only the latest execution counts, as for a deployment: a success ends the undone work of all earlier executions, whatever their values */
+  latest_only?: boolean;
   /** number of latest executions to keep, in addition to the latest failure. If it is not set, older failures, misses and repairs are kept too, by age */
   history?: number;
   /** webhooks of the job, and when to send notifications */
@@ -1591,6 +1606,8 @@ export interface Problem {
   dependents?: Array<string>;
   /** all errors in the submitted jobs, with their positions */
   errors?: Array<Mistake>;
+  /** of a start that might repeat work or change its values: it starts with the parameter confirmed, or only with intent=again */
+  override?: "confirmed" | "again";
   /** offset of the error in the submitted schedule, in UTF-16 units from 0; absent if unknown */
   at?: number | null;
 }

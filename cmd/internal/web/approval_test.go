@@ -90,6 +90,23 @@ func TestARunIsApproved_long(t *testing.T) {
 	})
 }
 
+func TestAnApproverSeesEachAmountAndAnEqualRun_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	playStories(t, []story{{"a refund is asked for twice", func(m *member, b *browsertest.Tab) {
+		m.ask("POST", "v1/jobs:apply", `
+- {name: claims, params: {week: {}}, each: {customer: [acme, globex]}, command: 'echo amount=1$ORRERY_INDEX >> $ORRERY_RESULTS'}
+- {name: refund, needs: [{job: claims}], each: {customer: {from: claims}}, params: {week: {}, amount: {}}, approval: true, command: "true"}`)
+		for n := 1; n <= 2; n++ {
+			m.ask("POST", "v1/jobs/claims/run", `{"week": "7"}`)
+			m.until("the refund waits", func() bool { return len(executionsOf(m, "refund", "")) == n })
+		}
+		visit(b, "executions/"+executionsOf(m, "refund", "")[0].ID)
+		matches(b, ".question", "the same date and items.*acme.*amount=10.*globex.*amount=11")
+		inspect(b, "approval-amounts")
+	}}})
+}
+
 func TestAPhoneApprovesThroughTheLogin_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()

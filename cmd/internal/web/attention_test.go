@@ -108,13 +108,13 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		// The overview may be a second old, and still have the failure. Its new rows then wait behind a button.
 		b.Wait(`(document.querySelector(".attention [aria-live] button")?.click(),
 			document.querySelector('` + row("stranded load") + `') !== null)`)
-		b.Press("Retry enrich")
-		b.Press("Retry")
+		b.Press("Mark as done enrich") // a retry would repeat what the run alone has done
+		b.Press("Mark as done")
 		m.until("dashboard has run", func() bool {
 			return strings.Contains(string(m.ask("GET", "v1/jobs/dashboard", "")), `"success_count":1`)
 		})
-		matches(b, row("stranded load"), "resolved")
-		matches(b, "main", "Hide [12] resolved") // reindex ends at about this time too
+		visit(b, "jobs/load")
+		matches(b, ".job-head", "Succeeded")
 	}}, {"payroll is late", func(m *member, b *browsertest.Tab) { // 2 clicks, for two jobs
 		visit(b, "")
 		b.Press("Retry all 2…")
@@ -122,15 +122,17 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		b.Press("Retry")
 		matches(b, row("late payroll"), "resolved")
 		matches(b, row("failed statements"), "resolved")
+		matches(b, "main", "Hide [0-9] resolved")
 		if job := string(m.ask("GET", "v1/jobs/payroll", "")); !strings.Contains(job, `"success_count":1`) {
 			b.T.Errorf("payroll is %s", job)
 		}
-	}}, {"several executions are retried", func(m *member, b *browsertest.Tab) {
+	}}, {"work that is done is not retried", func(m *member, b *browsertest.Tab) {
 		visit(b, "executions?state=failed&job=statements")
 		b.Wait(`document.querySelectorAll(".all-runs input").length === 1`) // the other was repaired
 		browsertest.JS[bool](b, `(document.querySelector(".all-runs input").click(), true)`)
+		b.Expect("409")
 		b.Press("Retry 1 execution")
 		b.Press("Retry")
-		b.Says("1 execution retried.")
+		b.Says("0 executions retried. 1 refused.")
 	}}})
 }

@@ -169,7 +169,11 @@ func runsAListAgain(m *member, b *browsertest.Tab) {
 	b.Press("Run again")
 	b.Wait(`document.querySelector("dialog textarea")?.value === "zeta\nacme"`)
 	inspect(b, "item-run-again")
+	b.Expect("409")
 	b.Press("Run")
+	b.Says("may repeat 1 item that succeeded")
+	inspect(b, "item-run-anyway")
+	b.Press("Start anyway")
 	b.Says("Run by hand")
 	wantItems(m, "export", "acme:failed zeta:succeeded")
 
@@ -179,6 +183,7 @@ func runsAListAgain(m *member, b *browsertest.Tab) {
 	b.Press("Run tenants instead")
 	b.Says("Run tenants now?")
 	b.Press("Run")
+	b.Press("Start anyway")
 	m.until("the chain has run again", func() bool { return len(executionsOf(m, "export", "cause=chain")) == 2 })
 
 	m.ask("POST", "v1/jobs:apply", `[{name: ship, schedule: "@manually", each: {to: [eu, us]}, approval: true, command: echo $to}]`)

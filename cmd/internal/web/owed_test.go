@@ -94,6 +94,7 @@ func TestOwedWorkHasItsOwnRows_long(t *testing.T) {
 		b.Press("Retry all 2…")
 		matches(b, "dialog", "stark")
 		m.ask("POST", "v1/jobs/invoice/dismiss", "{}")
+		b.Expect("409")
 		b.Press("Retry")
 		b.Says("0 executions retried. 2 refused.")
 		inspect(b, "owed-retry-late")

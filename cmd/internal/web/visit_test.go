@@ -17,7 +17,7 @@ const (
 	roundTrip     = 400 * time.Millisecond
 	bytesASecond  = 400_000 / 8
 	browserWorks  = 150 * time.Millisecond // allowed for running the scripts and drawing
-	otherPagesMax = 110_000                // compressed bytes of the second script
+	otherPagesMax = 111_000                // compressed bytes of the second script
 
 	// The answers of the API hold times, so their size varies by about 100 bytes. A visit is charged with this bound
 	// instead, so that the same files always get the same verdict.

@@ -1,7 +1,6 @@
 package orrerytest
 
 import (
-	"io"
 	"strings"
 	"testing"
 
@@ -38,11 +37,7 @@ func TestABackfillNeverAdvisesToRepeatSettledDates_long(t *testing.T) {
 
 	s.do("job retry ledger --all --wait")
 	s.do(backfill, "nothing is left to repeat")
-	args := append(strings.Fields(backfill), "--failed", "--addr", s.addr)
-	if code := runWith(t.Context(), args, typing(t, "\n"), io.Discard, io.Discard); code != exit.Failed {
-		t.Fatalf("declined on a terminal: exit code %d", code)
-	}
-	s.do(backfill+" --failed --wait", "this repeats 2024-03-01, 2024-03-02, 2024-03-03 and 2024-03-04")
+	s.pipe("", backfill+" --failed", exit.Conflict, "nothing left to repair")
 }
 
 func TestAStrandedJobNamesItsCure_long(t *testing.T) {

@@ -211,14 +211,11 @@ func TestARunAloneLeavesAJoinStranded_long(t *testing.T) {
 	s.pipe("", "status", exit.Failed, "job enrich failed .*"+retry) // not of the run that has failed alone
 	s.write("up", "")
 	s.do("job run enrich --wait", retry)
-	s.pipe("", "status", exit.Failed, "job (load|board) is stranded: its chain stopped at enrich.*"+retry)
-	s.do(
-		"execution why load",
-		`clean succeeded in the chain of execution 1, as execution \d; enrich succeeded on its own`,
-		retry,
-	)
+	done := "orrery execution done " + broken + `\b`
+	s.pipe("", "status", exit.Failed, "job (load|board) is stranded: its chain stopped at enrich.*"+done)
+	s.do("execution why load", `clean succeeded in the chain of execution 1, as execution \d; enrich succeeded on its own`, done)
 
-	s.do("job retry enrich", "retrying execution "+broken)
+	s.do("execution done " + broken)
 	s.untilFile("ran", "load", "board")
 	s.until("status", "all is well")
 }

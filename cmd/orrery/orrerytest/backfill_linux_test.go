@@ -53,8 +53,8 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 	)
 	s.do("job backfill check", "check did not succeed for 2024-03-01, 2024-03-03", "job retry check --all")
 	s.write("mended", "")
-	s.do("job backfill load --failed --wait", "load: this repeats 2024-03-01 and 2024-03-03")
-	s.untilFile("load", "x2024-03-01", "x2024-03-02", "x2024-03-03", "x2024-03-01", "x2024-03-03")
+	s.do("job backfill load --failed --wait", `check +2 .* 2\n`)
+	s.untilFile("load", "x2024-03-01", "x2024-03-02", "x2024-03-03")
 	s.pipe("", "job backfill load --failed", exit.Conflict, "has no dates that did not succeed")
 
 	s.apply(`{name: stops, schedule: "0 0 0 * * * 2024,2100", command: "echo $ORRERY_DATE >> DIR/stops; test $ORRERY_DATE != 2024-03-02"}`)
@@ -64,7 +64,7 @@ func TestABackfillKnowsItsFailedDates_long(t *testing.T) {
 		exit.Failed,
 		"3 of 4 runs did not succeed",
 	)
-	s.do("job dismiss stops")
+	s.do("job dismiss stops --date 2024-03-02")
 	s.do("job backfill stops", "did not succeed for 2024-03-03, 2024-03-04", "--state cancelled,skipped")
 	s.untilFile("stops", "2024-03-01", "2024-03-02")
 }

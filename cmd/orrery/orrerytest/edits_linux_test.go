@@ -33,7 +33,7 @@ func TestAnEditDropsNoHandedValueUnsaid_long(t *testing.T) {
 	s.untilFile("result", "7")
 	s.untilFile("path", "7")
 	s.untilFile("unset", "file")
-	s.do("job retry broken", "the retry runs without f=A")
+	s.pipe("", "job retry broken", exit.Conflict, "had f=A, which the edited job no longer takes")
 }
 
 func TestARetryOfItemsNamesAnEditedDefault_long(t *testing.T) {
@@ -42,7 +42,7 @@ func TestARetryOfItemsNamesAnEditedDefault_long(t *testing.T) {
 	s.apply(strings.ReplaceAll(job, "RATE", "1"))
 	s.pipe("", "job run bill --wait", exit.Failed)
 	s.apply(strings.ReplaceAll(job, "RATE", "2"))
-	s.do("job retry bill", "the new default of rate")
+	s.pipe("", "job retry bill", exit.Conflict, "had rate=1, but the default is now 2")
 }
 
 func TestAStoppedChainLosesNoValueUnsaid_long(t *testing.T) {
@@ -58,7 +58,7 @@ func TestAStoppedChainLosesNoValueUnsaid_long(t *testing.T) {
 	s.do("job run count -p who=acme")
 	failed := s.latest("load", "failed")
 	s.apply(strings.ReplaceAll(jobs, "NAME", "customer"), "params.who: is removed while load has an execution to retry")
-	s.do("job run load -p who=acme", "does the work of execution "+failed+", but lacks what its chain gave to that: rows=12")
+	s.do("job run load -p who=acme", "Execution "+failed+" had rows=12, which a new run lacks")
 	s.do("execution done "+failed, "the unsuccessful attempt has written for draft", "gets its default for customer and sum")
 
 	s.do("job run parts")
@@ -72,7 +72,7 @@ func TestARunBesideTheRetryOfItsWorkIsWarnedOf_long(t *testing.T) {
 	s.pipe("", "job run bill --wait -p who=a", exit.Failed)
 	s.do("job retry bill")
 	s.pipe("", "job dismiss bill --all", exit.Conflict, "execution 2 is retrying the work of execution 1")
-	s.do("job run bill -p who=a", "Execution 2 is for the same date and values")
+	s.do("job run bill -p who=a", "Execution 2 is doing the same work")
 }
 
 func TestTheCureForBookingsNamesAnOlderOneThatWasLost_long(t *testing.T) {

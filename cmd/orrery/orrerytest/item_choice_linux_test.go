@@ -36,8 +36,8 @@ command: test "$c" != closed && echo "$c:$rate:$tax" >> DIR/billed`)
 
 	second := s.id("job run bill")
 	s.pipe("", "execution wait "+second, exit.Failed)
-	s.do("job run bill --item d --wait", "execution retry "+second+" --item d instead")
-	s.do("execution done "+second, "3 never started, and will not: a,b, c and d")
+	s.do("job run bill --item d --wait")
+	s.do("execution done "+second, "2 never started, and will not: a,b and c")
 }
 
 func TestRepairedItemsReachTheNextJobs_long(t *testing.T) {
@@ -122,11 +122,11 @@ func TestWhatMaySurpriseAroundARollIsSaid_long(t *testing.T) {
 	first := s.id("job run roll -p v=1")
 	s.pipe("", "execution wait "+first, exit.Failed)
 	s.do("job run roll -p v=2 --wait")
-	s.do("job attention roll -o json", "a later roll has succeeded")
+	s.do("job attention roll -o json", "a later run has succeeded")
 	s.apply(roll + ", approval: true}")
-	s.do("execution retry "+first+" -p v=3", "A later roll has succeeded")
+	s.do("execution retry "+first+" -p v=3", "older than a run that has succeeded")
 	s.do("execution reject roll", "retry_of")
-	s.do("job attention roll -o json", `never started \(rejected\); not done`, "rejected retry hands on its values")
+	s.do("job attention roll -o json", `never started \(rejected\); not done`, "a later run has succeeded")
 	second := s.id("job run roll -p v=4")
 	s.do("execution reject roll")
 	s.do("execution done "+second, "was never approved")

@@ -174,7 +174,8 @@ func TestJobRetryRepairsTheLatestFailure_long(t *testing.T) {
 
 	s.write("fixed", "")
 	s.do("job run enrich --wait") // green, but the join still waits
-	s.do("job retry enrich", "retrying execution")
+	s.pipe("", "job retry enrich", exit.Conflict, "has done the work")
+	s.do("execution done enrich")
 	s.untilFile("loaded", "loaded")
 	s.pipe("", "job retry enrich", exit.Conflict, "nothing to retry")
 
@@ -182,5 +183,5 @@ func TestJobRetryRepairsTheLatestFailure_long(t *testing.T) {
 	s.pipe("", "job run alone --wait", exit.Failed)
 	s.write("again", "")
 	s.do("job run alone --wait")
-	s.do("job retry alone", "latest failure of alone", "has run again since")
+	s.pipe("", "job retry alone", exit.Conflict, "latest failure of alone", "has done the work")
 }

@@ -17,7 +17,8 @@ func TestTheJobsAfterARetryGetItsValues_long(t *testing.T) {
 	define("pfd")
 	s.pipe("", "job run export -p customer=1 --wait", exit.Failed)
 	define("pdf")
-	s.do("execution retry export")
+	s.pipe("", "execution retry export", exit.Conflict, "had format=pfd, but the default is now pdf")
+	s.do("execution retry export --yes")
 	s.untilFile("sent", "1/pdf")
 
 	s.pipe("", "job run export -p customer=24 --wait", exit.Failed)
@@ -131,6 +132,7 @@ func TestAChainIsRepairedAfterAFailureHasLeftTheHistory_long(t *testing.T) {
 - {name: mail, needs: [{job: load}], params: {got: {}}, command: 'echo "$got" > DIR/mailed'}`)
 	root := s.id("job run import")
 	failed := s.latest("load", "failed")
+	s.do("job dismiss load --all") // otherwise the history spares it
 	s.pipe("", "job run load --wait", exit.Failed)
 	s.pipe("", "execution get load "+failed, exit.NotFound)
 	s.write("fixed", "")

@@ -104,6 +104,7 @@ func (s *Scheduler) follow(f *Follow) {
 	r := s.create(j, Run{Cause: Chained, Date: t.root.Date, parents: f.Parents, tree: t, backfill: f.backfill})
 	r.inherited = f.inherited
 	s.refreshValues(r)
+	s.noteInput(r)
 	t.open--
 	if f.backfill != nil {
 		f.backfill.runs = append(f.backfill.runs, r)

@@ -153,10 +153,10 @@ func (s *Scheduler) skipDue(j *Job, n int, held, madeUp bool) {
 }
 
 // decideAll leaves no due time undecided, before a job changes. Those that a pause holds are skipped, unless keep is
-// set and a named pause holds the oldest.
+// set and a pause holds the oldest.
 func (s *Scheduler) decideAll(j *Job, keep bool) {
 	s.Fire(j, s.Now)
-	if held := s.freeAt(j) > s.Now; len(j.overdue) > 0 && !(keep && held) {
+	if held := s.freeAt(j) > s.Now; len(j.overdue) > 0 && !(keep && (held || (s.paused && !s.CoarseWork))) {
 		s.skipDue(j, len(j.overdue), held, false)
 	}
 }

@@ -59,9 +59,13 @@ func (s *Scheduler) Enable(j *Job, enabled bool) {
 }
 
 // edit decides what was due under the old version, and then begins the new one. Due times that a pause holds stay
-// undecided if the schedule stays.
+// undecided if the schedule has been the same so far.
 func (s *Scheduler) edit(j *Job, v *Version) {
-	s.decideAll(j, !v.Disabled && sameTimes(j.Job, v.Job) && sameCount(j.Version, v))
+	soFar := v.Job
+	if min(j.Expires, v.Expires) > s.Now {
+		soFar.Expires = j.Expires
+	}
+	s.decideAll(j, !v.Disabled && sameTimes(j.Job, soFar) && sameCount(j.Version, v))
 	if v.Scope != j.Scope {
 		s.deletePause(j.failurePause())
 	}

@@ -54,6 +54,10 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	r.Phase = Closed
 	r.Outcome = outcome
 	r.Reason = reason
+	if (outcome == Skipped || outcome == Cancelled) && r == r.tree.root && !r.missed && !r.ownDate {
+		r.due = 0 // any other due time makes up for one that was dropped
+	}
+	r.unapproved = r.Cause == Repaired && !s.CoarseWork && (reason == "rejected" || reason == "unapproved")
 	r.leaveArrivals()
 	s.Closed = append(s.Closed, r)
 	s.open = without(s.open, r)
@@ -71,7 +75,9 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	cancelledBackfill := r.backfill != nil && r.backfill.cancelled && outcome == Cancelled
 	dropped := reason == "over" || (cancelledBackfill && neverStarted)
 	if outcome != Skipped && !dropped && r.standsForDate() {
-		j.ends[r.Date] = r
+		if lacksRegular := outcome == Succeeded && r.subject != "" && j.trouble.owes(r.Date); s.CoarseWork || !lacksRegular {
+			j.ends[r.Date] = r
+		}
 		if r.backfill != nil {
 			r.backfill.ends[dated{j, r.Date}] = r
 		}
@@ -92,6 +98,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 		s.spend(j)
 	}
 	if b := r.backfill; b != nil && b.stopsOnFailure && r.failed() && !b.cancelled && !s.recalling {
+		b.owesRest = !s.CoarseWork
 		s.cancelBackfill(b, false)
 	}
 }

@@ -1,9 +1,14 @@
 package reference
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
+
+	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
 // work is what a run is for, besides its date.
@@ -11,10 +16,83 @@ type work struct {
 	owed    bool   // no other run makes it needless
 	subject string // what it has of its own: its booking, or the values that were given; "": nothing
 	ownDate bool   // a person or a backfill chose its date
+
+	due   time.Duration // of its chain's first run, if each due time of the date counts; else 0
+	chain *tree         // its own, if it or a run before it has got results or items from a parent; else nil
 }
 
-// sameWork reports whether a success of one of two runs of a job makes the other needless.
-func sameWork(a, b *Run) bool { return a.Date == b.Date && a.subject == b.subject }
+// sameWork reports whether two runs of a job are for the same work.
+func sameWork(a, b *Run) bool { return a.does(b) && b.does(a) }
+
+// does reports whether a success of r does the work of other.
+func (r *Run) does(other *Run) bool { return r.Date == other.Date && r.work.covers(other.work) }
+
+// covers reports whether w includes other work of the same date. Work without a due time or a chain is for any.
+func (w work) covers(other work) bool {
+	return w.subject == other.subject && cmp.Or(other.due, w.due) == w.due && cmp.Or(other.chain, w.chain) == w.chain
+}
+
+// dueOfItsOwn returns the due time of a new first run if it is one of several on its date that each count, or else 0.
+func (s *Scheduler) dueOfItsOwn(r *Run) time.Duration {
+	switch {
+	case s.CoarseWork || r.Def.Elsewhere:
+		return 0
+	case r.Cause == Backfilled:
+		return r.due // the backfill knows its other due times
+	case daysOf(r.Def.ForDate) == 0, r.Cause != Scheduled && r.Cause != CatchUp:
+		return 0
+	}
+	next := s.scheduledAfter(r.Job, r.Due)
+	if next < Never && s.dateAt(r.Job, next) == r.Date {
+		return r.Due
+	}
+	if past := s.pastDues(r.Job, scenario.Backfill{From: r.Date, To: r.Date}); len(past) > 0 && past[0] < r.Due {
+		return r.Due
+	}
+	return 0
+}
+
+// noteInput makes a new chained run owed if a parent has handed it items or, after a success, a value.
+func (s *Scheduler) noteInput(r *Run) {
+	values, err := r.Values()
+	if s.CoarseWork || err != nil {
+		return
+	}
+	_, listIsParam := values[r.Def.Each.From]
+	list, _ := readList(r.handed(r.Def.Each.From))
+	if r.followed() != nil || (r.hasItems() && !listIsParam && len(list) > 0) || r.takesResult() {
+		r.chain = r.tree
+		r.owed = true
+	}
+}
+
+// takesResult reports whether a value of a run comes from a parent that has succeeded.
+func (r *Run) takesResult() bool {
+	values, _ := r.Values()
+	return slices.ContainsFunc(r.Def.Params, func(p scenario.Param) bool {
+		path := cmp.Or(p.From, p.Name)
+		i := slices.IndexFunc(r.parents, func(parent *Run) bool {
+			return parent.result(strings.TrimPrefix(path, parent.Def.Name+".")) != ""
+		})
+		isEmptyList := i < 0 && values[p.Name] == "{}" && r.emptyResult(p) != ""
+		return values[p.Name] != "" && r.given[p.Name] == "" && (isEmptyList || (i >= 0 && r.parents[i].Outcome == Succeeded))
+	})
+}
+
+// input describes the values of a run other than its list; "": it has none.
+func (r *Run) input() string {
+	values, _ := r.Values()
+	delete(values, r.Def.Each.From)
+	if len(values) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%q", values)
+}
+
+// isAskedFor reports whether a person has started the chain of a run.
+func (r *Run) isAskedFor() bool {
+	return r.tree.root.Cause == Manual || r.tree.root.Cause == Backfilled
+}
 
 // workOf returns what a new run is for. Later edits do not change that.
 func (s *Scheduler) workOf(r *Run) work {
@@ -26,9 +104,12 @@ func (s *Scheduler) workOf(r *Run) work {
 	case Repaired:
 	case Chained:
 		w = r.tree.root.work
-		w.owed = w.owed || (len(r.parents) > 0 && r.parents[len(r.parents)-1].owed) // by an edit since the root
+		if n := len(r.parents); n > 0 {
+			w.owed = w.owed || r.parents[n-1].owed // by an edit since the root
+			w.chain = r.parents[n-1].chain
+		}
 	default:
-		w = work{subject: r.ownSubject()}
+		w = work{subject: r.ownSubject(), due: s.dueOfItsOwn(r)}
 	}
 	otherDay := r.Cause == Manual && r.Date != s.dateAt(r.Job, s.Now)
 	w.ownDate = w.ownDate || r.backfill != nil || otherDay

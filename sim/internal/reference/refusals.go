@@ -251,7 +251,7 @@ func (s *Scheduler) checkRepairAfter(r *Run, how Repair) error {
 }
 
 func (r *Run) checkItemRepair(how Repair) error {
-	rows := r.rows()
+	rows := r.currentRows()
 	if len(rows) == 0 || !r.FansOut() || !r.Job.fansOut() || r.Job.Each.Given() != (rows[0].key != "") {
 		return errors.New("it has no items that its job could run")
 	}

@@ -30,6 +30,9 @@ func (s *Scheduler) Repair(r *Run, how Repair) {
 	var repairs []*Run
 	var jobs []*Job
 	for _, old := range broken {
+		if !how.Done && how.Items == nil && !slices.ContainsFunc(old.currentRows(), func(p *Part) bool { return !p.settled() }) {
+			old.elsewhere = nil // the retry can only be meant to run them again
+		}
 		repairs, jobs = append(repairs, s.replace(old, how)), append(jobs, old.Job)
 	}
 	for _, repair := range repairs {
@@ -98,14 +101,15 @@ func (s *Scheduler) replace(old *Run, how Repair) *Run {
 	case len(old.rows()) == 0:
 		r.pinned = old.pinned
 	case len(old.Parts) != 1 || old.pinned != nil || r.byMember() || old.hasItems():
-		r.takeRows(old.rows())
+		r.takeRows(old.currentRows())
 	}
 	return r
 }
 
 // sharedValues returns the given values of a run, without those that were only for the items that it has retried.
+// Nor do values count that nobody has approved.
 func (r *Run) sharedValues() map[string]string {
-	if r.repair.Items != nil {
+	if r.repair.Items != nil || r.unapproved {
 		return r.shared
 	}
 	return r.given

@@ -59,6 +59,7 @@ type Backfill struct {
 	parallel       int
 	before         int // how many runs there were before it
 	stopsOnFailure bool
+	owesRest       bool // a failure has cancelled it, so its cancelled runs are undone
 	cancelled      bool
 	stopped        bool   // it was cancelled with its running runs
 	jobs           []*Job // those that it names
@@ -116,8 +117,17 @@ func (s *Scheduler) backfill(
 		if request.LatestFirst {
 			slices.Reverse(dues)
 		}
+		duesOn := map[string]int{}
 		for _, due := range dues {
+			duesOn[s.dateAt(j, due)]++
+		}
+		for _, due := range dues {
+			var own work
+			if duesOn[s.dateAt(j, due)] > 1 {
+				own.due = due
+			}
 			b.runs = append(b.runs, s.create(j, Run{
+				work:     own,
 				Cause:    Backfilled,
 				Due:      due,
 				Date:     s.dateAt(j, due),

@@ -31,7 +31,7 @@ func (p *Part) name() string { return cmp.Or(p.Text, p.Member) }
 func (r *Run) rows() []*Part {
 	all := slices.Concat(r.carried, r.Parts, r.aside)
 	if r.marks != nil {
-		all = r.marks.rows()
+		all = r.marks.currentRows()
 		for i, p := range all {
 			if !p.settled() && (p.standing != away || r.completes) {
 				all[i] = p.markedDone(r.results)

@@ -60,6 +60,10 @@ type Scheduler struct {
 	// despite a cancel run as after any success.
 	IgnoresLateCancels bool
 
+	// CoarseWork selects the behavior of the state before version 9: work is told apart only by its date and subject,
+	// and an edit skips the due times that the pause of the whole schedule holds.
+	CoarseWork bool
+
 	crons     map[string]*oracle.Schedule // see readCron
 	calendars map[string][]string
 	pauses    []*pause
@@ -171,6 +175,7 @@ type Run struct {
 	keeps     bool              // it is a roll that holds the cluster's resources until it ends
 
 	starter    string // who has asked for it, or ""
+	unapproved bool   // it is a repair that has ended for lack of an approval
 	askedAgain bool   // its question is not its first
 	question   question
 	only       []string // the items or members that a person has started it for; none: all
@@ -213,6 +218,7 @@ type Run struct {
 	marks      *Run              // the run that it marks as done
 	carried    []*Part           // of a repair: the parts that had succeeded
 	again      []Item            // of a repair: what it runs again
+	elsewhere  map[int]*Part     // by index: the rows that it has left, and that another chain has done since
 	repairedBy *Run
 	parents    []*Run
 	tree       *tree

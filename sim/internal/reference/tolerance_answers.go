@@ -26,9 +26,18 @@ func (s *Scheduler) MayBeForgotten(r *Run) bool {
 // MayRefuseAnswer reports whether the answer to a question may be refused although [Scheduler.CheckAnswer] accepts it:
 // it may be for an earlier question, or from a person who has had a hand in the job or in the chain.
 func (s *Scheduler) MayRefuseAnswer(r *Run, who string) bool {
-	involved := slices.Contains(r.Job.editors, who) ||
+	return r.askedAgain || (r.Job.Approval.SecondPerson && s.hasHadAHand(r, who))
+}
+
+// MayRefuseMark reports whether marking a run as done may be refused although [Scheduler.CheckRepair] accepts it. That
+// takes the place of an approval, which needs a second person.
+func (s *Scheduler) MayRefuseMark(r *Run, who string) bool {
+	return r.Job.Approval.SecondPerson && (who == "" || s.hasHadAHand(r, who))
+}
+
+func (s *Scheduler) hasHadAHand(r *Run, who string) bool {
+	return slices.Contains(r.Job.editors, who) ||
 		slices.ContainsFunc(s.Runs, func(o *Run) bool { return o.tree == r.tree && o.starter == who })
-	return r.askedAgain || (r.Job.Approval.SecondPerson && involved)
 }
 
 // MayHaveMoreUndone reports whether a job may have undone work that the reference does not list: it is stranded behind

@@ -12,13 +12,14 @@ type undone struct {
 	run    *Run // the latest for it
 	date   string
 	owed   bool
-	missed bool // no run has failed at it
+	missed bool   // no run has failed at it
+	input  string // of the run, when it ended
 }
 
 // shares reports whether a job keeps only one of two.
 func (u undone) shares(o undone) bool {
 	if u.owed {
-		return o.isOwedFor(u.date, u.run.subject)
+		return o.isOwedFor(u.date, u.run.subject) && o.run.due == u.run.due && o.run.chain == u.run.chain
 	}
 	return !o.owed && u.missed == o.missed
 }
@@ -42,9 +43,10 @@ func (u undone) doneBy(r *Run) bool {
 		return true
 	case r.former != Open && r.number < u.run.number:
 		return false
-	case r.Date == u.date && r.subject == u.run.subject:
+	case r.Date == u.date && r.work.covers(u.run.work):
 		return true
-	case r.Date == u.date && r.Cause == Repaired && len(r.parents) == 0 && u.run.subject == cmp.Or(r.ownSubject(), r.subject):
+	case r.Date == u.date && r.Cause == Repaired && len(r.parents) == 0 &&
+		(work{subject: cmp.Or(r.ownSubject(), r.subject)}).covers(u.run.work):
 		return true // it was given the values of other work
 	case u.owed, r.subject != "", r.ownDate:
 		return false
@@ -55,14 +57,17 @@ func (u undone) doneBy(r *Run) bool {
 // trackWork notes what a run that has just ended leaves undone. It reports whether the run has ended any trouble.
 func (s *Scheduler) trackWork(r *Run) (settled bool) {
 	t := &r.Job.trouble
-	left := undone{run: r, date: r.Date, owed: r.owed, missed: !r.failed()}
+	left := undone{run: r, date: r.Date, owed: r.owed, missed: !r.failed(), input: r.input()}
+	if !s.CoarseWork && !r.withdrawn() {
+		settled = s.settleItems(r) && r.Outcome == Succeeded
+	}
 	i := slices.IndexFunc(t.undone, func(u undone) bool { return u.continuedBy(r) })
 	switch {
 	case r.Job.deleted:
 		t.undone = nil
 	case r.withdrawn():
 	case r.Outcome == Succeeded:
-		settled = t.settle(r)
+		settled = s.settleWork(r) || settled
 		if r.lacksMembers() {
 			t.leave(left)
 		}
@@ -71,6 +76,7 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 		t.undone = slices.Delete(t.undone, i, i+1)
 		t.leave(left)
 	case r.former != Open: // its first end was dealt with
+	case r.failed() && !s.CoarseWork && r.retriesOtherWork():
 	case r.failed(), r.missed && r.Outcome == Skipped, s.wasDropped(r):
 		t.leave(left)
 	}
@@ -80,11 +86,14 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 // wasDropped reports whether a run has ended early, and its work is still owed.
 func (s *Scheduler) wasDropped(r *Run) bool {
 	switch {
-	case !r.owed, r.subject == "" && !r.ownDate && r.Job.hasDone(r.Date):
+	case !r.owed, r.work == work{owed: true} && r.Job.hasDone(r.Date):
 		return false
 	case r.Reason == "user":
 		started := slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
-		return r.backfill == nil && (started || r.withParent)
+		if r.backfill != nil {
+			return r.backfill.owesRest
+		}
+		return started || r.withParent
 	case r.Reason == "disabled":
 		return r.subject != "" || s.isDated(r.Job)
 	case r.Reason == "early", r.Reason == "over":
@@ -133,13 +142,44 @@ func (t *trouble) leave(u undone) {
 	}
 }
 
-// settle ends the undone work and the lateness that a success ends, and reports whether there was any.
-func (t *trouble) settle(r *Run) bool {
+// sawSameInput reports whether a run that a person has asked for has got what the command for the work would get.
+func (u undone) sawSameInput(r *Run) bool {
+	switch {
+	case !u.owed, u.date != r.Date, cmp.Or(u.run.due, r.due) != r.due, !r.isAskedFor(), r.tree.root.only != nil:
+		return false
+	case u.run.subject == r.subject:
+		return u.input == r.input()
+	}
+	return r.subject != "" && u.input != "" && u.input == r.input() && (r.parents == nil || u.run.tree.root.file != "")
+}
+
+// retriesOtherWork reports whether a first run with values of its own is an attempt at work that is undone already.
+func (r *Run) retriesOtherWork() bool {
+	all := r.Job.trouble.undone
+	return r.parents == nil && r.subject != "" && !r.hasList() &&
+		!slices.ContainsFunc(all, func(u undone) bool { return u.owed && sameWork(u.run, r) }) &&
+		slices.ContainsFunc(all, func(u undone) bool { return u.sawSameInput(r) })
+}
+
+// settleWork ends the undone work and the lateness that a success ends, and reports whether there was any.
+func (s *Scheduler) settleWork(r *Run) bool {
+	t := &r.Job.trouble
 	if r.subject == "" {
 		t.done = max(t.done, r.Date)
 	}
 	before := len(t.undone)
-	t.undone = slices.DeleteFunc(t.undone, func(u undone) bool { return u.doneBy(r) })
+	isDone := func(u undone) bool { return u.doneBy(r) && (s.CoarseWork || !u.lacksItemsOf(r)) }
+	hasOwn := slices.ContainsFunc(t.undone, func(u undone) bool { return u.owed && isDone(u) })
+	t.undone = slices.DeleteFunc(t.undone, isDone)
+	i := slices.IndexFunc(t.undone, func(u undone) bool { return u.sawSameInput(r) })
+	if i >= 0 && !hasOwn && !s.CoarseWork && !r.hasList() {
+		t.undone = slices.Delete(t.undone, i, i+1)
+	}
+	if r.Job.LatestOnly && r.standsForDate() {
+		t.undone = slices.DeleteFunc(t.undone, func(u undone) bool {
+			return u.run.tree.root.number < r.tree.root.number && u.date <= r.Date
+		})
+	}
 	reaches := r.Date == t.late || (r.Date > t.late && !r.ownDate)
 	if t.late != "" && reaches && !t.owes(t.late) {
 		t.late = ""

@@ -243,6 +243,7 @@ func (r *Run) result(name string) string {
 	}
 	byMember := map[string]string{}
 	for _, p := range append(parts, r.aside...) {
+		p = cmp.Or(r.elsewhere[p.Index], p)
 		if value, ok := p.result.Results[name]; ok {
 			byMember[cmp.Or(p.key, p.Member)] = value
 		}

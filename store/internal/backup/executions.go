@@ -120,7 +120,7 @@ func (r *restorer) readmit(tx *txn.Tx, run openRun) bool {
 	x.CarriedOver = true
 	x.CreatedNs = run.CreatedNs
 	x.FirstCreatedNs = run.FirstCreatedNs
-	x.Given = chains.ValuesFromScope(tx, tx.Job(x.Uid), run.Given, run.Scope)
+	x.Given = chains.ValuesFromScope(tx.State, tx.Job(x.Uid), run.Given, run.Scope)
 	x.Author = run.Author
 	x.Forced = run.Forced
 	x.Waiver = run.Waiver
@@ -152,7 +152,7 @@ func recordStopped(tx *txn.Tx, rep *report, run openRun, j *txn.Job) {
 	x.DueNs = run.DueNs
 	x.Date = run.Date
 	owed.InheritWork(x, run)
-	x.Given = chains.ValuesFromScope(tx, j, run.Given, run.Scope) // the backup may have the job in another scope
+	x.Given = chains.ValuesFromScope(tx.State, j, run.Given, run.Scope) // the backup may have the job in another scope
 	x.Inherited = chains.Inherit(tx, j, run.Inherited)
 	x.Parents = chains.ParentsFor(tx, j, run.Parents)
 	x.Author = run.Author
@@ -170,7 +170,7 @@ func copyItemSelection(tx *txn.Tx, run openRun, x *txn.Execution) {
 	x.Chosen = from.Chosen
 	x.FollowUp = from.FollowUp
 	x.Completes = from.Completes
-	x.SharedGiven = chains.ValuesFromScope(tx, j, from.SharedGiven, from.Scope)
+	x.SharedGiven = chains.ValuesFromScope(tx.State, j, from.SharedGiven, from.Scope)
 	x.Members = from.Members
 	x.Rerun = from.Rerun
 	x.Others = from.Others
@@ -180,6 +180,6 @@ func copyItemSelection(tx *txn.Tx, run openRun, x *txn.Execution) {
 	x.ByMember = from.ByMember
 	x.Carried = from.Carried
 	for key, results := range x.Carried {
-		x.Carried[key] = chains.ValuesFromScope(tx, j, results, from.Scope)
+		x.Carried[key] = chains.ValuesFromScope(tx.State, j, results, from.Scope)
 	}
 }

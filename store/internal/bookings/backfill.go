@@ -65,6 +65,10 @@ func CountInBackfill(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		if !known && tx.Has(feature.Holds) && leavesDateUndone(x) {
 			part.FailedDates = slices.Insert(part.FailedDates, i, x.Date)
 		}
+		i, known = slices.BinarySearch(part.FailedDueNs, x.Occurrence)
+		if !known && x.Occurrence != 0 && leavesDateUndone(x) {
+			part.FailedDueNs = slices.Insert(part.FailedDueNs, i, x.Occurrence)
+		}
 		switch orrery.Outcome(x.Outcome) {
 		case orrery.OutcomeSkipped:
 			part.Skipped++

@@ -117,3 +117,11 @@ func MigrateFailedBookings(tx *txn.Tx) {
 		tx.SaveJob(j)
 	}
 }
+
+// Dismiss takes the failed booking with the given key off the list of undone work. The booking must exist. The caller
+// saves the job.
+func Dismiss(tx *txn.Tx, j *txn.Job, key string) {
+	b := load.Booking(tx.KV, j.Uid, key)
+	b.Dismissed = true
+	Set(tx, j, key, b)
+}

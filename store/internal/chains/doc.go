@@ -28,5 +28,5 @@
 //
 //	Author ByIndex ByMember Carried Completes Date DueNs Given HandOver
 //	Inherited LeftOut Members OfMembers Others Outputs Parent Parents Partial
-//	Prefers RepairedBy Repairs RequestId Rerun Root SeenBy Total
+//	Prefers RepairedBy Repairs RequestId Rerun Root SeenBy SharedGiven Total
 package chains

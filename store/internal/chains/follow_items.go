@@ -71,7 +71,7 @@ func StillAwaited(
 	if parent == nil {
 		return nil, nil
 	}
-	table := latestTable(tx, tree, parent)
+	table := latestTable(tx.KV, tree, parent)
 	awaited := slices.DeleteFunc(items.Filter(rows, items.Awaited.Is), func(row *orrerypb.ItemRow) bool {
 		return items.StateOf(findRow(table, row.Index, row.Text)).Settled()
 	})
@@ -99,8 +99,8 @@ func AbandonFollowUp(tx *txn.Tx, x *txn.Execution, reason orrery.Reason) {
 // planFollowed returns the plan for an execution that follows the items of parent. An item that has succeeded or was
 // marked as done in the parent gets a slot. An item that was skipped in the parent is skipped here too, and the
 // parent's other items are awaited. It fails if the parent's item table is gone.
-func planFollowed(tx *txn.Tx, x *txn.Execution, parent *orrerypb.Parent) (ItemPlan, error) {
-	table := latestTable(tx, load.Tree(tx.KV, x.Root), parent)
+func planFollowed(q txn.Query, x *txn.Execution, parent *orrerypb.Parent) (ItemPlan, error) {
+	table := latestTable(q.KV, load.Tree(q.KV, x.Root), parent)
 	if table == nil {
 		return ItemPlan{}, errTableGone(parent)
 	}
@@ -118,7 +118,7 @@ func planFollowed(tx *txn.Tx, x *txn.Execution, parent *orrerypb.Parent) (ItemPl
 			plan.Others = append(plan.Others, row)
 			continue
 		}
-		item.Source = receiveRow(tx, x, source, table.Scope)
+		item.Source = receiveRow(q.State, x, source, table.Scope)
 		if x.Def.Job.MemberOf == parent.Job {
 			item.Home = source.GetMember()
 		}
@@ -152,10 +152,10 @@ func findRow(table *orrerypb.ItemTable, index uint32, text string) *orrerypb.Ite
 // receiveRow returns what one item of x receives from the same item's row in the parent: the execution id, the exit
 // code and, if the job of x has parameters, the results. scope is the parent's scope, which decides whether secret
 // results pass. row is nil if the parent has no such item, because an edit has changed the list.
-func receiveRow(tx *txn.Tx, x *txn.Execution, row *orrerypb.ItemRow, scope string) *orrerypb.ItemRow {
+func receiveRow(s *txn.State, x *txn.Execution, row *orrerypb.ItemRow, scope string) *orrerypb.ItemRow {
 	source := &orrerypb.ItemRow{Execution: row.GetExecution(), ExitCode: row.GetExitCode()}
 	if len(x.Def.Job.Params) > 0 {
-		source.Results = ValuesFromScope(tx, jobAsSeenBy(x), row.GetResults(), scope)
+		source.Results = ValuesFromScope(s, jobAsSeenBy(x), row.GetResults(), scope)
 		source.ResultsCut = row.GetResultsCut()
 	}
 	return source

@@ -49,7 +49,8 @@ func handOverTo(s *txn.State, children []*txn.Job, x *txn.Execution) (h *orreryp
 		h = cmp.Or(h, &orrerypb.HandOver{})
 		h.List = h.List ||
 			(orrery.TakesList(child.Def.Job, x.JobName) && !x.FansOut() && !runsOnSeveral(x.Def, x.ExecutionRecord))
-		h.Taken = h.Taken || (s.Has(feature.TakenResults) && jobs.TakesWrittenResults(child.Def.Job, x.JobName))
+		takes := jobs.TakesWrittenResults(child.Def.Job, x.JobName) || x.Def.Job.FansOut() // through the file of items
+		h.Taken = h.Taken || (takes && s.Has(feature.TakenResults))
 		if getsSecretsOf(s, child, x.Scope) {
 			h.Secret = append(h.Secret, child.Def.Job.SecretResults(x.JobName)...)
 		}

@@ -37,18 +37,18 @@ func ParentsFor(tx *txn.Tx, j *txn.Job, parents []*orrerypb.Parent) []*orrerypb.
 // Inherit returns the parameters of a tree's root as the job j may see them. It is [ValuesFromScope] for values that
 // record their own scope. For nil it returns nil.
 func Inherit(tx *txn.Tx, j *txn.Job, params *orrerypb.Values) *orrerypb.Values {
-	return ValuesFromScope(tx, j, params, params.GetScope())
+	return ValuesFromScope(tx.State, j, params, params.GetScope())
 }
 
 // ValuesFromScope returns the part of given, which belongs to scope, that the job j may see. If secrets of that scope
 // must not reach j, the result lacks the sealed values and lists their names as withheld. Otherwise the result is given
 // itself, which may be nil.
-func ValuesFromScope(tx *txn.Tx, j *txn.Job, given *orrerypb.Values, scope string) *orrerypb.Values {
-	if len(given.GetSealed()) == 0 || getsSecretsOf(tx.State, j, scope) {
+func ValuesFromScope(s *txn.State, j *txn.Job, given *orrerypb.Values, scope string) *orrerypb.Values {
+	if len(given.GetSealed()) == 0 || getsSecretsOf(s, j, scope) {
 		return given
 	}
 	plain := &orrerypb.Values{Plain: given.Plain}
-	if tx.Has(feature.CurrentValues) {
+	if s.Has(feature.CurrentValues) {
 		plain.Withheld = append(slices.Sorted(maps.Keys(given.Sealed)), given.Withheld...)
 	}
 	return plain

@@ -24,13 +24,18 @@ type ItemPlan struct {
 // parent whose items the job follows, the list that x carries (see [HasList]), or the job's each. PlanItems does not
 // change x. The error tells the user what is wrong with the parameters or with the list.
 func PlanItems(tx *txn.Tx, x *txn.Execution) (ItemPlan, error) {
+	return PreviewItems(txn.Query{State: tx.State, KV: tx.KV}, x)
+}
+
+// PreviewItems is [PlanItems] for a query. It does not check the reader's rights.
+func PreviewItems(q txn.Query, x *txn.Execution) (ItemPlan, error) {
 	job := &x.Def.Job
 	resolved, err := values.Of(job, x.ExecutionRecord)
 	if err != nil {
 		return ItemPlan{}, err
 	}
 	if parent := values.FollowedParent(job, x.Parents); parent != nil {
-		return planFollowed(tx, x, parent)
+		return planFollowed(q, x, parent)
 	}
 	if HasList(x) {
 		return PlanRows(x, items.Rows(x.ExecutionRecord)), nil

@@ -125,8 +125,8 @@ func tableOf(t *kv.Tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *orre
 
 // latestTable is like [tableOf], but prefers the tree's current end of the parent's job. That end is newer than parent
 // if the job was repaired since.
-func latestTable(tx *txn.Tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *orrerypb.ItemTable {
-	return tableOf(tx.KV, tree, cmp.Or(facts.ParentNamed(tree.GetEnded(), parent.Job), parent))
+func latestTable(t *kv.Tx, tree *orrerypb.TreeRecord, parent *orrerypb.Parent) *orrerypb.ItemTable {
+	return tableOf(t, tree, cmp.Or(facts.ParentNamed(tree.GetEnded(), parent.Job), parent))
 }
 
 // errTableGone returns the error for a child that needs the item table of parent when the table is no longer kept.

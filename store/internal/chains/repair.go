@@ -1,6 +1,7 @@
 package chains
 
 import (
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -80,6 +81,18 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 		refreshValues(tx, tx.MustLoadTree(x.Root), x)
 	}
 	return x
+}
+
+// WithdrawValues keeps the values of a repair that nobody has approved from reaching later repairs and the jobs that
+// follow. Those get the values of the execution that x was to repair. Call it when x closes.
+func WithdrawValues(tx *txn.Tx, x *txn.Execution) {
+	isRefused := x.Approval.GetRejected() || x.Reason == string(orrery.ReasonUnapproved)
+	if !isRefused || x.SharedGiven != nil || !tx.Has(feature.Work) {
+		return
+	}
+	if old := tx.Execution(x.Repairs); old != nil && !proto.Equal(old.Given, x.Given) {
+		x.SharedGiven = cmp.Or(old.SharedGiven, old.Given, &orrerypb.Values{})
+	}
 }
 
 // ReopenTree makes the tree of old wait for one more end, which will come from a repair or from old itself if it
@@ -169,7 +182,7 @@ func rerunFailed(tx *txn.Tx, x *txn.Execution, old *orrerypb.ExecutionRecord) {
 // RowsToRetry returns the item rows of old that its repair runs unless a user chooses items: the rows that failed, were
 // lost or cancelled, or never started. A repair that completes a successful roll also gets the members that were away.
 func RowsToRetry(repair *txn.Execution, old *orrerypb.ExecutionRecord) []*orrerypb.ItemRow {
-	return items.Filter(items.Rows(old), func(s items.State) bool {
+	return items.Filter(items.CurrentRows(old), func(s items.State) bool {
 		return s.Left() || (s == items.Away && repair.Completes)
 	})
 }
@@ -177,7 +190,7 @@ func RowsToRetry(repair *txn.Execution, old *orrerypb.ExecutionRecord) []*orrery
 // RerunRows copies all item rows of old to the repair x, and selects the rows in again to be run. x takes over the
 // results of all other rows. again may be empty.
 func RerunRows(x *txn.Execution, old *orrerypb.ExecutionRecord, again []*orrerypb.ItemRow) {
-	x.Others = items.Rows(old)
+	x.Others = items.CurrentRows(old)
 	x.OfMembers = items.IsRoll(old)
 	x.Total = old.Total
 	x.Carried = values.ResultsByKey(old)

@@ -202,6 +202,8 @@ func queueChild(
 		Backfill:   last.Backfill,
 		Owed:       last.Owed,
 		Subject:    last.Subject,
+		Occurrence: last.Occurrence,
+		Origin:     last.Origin,
 		OwnDate:    last.OwnDate,
 		PartOfList: last.PartOfList,
 		Inherited:  paramsFor(tx, tree, child),

@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -34,7 +35,7 @@ func (in *inspection) checkStranded(uid uint64) {
 		hasOwnEntry := u.GetOwed() && facts.BookingKeyOf(broken) == ""
 		for _, s := range owed.StrandedBy(in.Query, culprit.Name, broken) {
 			// If the stranded job has its own record of this work, addLeftBehind reports the work.
-			handedOn := load.Undone(in.KV, s.Job.Uid, owed.WorkKey(broken.Date, broken.Subject)).GetBehind() != 0
+			handedOn := load.Undone(in.KV, s.Job.Uid, owed.WorkKey(work.KeyOf(broken))).GetBehind() != 0
 			if !handedOn && (hasOwnEntry || !added[s.Job.Uid]) && !in.HidesJob(s.Job.Uid) {
 				added[s.Job.Uid] = true
 				c := in.add(s.Job, attention.Stranded, broken.ClosedNs, broken.ClosedNs)
@@ -68,12 +69,12 @@ func (in *inspection) workBehind(u *orrerypb.Undone) *orrerypb.Undone {
 	if u == nil {
 		return nil
 	}
-	work := outlineOf(u)
+	shown := outlineOf(u)
 	if in.Sees(u.Scope) {
-		work.Booking = u.Booking
-		work.Values = u.Values
+		shown.Booking = u.Booking
+		shown.Values = u.Values
 	}
-	return work
+	return shown
 }
 
 // addLeftBehind adds the concern "stranded" for owed work that a job never got a run for, because the chain stopped at

@@ -6,6 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -41,10 +42,23 @@ func (in *inspection) blame(c *orrerypb.Concern, culprit *orrerypb.JobState, bro
 	case broken == nil || broken.SkippedToNs != 0 || !lazy.SeesExecution(in.Query, broken):
 	case broken.RepairedBy == 0:
 		c.Broken = broken.Id
+		c.Standing = in.standingOf(broken)
 	case slices.Contains(load.OpenIDs(in.KV, culprit.Uid), broken.RepairedBy):
 		c.Repairing = broken.RepairedBy
 	}
 }
+
+// standingOf says where the work of an unsuccessful execution stands. That takes several reads, so only the first
+// concerns of a response get an answer; the result is nil for the others.
+func (in *inspection) standingOf(x *orrerypb.ExecutionRecord) *orrerypb.Standing {
+	if len(in.found) > maxStandings {
+		return nil
+	}
+	return owed.StandingOfRetry(in.Query, x, &orrerypb.Repair{})
+}
+
+// maxStandings is how many concerns of a response say where their work stands. That is as many as get an exact cause.
+const maxStandings = 500
 
 // awaitedParent returns the parent execution to blame for the failure of x: x has finished every item that it received,
 // and only lacks items that the parent did not complete. It returns nil if x is nil, was repaired, or did not fail in
@@ -104,7 +118,7 @@ func (in *inspection) failureOn(j *orrerypb.JobState, date int32) (failure *orre
 	if x := in.brokenLink(j); x != nil && x.Date == date && x.Subject == 0 {
 		return x
 	}
-	if u := load.Undone(in.KV, j.Uid, owed.WorkKey(date, 0)); u != nil && !u.Missed {
+	if u := owed.OwnUndone(in.KV, j, work.Key{Date: date}); u != nil && !u.Missed {
 		return load.Execution(in.KV, u.Execution)
 	}
 	if facts.IsFailure(uint32(facts.EndOn(j.Ends, orrery.Date(date)))) {

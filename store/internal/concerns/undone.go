@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
@@ -66,7 +67,7 @@ func (in *inspection) readOpenWork(j *orrerypb.JobState, limit int) openWork {
 		x := load.Execution(in.KV, records.LastNumber(key))
 		open.ids[x.Id] = true
 		if x.Repairs == 0 && in.Sees(x.Scope) {
-			open.byWork[owed.WorkKey(x.Date, x.Subject)] = x.Id
+			open.byWork[owed.WorkKey(work.KeyOf(x))] = x.Id
 		}
 		return len(open.ids) < limit
 	})
@@ -138,11 +139,13 @@ func (in *inspection) addUndone(j *orrerypb.JobState, u *orrerypb.Undone) *orrer
 // but not the execution, the booking key or the values.
 func outlineOf(u *orrerypb.Undone) *orrerypb.Undone {
 	return &orrerypb.Undone{
-		Owed:    u.Owed,
-		Date:    u.Date,
-		Subject: min(u.Subject, 1),
-		Former:  u.Former,
-		SinceNs: u.SinceNs,
+		Owed:       u.Owed,
+		Date:       u.Date,
+		Subject:    min(u.Subject, 1),
+		Occurrence: u.Occurrence,
+		Origin:     min(u.Origin, 1),
+		Former:     u.Former,
+		SinceNs:    u.SinceNs,
 	}
 }
 

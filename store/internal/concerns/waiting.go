@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -63,7 +64,7 @@ func (in *inspection) checkWaits(uid uint64) {
 // if a person has dismissed the miss or if the missed dates are listed separately as owed work.
 func (in *inspection) addUnplaced(j *orrerypb.JobState) bool {
 	last := load.Execution(in.KV, slices.Max(load.RecentClosedIDs(in.KV, j.Uid)))
-	u := load.Undone(in.KV, j.Uid, pick.If(last.Owed, owed.WorkKey(last.Date, last.Subject), owed.SharedMiss))
+	u := load.Undone(in.KV, j.Uid, pick.If(last.Owed, owed.WorkKey(work.KeyOf(last)), owed.SharedMiss))
 	if u == nil && last.Dismissed {
 		return false
 	}

@@ -68,6 +68,9 @@ func checkDueTimes(tx *txn.Tx, j *txn.Job, put *orrerypb.PutJob) *orrerypb.Answe
 	if refused := checkCalendars(tx, put.Job.GetDays(), facts.ScopeOfJob(put.Job)); refused != nil || j == nil {
 		return refused
 	}
+	if put.WhilePaused && !tx.Meta.Paused && tx.Has(feature.PausedEdits) {
+		return apply.Outdated("job %q: the scheduler was resumed while the write was computed", j.Name)
+	}
 	if put.KeepsDue && put.NextNs == facts.NextDue(j.JobState) {
 		return nil // a pause holds the job's next due time, which stays undecided
 	}

@@ -35,10 +35,13 @@ func featureOfFields(put *orrerypb.PutJob) feature.Feature {
 	return 0
 }
 
-// featureOfPassedOn returns the newest feature among the fields that a leader of release 1.1.0 would copy into the log
-// without understanding them. These fields include the number of the job's rules.
+// featureOfPassedOn returns the newest feature among the fields that a leader of an earlier release would copy into the
+// log without understanding them. These fields include the number of the job's rules.
 func featureOfPassedOn(put *orrerypb.PutJob) feature.Feature {
 	j := put.GetJob()
+	if j.GetLatestOnly() {
+		return feature.Work
+	}
 	if j.GetApproval() != nil {
 		return feature.Approvals
 	}

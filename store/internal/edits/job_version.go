@@ -103,6 +103,15 @@ func derivedRecord(tx *txn.Tx, j *txn.Job, disabled bool) *orrerypb.JobRecord {
 	return record
 }
 
+// keptEditor returns the editor of a job's current version if the next version needs approvals and runs the same, and
+// otherwise nil. Whoever wrote the command thus cannot approve it after a colleague has corrected the description.
+func keptEditor(tx *txn.Tx, j *txn.Job, next *orrerypb.Job) *orrerypb.Author {
+	if j.Def == nil || next.Approval == nil || !tx.Has(feature.Approvers) || !life.RunsTheSame(j.Def.Record.Job, next) {
+		return nil
+	}
+	return cmp.Or(life.EditorOf(j.Def.Record), &orrerypb.Author{})
+}
+
 // emitNewVersion emits an event of the given kind for a job's new version. If the job is a finished ephemeral job,
 // JobOver follows.
 func emitNewVersion(tx *txn.Tx, j *txn.Job, kind string) {

@@ -114,6 +114,7 @@ func applyPut(tx *txn.Tx, command *orrerypb.PutJob) *txn.Job {
 		Admin:       tx.Has(feature.Secrets) && tx.Author.GetAdmin(),
 		LegacyKnown: isLegacyFlagReliable(tx),
 		Rules:       catalog.CurrentRules(tx),
+		Editor:      keptEditor(tx, j, command.Job),
 	}, command.NextNs)
 	emitNewVersion(tx, j, event.JobPut)
 	// The new version may keep less history, or let waiting executions start.

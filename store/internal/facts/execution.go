@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -71,9 +72,8 @@ func IsReopened(x *orrerypb.ExecutionRecord) bool { return x.FormerOutcome != 0 
 // resumed.
 func IsWithdrawn(x *orrerypb.ExecutionRecord) bool { return x.Reason == string(orrery.ReasonResumed) }
 
-// SameWork reports whether two executions of a job are for the same date and the same subject. The subject is a digest
-// of the booking key or the parameter values with which the execution's chain was started.
-func SameWork(a, b *orrerypb.ExecutionRecord) bool { return a.Date == b.Date && a.Subject == b.Subject }
+// SameWork reports whether two executions of a job have the same [work.Key].
+func SameWork(a, b *orrerypb.ExecutionRecord) bool { return work.KeyOf(a) == work.KeyOf(b) }
 
 // BookingKeyOf returns the key of the booking for which an execution was created. A repair has the key of its original.
 // The result is "" if there is no such booking, or x is nil.

@@ -20,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -151,7 +152,8 @@ func requestApproval(tx *txn.Tx, j *txn.Job, x *txn.Execution, request *orrerypb
 
 // setApprovalTerms updates who may not approve the open request of an execution, and when the request expires.
 func setApprovalTerms(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	x.Approval.Barred = barredApprovers(tx, j, x)
+	barred := BarredApprovers(tx, j, x)
+	x.Approval.Barred = pick.If(x.Approval.Rule.SecondPerson, barred, nil)
 	SetAnswerDeadline(x)
 }
 
@@ -166,19 +168,17 @@ func SetAnswerDeadline(x *txn.Execution) {
 	}
 }
 
-// barredApprovers returns who may not approve an execution whose rule demands a second person: the people who started
-// the execution or its chain, and the last editors of its job. The list only grows, so an editor stays barred after
-// someone else's edit. Without that rule, the result is nil.
-func barredApprovers(tx *txn.Tx, j *txn.Job, x *txn.Execution) []*orrerypb.Author {
-	if !x.Approval.Rule.SecondPerson {
-		return nil
-	}
-	barred := gate.AddPeople(x.Approval.Barred, load.BriefTree(tx.KV, x.Root).GetStarters()...)
-	return gate.AddPeople(barred, chains.IdentityOf(x.Author), EditorOf(x.Def.Record), EditorOf(j.Def.Record))
+// BarredApprovers returns who may not approve an execution if its rule demands a second person: the people who started
+// the execution or its chain, and those who last changed what its job runs. The list only grows, so an editor stays
+// barred after someone else's edit.
+func BarredApprovers(tx *txn.Tx, j *txn.Job, x *txn.Execution) []*orrerypb.Author {
+	barred := gate.AddPeople(slices.Clone(x.Approval.GetBarred()), load.BriefTree(tx.KV, x.Root).GetStarters()...)
+	asked := cmp.Or(x.Def, j.Def) // the version of a closed execution may be gone
+	return gate.AddPeople(barred, chains.IdentityOf(x.Author), EditorOf(asked.Record), EditorOf(j.Def.Record))
 }
 
-// EditorOf returns who had last edited a job with approval as of the given version, or nil if that is unknown. The
-// editor is the version's author, unless the record names an earlier editor.
+// EditorOf returns who had last changed what a job with approval runs, as of the given version, or nil if that is
+// unknown. The editor is the version's author, unless the record names an earlier editor.
 func EditorOf(record *orrerypb.JobRecord) *orrerypb.Author {
 	return chains.IdentityOf(cmp.Or(record.Editor, record.Author))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
@@ -64,6 +65,20 @@ func writeCommand(w io.Writer, job *orrerypb.Job) {
 		Each:             &orrerypb.Each{Name: job.Each.GetName(), Params: job.Each.GetParams()},
 	}
 	fmt.Fprintf(w, "%x\n", records.Encode(covered))
+}
+
+// RunsTheSame reports whether two versions of a job would ask for the same approvals: they have the same command, the
+// same sources of values and items, and the same scope.
+func RunsTheSame(a, b *orrerypb.Job) bool {
+	describe := func(job *orrerypb.Job) string {
+		var text strings.Builder
+		writeCommand(&text, job)
+		text.WriteString(records.Encode(&orrerypb.Job{
+			Params: job.Params, Each: job.Each, Needs: job.Needs, MemberOf: job.MemberOf, Legacy: job.Legacy,
+		}))
+		return text.String() + facts.ScopeOfJob(job)
+	}
+	return describe(a) == describe(b)
 }
 
 // writeInput adds to an approval's hash the parameter values of an execution, and the parent executions whose output

@@ -88,6 +88,7 @@ func stopBackfillOnFailure(tx *txn.Tx, x *txn.Execution) {
 		return // x only lacks items of its parent job, whose repair may still succeed
 	}
 	if b.GetRequest().GetStopOnFailure() && b.Cancelled == nil && b.Open > 0 && txn.Reach(b.Reach).Has(x.Scope) {
+		b.Stopped = tx.Has(feature.Work)
 		CancelBackfill(tx, b, b.Reach, false)
 	}
 }

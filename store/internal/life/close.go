@@ -47,6 +47,8 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	chains.AbandonFollowUp(tx, x, reason)
 	x.Outcome = uint32(outcome)
 	x.Reason = string(reason)
+	owed.YieldDueTime(x)
+	chains.WithdrawValues(tx, x)
 	x.ClosedNs = tx.At
 	x.ClosedIndex = tx.Index
 	x.Ready = false
@@ -86,8 +88,11 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	// 5. Count and announce the end. Track comes first: a success that makes up for an earlier failure is notified as a
 	// recovery. RecordEnd reads the job's previous outcome, which CountEnd overwrites. Nothing so far starts or closes
 	// another execution, so this end is counted and announced before any end that it causes.
-	didUndoneWork := owed.Track(tx, j, x)
-	end := alerts.RecordEnd(tx, j, x, didUndoneWork)
+	settled := owed.Track(tx, j, x)
+	for _, key := range settled.Bookings {
+		bookings.Dismiss(tx, j, key)
+	}
+	end := alerts.RecordEnd(tx, j, x, settled.Any)
 	stats.CountEnd(tx, j, x)
 	stats.CountDay(tx, outcome)
 	tx.State.EndCounts.Add(tx.At, cache.EndKind{Scope: x.Scope, Outcome: outcome})

@@ -48,7 +48,7 @@ func recordDateOutcome(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	}
 	// Waiters are rechecked even if no outcome is stored, because the execution may have kept the date open.
 	defer ReviewWaitersOf(tx, j, x.Date)
-	if !EndsItsDate(x) || stats.DroppedWithBackfill(tx, x) {
+	if !EndsItsDate(x) || stats.DroppedWithBackfill(tx, x) || owed.LeavesDateOwed(tx, j, x) {
 		return
 	}
 	waiters, kept := load.LinkedIDs(tx.KV, j.Name, load.EdgeWaits), fewDatesKept

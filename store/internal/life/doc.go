@@ -21,8 +21,7 @@
 // execution stands.
 //
 // Two executions of a job are rivals if one may be dropped in favor of the other; see [owed.AreRivals]. Usually they
-// are. The exception is a chained execution that is owed: only an execution for the same date and values can do its
-// work.
+// are. The exception is a chained execution that is owed: only an execution with the same key can do its work.
 //
 // The package writes what an execution waits for, its approval request, its job version and its outcome. It also writes
 // the pauses in force, a job's outcomes by date, and the end of a job or a backfill. History, statistics, alerts and

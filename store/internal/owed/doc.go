@@ -2,8 +2,9 @@
 //
 // If Monday's backup fails, Tuesday's backup makes up for it. But if the invoice for acme fails, the invoice for
 // globex does not. A run such as acme's is owed: no run for other work makes it needless. A run's work is identified
-// by its date and its subject, which is a digest of its booking key, or of its own values and chosen items. Subject 0
-// is the job's regular work. Whether a run is owed is decided once, when the run is created. Repairs, and the later
+// by a [work.Key]: its date, its subject (a digest of its booking key, or of its own values and chosen items), and
+// sometimes its due time and its chain. Subject 0 is the job's regular work.
+// Whether a run is owed is decided once, when the run is created. Repairs, and the later
 // runs of a chain, inherit the answer.
 //
 // A run that fails, is missed or is dropped leaves an undone record in its job. The record is independent of the
@@ -17,9 +18,10 @@
 // is owed, and whether the history must keep the run for a repair. It starts, skips and retries nothing: package life
 // asks it which runs may be dropped, and package concerns presents the records to users.
 //
-// Begin with [Mark], for a new execution, and [Track], for one that has ended.
+// Begin with [Mark], for a new execution, and [Track], for one that has ended. [StandingOfRetry] and
+// [StandingOfRun] say where work stands before it starts.
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	Owed OwnDate PartOfList Subject Undone
+//	Carried DoneElsewhere Occurrence Origin Owed OwnDate PartOfList Subject Undone
 package owed

@@ -3,11 +3,14 @@ package owed
 import (
 	"slices"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
 // Mark decides whether a new execution is owed, and computes its subject if it is the first of its chain. The
@@ -20,8 +23,62 @@ func Mark(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if x.Root == x.Id {
 		x.Subject = subjectOf(x)
 	}
+	if orrery.CauseKind(x.Cause) == orrery.CauseChain && tx.Has(feature.Work) && takesInput(x) {
+		x.Origin = x.Root
+	}
 	x.OwnDate = x.OwnDate || x.Backfill != 0
-	x.Owed = x.Owed || x.OwnDate || x.Subject != 0 || (x.Date != 0 && IsDated(tx, j)) || passesItems(tx, j)
+	hasOwnKey := x.Subject != 0 || x.Origin != 0
+	x.Owed = x.Owed || x.OwnDate || hasOwnKey || (x.Date != 0 && IsDated(tx, j)) || passesItems(tx, j)
+}
+
+// MarkDueTime makes a new execution stand for its own due time, and not for its whole date. Call it before [Mark], if
+// each of the date's several due times counts.
+func MarkDueTime(tx *txn.Tx, x *txn.Execution) {
+	if tx.Has(feature.Work) && !x.Elsewhere {
+		x.Occurrence = x.DueNs
+	}
+}
+
+// YieldDueTime undoes [MarkDueTime] for a scheduled execution that closes because a rule or a person has dropped it, as
+// with overlap: skip. Any other due time of the date then makes up for it, and a job that often overlaps stays quiet.
+func YieldDueTime(x *txn.Execution) {
+	wasDropped := x.Outcome == uint32(orrery.OutcomeSkipped) || x.Outcome == uint32(orrery.OutcomeCancelled)
+	if wasDropped && x.Root == x.Id && !x.Missed && !x.OwnDate {
+		x.Occurrence = 0
+	}
+}
+
+// takesInput reports whether a chained execution gets its items from a parent, or a value from a parent that has
+// succeeded. It is false if the values or the list do not fit, because no retry could then do the work.
+func takesInput(x *txn.Execution) bool {
+	if x.Def == nil { // its job was deleted while it waited in the outbox
+		return false
+	}
+	job := &x.Def.Job
+	resolved, err := values.Of(job, x.ExecutionRecord)
+	if err != nil {
+		return false
+	}
+	if takesResult(x) || values.FollowedParent(job, x.Parents) != nil {
+		return true
+	}
+	if !slices.ContainsFunc(job.Needs, func(n orrery.Need) bool { return jobs.TakesList(*job, n.Job) }) {
+		return false
+	}
+	list, err := job.Each.Items(resolved, values.NeededParents(job, x.ExecutionRecord))
+	return err == nil && len(list) > 0
+}
+
+// takesResult reports whether a value of an execution comes from a parent that has succeeded.
+func takesResult(x *txn.Execution) bool {
+	if x.Def == nil {
+		return false
+	}
+	resolved, _ := values.Of(&x.Def.Job, x.ExecutionRecord) // values that do not fit are taken by nobody
+	return slices.ContainsFunc(resolved, func(v orrery.Value) bool {
+		parent := facts.ParentNamed(x.Parents, v.Job)
+		return v.Source == orrery.SourceResult && parent.GetOutcome() == uint32(orrery.OutcomeSucceeded)
+	})
 }
 
 // WorkSource is a record from which an execution can inherit its work: another execution, or the row of the chain
@@ -29,15 +86,19 @@ func Mark(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 type WorkSource interface {
 	GetOwed() bool
 	GetSubject() uint64
+	GetOccurrence() int64
+	GetOrigin() uint64
 	GetOwnDate() bool
 	GetPartOfList() bool
 }
 
-// InheritWork gives x the subject of from, and makes x owed if from is. Repairs and dependent jobs use it, because
+// InheritWork gives x the key of from, and makes x owed if from is. Repairs and dependent jobs use it, because
 // they continue the work of another run. The caller copies the date.
 func InheritWork(x *txn.Execution, from WorkSource) {
 	x.Owed = from.GetOwed()
 	x.Subject = from.GetSubject()
+	x.Occurrence = from.GetOccurrence()
+	x.Origin = from.GetOrigin()
 	x.OwnDate = from.GetOwnDate()
 	x.PartOfList = from.GetPartOfList()
 }

@@ -2,6 +2,7 @@ package owed
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
@@ -17,16 +18,53 @@ const (
 	SharedMiss    = "miss"
 )
 
-// WorkKey returns the key, within a job, of the undone record for the owed work with a date and a subject.
-func WorkKey(date int32, subject uint64) string {
-	return records.Number(uint64(date)) + records.Number(subject)
+// WorkKey returns the name, within a job, of the undone record for a piece of owed work. The names for one date, and
+// within those the names for one subject, have a common prefix.
+func WorkKey(k work.Key) string {
+	name := datePrefix(k.Date) + records.Number(k.Subject)
+	if k == k.OfDate() {
+		return name
+	}
+	return name + records.Number(uint64(k.Occurrence)) + records.Number(k.Origin)
+}
+
+func datePrefix(date int32) string { return records.Number(uint64(date)) }
+
+// undoneWithPrefix returns the owed records of a job whose names have the given prefix, in the order of their names.
+func undoneWithPrefix(t *kv.Tx, j *orrerypb.JobState, prefix string) (all []*orrerypb.Undone) {
+	if j.Undone == 0 {
+		return nil
+	}
+	for _, r := range load.Records(t, records.Undone.Key(j.Uid, prefix)) {
+		u := &orrerypb.Undone{}
+		records.Decode(r.Value, u)
+		all = append(all, u)
+	}
+	return all
+}
+
+// OwnUndone returns the first record that one of a job's own runs has left for the date and the subject of k, whatever
+// its due time or chain. It returns nil if there is none.
+func OwnUndone(t *kv.Tx, j *orrerypb.JobState, k work.Key) (found *orrerypb.Undone) {
+	if j.Undone == 0 {
+		return nil
+	}
+	t.Scan(records.Undone.Key(j.Uid, WorkKey(k.OfDate())), "", func(_, value string) bool {
+		u := &orrerypb.Undone{}
+		records.Decode(value, u)
+		if u.Behind == 0 {
+			found = u
+		}
+		return found == nil
+	})
+	return found
 }
 
 // WorkKeyOf returns the key of an undone record within its job: its [WorkKey] if the work is owed, and otherwise the
 // key of the shared record for misses or for failures.
 func WorkKeyOf(u *orrerypb.Undone) string {
 	if u.Owed {
-		return WorkKey(u.Date, u.Subject)
+		return WorkKey(work.KeyOf(u))
 	}
 	return pick.If(u.Missed, SharedMiss, sharedFailure)
 }
@@ -62,12 +100,12 @@ func PutUndone(tx *txn.Tx, j *txn.Job, u *orrerypb.Undone) {
 
 // RemoveUndone deletes the job's undone record with the given work key, if there is one. The record's execution is
 // then no longer protected from the history's limit, so the caller should trim the history.
-func RemoveUndone(tx *txn.Tx, j *txn.Job, work string) {
-	u := load.Undone(tx.KV, j.Uid, work)
+func RemoveUndone(tx *txn.Tx, j *txn.Job, name string) {
+	u := load.Undone(tx.KV, j.Uid, name)
 	if u == nil {
 		return
 	}
-	tx.KV.Del(records.Undone.Key(j.Uid, work))
+	tx.KV.Del(records.Undone.Key(j.Uid, name))
 	tx.KV.Del(UndoneAgeKey(j.Uid, u))
 	j.Undone--
 	tx.SaveJob(j)
@@ -101,13 +139,13 @@ func makeRoomForUndone(tx *txn.Tx, j *txn.Job) {
 	if j.Undone < pick.If[uint64](crowded, attention.FewUndone, attention.MaxUndone) {
 		return
 	}
-	_, _, work := records.UndoneAges.Split(records.FirstKey(tx.KV, records.UndoneAges.Of(j.Uid)))
+	_, _, oldest := records.UndoneAges.Split(records.FirstKey(tx.KV, records.UndoneAges.Of(j.Uid)))
 	// If the oldest undone record belongs to a failed booking, it does not count as dropped yet, because the booking
 	// itself still shows the failure. CountForgottenBooking counts the failure when the booking is deleted too.
-	if !IsFailedBooking(tx.KV, j.Uid, load.Undone(tx.KV, j.Uid, work)) {
+	if !IsFailedBooking(tx.KV, j.Uid, load.Undone(tx.KV, j.Uid, oldest)) {
 		countDropped(tx, j)
 	}
-	RemoveUndone(tx, j, work)
+	RemoveUndone(tx, j, oldest)
 }
 
 // countDropped counts a piece of undone work that the job can no longer list, so that users at least see how many are
@@ -125,7 +163,7 @@ func CountForgottenBooking(tx *txn.Tx, j *txn.Job, key string) {
 		return
 	}
 	b := load.Booking(tx.KV, j.Uid, key)
-	if HasOpenFailure(b) && load.Undone(tx.KV, j.Uid, WorkKey(b.Date, bookingSubject(key))) == nil {
+	if HasOpenFailure(b) && load.Undone(tx.KV, j.Uid, WorkKey(work.Key{Date: b.Date, Subject: bookingSubject(key)})) == nil {
 		countDropped(tx, j)
 	}
 }

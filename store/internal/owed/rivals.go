@@ -25,7 +25,7 @@ func KeepsTurn(tx *txn.Tx, x *txn.Execution) bool {
 }
 
 // AreRivals reports whether one of two executions of a job may be dropped in favour of the other: either both are for
-// the same date and subject, or [KeepsTurn] protects neither.
+// the same work, or [KeepsTurn] protects neither.
 func AreRivals(tx *txn.Tx, a, b *txn.Execution) bool {
 	return (!KeepsTurn(tx, a) && !KeepsTurn(tx, b)) || facts.SameWork(a.ExecutionRecord, b.ExecutionRecord)
 }
@@ -38,7 +38,7 @@ func RivalsIn(tx *txn.Tx, prefix string, x *txn.Execution) []uint64 {
 	})
 }
 
-// OpenDuplicate returns the id of another open execution that has the same date and subject as x and has passed the
+// OpenDuplicate returns the id of another open execution that is for the same work as x and has passed the
 // overlap policy, or 0. Runs of backfills do not count.
 func OpenDuplicate(tx *txn.Tx, j *txn.Job, x *txn.Execution) uint64 {
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -75,13 +76,15 @@ func hasMadeUp(q txn.Query, j *orrerypb.JobState, broken *orrerypb.ExecutionReco
 	if !ranSince && j.Open == 0 {
 		return false
 	}
-	work := &orrerypb.Undone{Owed: broken.Owed, Date: broken.Date, Subject: broken.Subject}
+	left := &orrerypb.Undone{
+		Owed: broken.Owed, Date: broken.Date, Subject: broken.Subject, Occurrence: broken.Occurrence, Origin: broken.Origin,
+	}
 	sawAny := false
 	for _, index := range []string{records.Open.Of(j.Uid), records.Runs.Of(j.Uid)} {
 		q.ScanLatest(index, func(x *orrerypb.ExecutionRecord) bool {
 			if x.Outcome == 0 || x.ClosedNs > broken.ClosedNs {
 				sawAny = true
-				has = has || doesWork(&txn.Execution{ExecutionRecord: x}, work)
+				has = has || doesWork(&txn.Execution{ExecutionRecord: x}, left)
 			}
 			return !has
 		})
@@ -158,12 +161,13 @@ func upstreamJobs(tx *txn.Tx, def *defs.Definition) (all []*txn.Job) {
 // addStrandedRecord gives the job j an undone record for the work of x, an execution of an earlier job in j's chain.
 // It does nothing if j already has a record for that work.
 func addStrandedRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if load.Undone(tx.KV, j.Uid, WorkKey(x.Date, x.Subject)) != nil {
+	if load.Undone(tx.KV, j.Uid, WorkKey(work.KeyOf(x))) != nil {
 		return
 	}
 	u := newRecord(tx, j, x)
 	u.Behind = x.Id
 	u.Execution = 0
+	u.Input = 0
 	u.Reason = ""
 	u.Missed = true
 	u.Chained = true

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
 // subjectOf computes the subject of the first execution of a chain. That is a digest of its booking key if it has one,
@@ -31,6 +33,27 @@ func subjectOf(x *txn.Execution) uint64 {
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.Given.GetSealed())) {
 		text = fmt.Appendf(text, "%x:%x,", name, x.Given.Sealed[name])
+	}
+	if text == nil {
+		return 0
+	}
+	return DigestOf(text)
+}
+
+// inputOf returns a digest of the values that an execution's command gets, from whichever source. It leaves out the
+// parameter with the list of items. The result is 0 if nothing is left, or if the values are unknown.
+func inputOf(x *txn.Execution) uint64 {
+	if x.Def == nil {
+		return 0
+	}
+	job := &x.Def.Job
+	resolved, _ := values.Of(job, x.ExecutionRecord) // no command has got values that do not fit
+	list, _, _ := strings.Cut(job.Each.From, ".")
+	var text []byte
+	for _, v := range resolved {
+		if v.Name != list {
+			text = fmt.Appendf(text, "%x=%x:%x,", v.Name, v.Text, v.Sealed)
+		}
 	}
 	if text == nil {
 		return 0

@@ -2,6 +2,7 @@ package owed
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -16,18 +17,24 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
+// Settled is what the end of an execution has taken off its job's list of undone work.
+type Settled struct {
+	Any      bool     // work that the job's own runs had left undone, or the job's lateness
+	Bookings []string // the keys of failed bookings that another run has made needless; the caller dismisses them
+}
+
 // Track updates a job's undone records for an execution that has just closed. A success removes the records of the
-// work that it has done. A failure, a miss or a dropped owed run adds or updates a record. settled reports that the
-// execution has completed work that the job's own runs had left undone, or has ended the job's lateness.
+// work that it has done. A failure, a miss or a dropped owed run adds or updates a record.
 //
 // Call Track after adding the execution to the history, and before trimming the history: Track decides which runs must
 // be kept for a repair.
-func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled bool) {
+func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 	if !tx.Has(feature.Owed) || j.Deleted || facts.IsWithdrawn(x.ExecutionRecord) {
-		return false
+		return settled
 	}
+	settleItems(tx, j, x, &settled)
 	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
-		settled = trackSuccess(tx, j, x)
+		trackSuccess(tx, j, x, &settled)
 		trackAwayMembers(tx, j, x)
 		return settled
 	}
@@ -37,10 +44,12 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled bool) {
 	case facts.IsReopened(x.ExecutionRecord):
 		// The record from the execution's first end is gone: the work was done or dismissed meanwhile, or the record
 		// now names a newer run. The second end must not bring the record back.
+	case facts.IsFailure(x.Outcome) && retriesOtherWork(tx, j, x):
 	case facts.IsFailure(x.Outcome), x.Missed && x.Outcome == uint32(orrery.OutcomeSkipped), isDropped(tx, j, x):
 		mergeRecord(tx, j, newRecord(tx, j, x))
 	}
-	return false
+	settled.Any = false // only a success is a recovery
+	return settled
 }
 
 // TrackSkippedDates adds an undone record for each date in a range of skipped due times, if the job [IsDated]. gap is
@@ -63,7 +72,8 @@ func TrackSkippedDates(tx *txn.Tx, j *txn.Job, gap *txn.Execution, dates []int32
 
 // isDropped reports whether an owed run was skipped or cancelled although its work is still wanted.
 func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	if !x.Owed || (x.Subject == 0 && !x.OwnDate && hasSucceededOn(j.JobState, x.Date)) {
+	isRegular := work.KeyOf(x) == work.Key{Date: x.Date} && !x.OwnDate
+	if !x.Owed || (isRegular && hasSucceededOn(j.JobState, x.Date)) {
 		return false
 	}
 	switch orrery.Reason(x.Reason) {
@@ -75,7 +85,10 @@ func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		// A user who cancels a started run may only want to end a hang. A user who cancels a waiting run, or a
 		// backfill, gives the work up. A run that the late cancel of its parent has stopped at once stands in for that
 		// parent, which had started.
-		return (facts.HasStarted(x.ExecutionRecord) || work.CancelledParent(x.ExecutionRecord) != nil) && x.Backfill == 0
+		if x.Backfill != 0 {
+			return load.Backfill(tx.KV, x.Backfill).GetStopped() // a failure has cancelled it, not a user
+		}
+		return facts.HasStarted(x.ExecutionRecord) || work.CancelledParent(x.ExecutionRecord) != nil
 	case orrery.ReasonDisabled:
 		// Disabling a side branch of a chain leaves no dates owed, unless the branch itself needs every date.
 		return x.Subject != 0 || IsDated(tx, j)
@@ -113,20 +126,25 @@ func trackAwayMembers(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 // history.
 func newRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
 	u := &orrerypb.Undone{
-		Execution: pick.If(x.Gone, j.LastSkip, x.Id), // a skip may have been merged into the previous skip's record
-		Missed:    !facts.IsFailure(x.Outcome),
-		Owed:      x.Owed,
-		Date:      x.Date,
-		Subject:   x.Subject,
-		Scope:     x.Scope,
-		Chained:   len(x.Parents) > 0,
-		SinceNs:   tx.At,
-		AtNs:      tx.At,
-		Reason:    x.Reason,
-		Booking:   facts.BookingKeyOf(x.ExecutionRecord),
+		Execution:  pick.If(x.Gone, j.LastSkip, x.Id), // a skip may have been merged into the previous skip's record
+		Missed:     !facts.IsFailure(x.Outcome),
+		Owed:       x.Owed,
+		Date:       x.Date,
+		Subject:    x.Subject,
+		Occurrence: x.Occurrence,
+		Origin:     x.Origin,
+		Scope:      x.Scope,
+		Chained:    len(x.Parents) > 0,
+		SinceNs:    tx.At,
+		AtNs:       tx.At,
+		Reason:     x.Reason,
+		Booking:    facts.BookingKeyOf(x.ExecutionRecord),
 	}
 	if u.Missed {
 		u.SinceNs = min(cmp.Or(x.DueNs, x.CreatedNs), tx.At)
+	}
+	if tx.Has(feature.Work) {
+		u.Input = inputOf(x)
 	}
 	if x.Subject == 0 {
 		return u
@@ -190,20 +208,26 @@ func advanceRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution, former *orrerypb.Un
 	u.Missed = u.Missed && former.Missed
 	u.SinceNs = former.SinceNs
 	u.Booking = former.Booking
-	u.Values = cmp.Or(former.Values, u.Values) // the original values identify the work, even if the repair had others
+	isCorrected := tx.Has(feature.Work) && facts.HasStarted(x.ExecutionRecord) && x.SharedGiven == nil && !u.Chained
+	if !isCorrected || u.Values == nil {
+		u.Values = cmp.Or(former.Values, u.Values)
+	}
 	RemoveUndone(tx, j, WorkKeyOf(former))
 	mergeRecord(tx, j, u)
 }
 
-// affectedRecords returns the undone records that the end of an execution can affect: the records for the execution's
-// own date and subject, and the job's two shared records.
+// affectedRecords returns the undone records that the end of an execution can affect by its key: those for the work that
+// the key covers, and the job's two shared records.
 func affectedRecords(tx *txn.Tx, j *txn.Job, x *txn.Execution) (near []*orrerypb.Undone) {
 	if j.Undone == 0 {
 		return nil
 	}
-	names := []string{WorkKey(x.Date, x.Subject), sharedFailure, SharedMiss}
+	own := work.KeyOf(x)
+	ofAnyChain := own
+	ofAnyChain.Origin = 0
+	names := slices.Compact([]string{WorkKey(own), WorkKey(ofAnyChain), WorkKey(own.OfDate()), sharedFailure, SharedMiss})
 	if other := correctedSubject(x); other != x.Subject {
-		names = append(names, WorkKey(x.Date, other))
+		names = append(names, WorkKey(work.Key{Date: x.Date, Subject: other}))
 	}
 	for _, key := range names {
 		if u := load.Undone(tx.KV, j.Uid, key); u != nil {

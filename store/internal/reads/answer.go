@@ -64,6 +64,8 @@ func dispatch(q txn.Query, req *orrerypb.Request, r *orrerypb.Response) error {
 		return forecast.List(q, body.Forecast, r)
 	case *orrerypb.Request_Attention:
 		return concerns.List(q, body.Attention, r)
+	case *orrerypb.Request_Work:
+		return getStanding(q, body.Work, r)
 	case *orrerypb.Request_Count:
 		r.Count = countAll(q, body.Count)
 		return nil

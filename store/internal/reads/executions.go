@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
+	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
@@ -24,8 +26,27 @@ func getExecution(q txn.Query, id uint64, r *orrerypb.Response) error {
 		return answers.NoExecution(id)
 	}
 	r.Executions = []*orrerypb.ExecutionRecord{x}
-	r.Values = values.ForClients(q.State.Definition(q.KV, x.Uid, x.JobVersion), x)
+	def := q.State.Definition(q.KV, x.Uid, x.JobVersion)
+	r.Values = values.ForClients(def, x)
+	if gate.AwaitsApproval(x) && def != nil && !def.Job.Each.IsZero() {
+		r.AskedItems = plannedItems(q, &txn.Execution{ExecutionRecord: x, Def: def}, r.Values)
+	}
 	return nil
+}
+
+// plannedItems returns the items that an execution would run if it started now. Each has the values that only it gets:
+// the item's own text is left out, and so are the values in shared, which all items get.
+func plannedItems(q txn.Query, x *txn.Execution, shared []*orrerypb.Value) (all []*orrerypb.ItemValues) {
+	plan, _ := chains.PreviewItems(q, x) // an invalid list runs nothing
+	isShown := func(v *orrerypb.Value) bool {
+		return v.Name == x.Def.Job.Each.Name ||
+			slices.ContainsFunc(shared, func(other *orrerypb.Value) bool { return other.Name == v.Name })
+	}
+	for _, item := range plan.Items {
+		own, _ := values.OfSlot(&x.Def.Job, x.ExecutionRecord, item) // an item whose values do not fit does not run
+		all = append(all, &orrerypb.ItemValues{Text: item.Text, Values: slices.DeleteFunc(values.Redact(own), isShown)})
+	}
+	return all
 }
 
 // listExecutions answers with one page of the executions of one job or of all jobs, by default newest first. The list

@@ -5,6 +5,9 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
@@ -45,8 +48,8 @@ func PermitForBackfill(tx *txn.Tx, ids []uint64) (err error) {
 }
 
 // RefuseForBackfill returns a refusal unless ids pass [ValidateForBackfill], and each id names an unsuccessful
-// execution that can be retried now. In that case it returns nil.
-func RefuseForBackfill(tx *txn.Tx, ids []uint64) *orrerypb.Answer {
+// execution that can be retried now. In that case it returns nil. With finishes, no repair may repeat work.
+func RefuseForBackfill(tx *txn.Tx, ids []uint64, finishes bool) *orrerypb.Answer {
 	if err := ValidateForBackfill(ids); err != nil {
 		return apply.Refuse(orrery.Invalid, "%v", err)
 	}
@@ -58,14 +61,23 @@ func RefuseForBackfill(tx *txn.Tx, ids []uint64) *orrerypb.Answer {
 		if x.Outcome == uint32(orrery.OutcomeSucceeded) {
 			return apply.Refuse(orrery.Conflict, "execution %d has succeeded", id)
 		}
+		if !finishes {
+			continue
+		}
+		if refused := refuseIntent(tx, x, &orrerypb.Repair{Intent: uint32(work.Finish), Confirmed: true}); refused != nil {
+			return refused
+		}
 	}
 	return nil
 }
 
 // StartInBackfill creates and admits a repair for each execution in request.Repairs, in the order of that list, as part
 // of the backfill with the given id. The backfill's record must exist, and [RefuseForBackfill] must have accepted the
-// list. request may be nil.
+// list. It also dismisses the work that the backfill replaces. request may be nil.
 func StartInBackfill(tx *txn.Tx, id uint64, request *orrerypb.StartBackfillRequest) {
+	for _, replaced := range request.GetReplaces() {
+		dismissReplaced(tx, tx.Execution(replaced))
+	}
 	if len(request.GetRepairs()) == 0 {
 		return
 	}
@@ -76,6 +88,9 @@ func StartInBackfill(tx *txn.Tx, id uint64, request *orrerypb.StartBackfillReque
 	for _, broken := range request.Repairs {
 		old := tx.Execution(broken)
 		x := chains.NewRepair(tx, old)
+		if request.Corrects && tx.Has(feature.Work) {
+			correct(x, request.Values)
+		}
 		tx.NoteAffected(old)
 		bookings.JoinBackfill(x, id, request.Parallel)
 		repairs = append(repairs, x)
@@ -86,6 +101,25 @@ func StartInBackfill(tx *txn.Tx, id uint64, request *orrerypb.StartBackfillReque
 		tx.NoteAffected(x)
 		life.Admit(tx, tx.Job(x.Uid), x, nil)
 	}
+}
+
+// dismissReplaced dismisses the work of an execution whose date runs again with other values. The new run has another
+// key, so it would leave that work listed, and a retry would then repeat it with the old values. old may be nil. Work
+// that the author may not dismiss stays.
+func dismissReplaced(tx *txn.Tx, old *txn.Execution) {
+	if old == nil || !tx.Has(feature.Work) || tx.Job(old.Uid).Deleted {
+		return
+	}
+	command := &orrerypb.Dismiss{Job: tx.Job(old.Uid).Name, Execution: old.Id}
+	if tx.CheckRoleOnJob(orrery.RoleRun, command.Job) == nil {
+		dismiss(tx, command) // it refuses, and changes nothing, if the work is done or under way by now
+	}
+}
+
+// correct gives the repair x those of a backfill's values that its job declares, on top of its own.
+func correct(x *txn.Execution, values *orrerypb.Values) {
+	own := x.Def.Job.Params.Declared(wire.ToGiven(values))
+	x.Given = wire.FromGiven(x.Def.Job.Params.Declared(wire.ToGiven(x.Given)).With(own))
 }
 
 // copyEndsFromHistory records in the backfill b how its jobs last ended on the given dates, for each job that another

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -77,9 +78,7 @@ func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 		dismissUndone(tx, j, u)
 	}
 	for _, key := range d.bookings {
-		b := load.Booking(tx.KV, j.Uid, key)
-		b.Dismissed = true
-		bookings.Set(tx, j, key, b)
+		bookings.Dismiss(tx, j, key)
 	}
 	if d.late {
 		j.Late = nil
@@ -115,7 +114,8 @@ func dismissalOf(tx *txn.Tx, j *txn.Job, command *orrerypb.Dismiss) (d dismissal
 	for _, u := range all {
 		if selects(cmp.Or(u.Execution, u.Behind), u.Date) {
 			d.undone = append(d.undone, u)
-			d.late = d.late || (j.Late != nil && u.Behind == 0 && owed.WorkKeyOf(u) == owed.WorkKey(j.Late.Date, 0))
+			isLateWork := j.Late != nil && u.Owed && work.KeyOf(u).OfDate() == work.Key{Date: j.Late.Date}
+			d.late = d.late || (isLateWork && u.Behind == 0)
 		}
 	}
 	tx.KV.Scan(records.FailedBookings.Of(j.Uid), "", func(row, _ string) bool {

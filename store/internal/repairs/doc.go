@@ -20,6 +20,6 @@
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	ByMember Carried Chosen Dismissed Given Marked Members Outputs RanOn
-//	Rerun Results SealedResults SharedGiven
+//	ByMember Carried Chosen Dismissed DoneElsewhere Given Marked Members Outputs
+//	RanOn Rerun Results SealedResults SharedGiven
 package repairs

@@ -68,7 +68,7 @@ func chooseRows(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*orre
 		return nil, apply.Refuse(orrery.Conflict, "job %q no longer fans out as in execution %d; repair all of that",
 			x.JobName, x.Id)
 	}
-	rows, err := items.FindAll(items.Rows(x.ExecutionRecord), command.Items)
+	rows, err := items.FindAll(items.CurrentRows(x.ExecutionRecord), command.Items)
 	if err != nil {
 		return nil, apply.Refuse(orrery.CodeOf(err), "execution %d: %v", x.Id, err)
 	}

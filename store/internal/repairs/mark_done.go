@@ -1,6 +1,7 @@
 package repairs
 
 import (
+	"cmp"
 	"maps"
 
 	"google.golang.org/protobuf/proto"
@@ -80,7 +81,8 @@ func markItems(tx *txn.Tx, x, old *txn.Execution, rows []*orrerypb.ItemRow, comm
 // markAllRows marks every unfinished item of old as done in the repair x, including the items that wait for the parent
 // job. Members that were away are marked only if x completes an execution that has otherwise succeeded.
 func markAllRows(x *txn.Execution, old *orrerypb.ExecutionRecord, command *orrerypb.Repair) {
-	markRows(x, old, append(chains.RowsToRetry(x, old), items.Filter(old.Others, items.Awaited.Is)...), command)
+	awaited := items.Filter(items.CurrentRows(old), items.Awaited.Is)
+	markRows(x, old, append(chains.RowsToRetry(x, old), awaited...), command)
 }
 
 // markRows copies all item rows of old to the repair x, and marks the given rows as done or, if the command says so, as
@@ -105,20 +107,40 @@ func markRows(x *txn.Execution, old *orrerypb.ExecutionRecord, rows []*orrerypb.
 	}
 }
 
-// auditBypass writes an extra audit row if marking an execution as done has bypassed an approval. That is the case if
-// the job requires approvals, and the repaired execution either asked for an approval without getting it or can no
-// longer be found.
-func auditBypass(tx *txn.Tx, repair *txn.Execution) {
-	// Closing the repair may have removed the job or the old execution. The transaction's maps still have both.
-	j, old := tx.Jobs[repair.Uid], tx.Executions[repair.Repairs]
+// bypassesApproval reports whether marking old as done takes the place of an approval. That is the case if the job
+// requires approvals, and old has asked for one without getting it. asker is the execution that has asked: old, an
+// execution that old repairs, or nil if that can no longer be found. old may be nil.
+func bypassesApproval(tx *txn.Tx, j *txn.Job, old *txn.Execution) (asker *txn.Execution, bypasses bool) {
 	if !j.Def.Job.Approval.Required {
-		return
+		return nil, false
 	}
 	// Go back past repairs that neither asked for an approval nor ran, such as the mark of another item as done.
 	for old != nil && old.Approval == nil && !facts.HasStarted(old.ExecutionRecord) {
 		old = tx.Execution(old.Repairs)
 	}
-	if old != nil && (old.Approval == nil || life.IsApproved(old)) {
+	return old, old == nil || (old.Approval != nil && !life.IsApproved(old))
+}
+
+// checkMayBypass returns an error with code Forbidden if marking old as done takes the place of an approval that the
+// command's author could not give. The jobs after old would otherwise start on the word of whoever was rejected.
+func checkMayBypass(tx *txn.Tx, old *txn.Execution) error {
+	j := tx.Job(old.Uid)
+	asker, bypasses := bypassesApproval(tx, j, old)
+	if !bypasses || !tx.Has(feature.Approvers) {
+		return nil
+	}
+	question := &orrerypb.Approval{Rule: j.Def.Record.Job.Approval, Barred: life.BarredApprovers(tx, j, cmp.Or(asker, old))}
+	return cmp.Or(
+		tx.Rights.Check(gate.ApproverRole(question.Rule), j.Scope),
+		gate.CheckSecondPerson(question, chains.IdentityOf(tx.Author)),
+	)
+}
+
+// auditBypass writes an extra audit row if marking an execution as done has bypassed an approval.
+func auditBypass(tx *txn.Tx, repair *txn.Execution) {
+	// Closing the repair may have removed the job or the old execution. The transaction's maps still have both.
+	j := tx.Jobs[repair.Uid]
+	if _, bypasses := bypassesApproval(tx, j, tx.Executions[repair.Repairs]); !bypasses {
 		return
 	}
 	tx.AuditLog().Add(&orrerypb.AuditRecord{

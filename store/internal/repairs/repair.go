@@ -6,6 +6,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -93,6 +94,12 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 	if refused := refuseRepair(tx, x, command); refused != nil {
 		return refused
 	}
+	if refused := refuseIntent(tx, x, command); refused != nil {
+		return refused
+	}
+	if err := checkMayBypass(tx, x); err != nil && command.Done {
+		return apply.Refusal(err)
+	}
 	if len(command.Items) > 0 {
 		return repairItems(tx, x, command)
 	}
@@ -104,6 +111,9 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 	// Create all repairs before admitting any. A repair can close at once, and the tree must stay open until the last
 	// repair has ended.
 	for _, old := range broken {
+		if !command.Done {
+			forgetIfAllDone(old)
+		}
 		repairs = append(repairs, chains.NewRepair(tx, old))
 	}
 	for i, repair := range repairs {
@@ -164,7 +174,9 @@ func selectTargets(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*t
 	if x.Outcome != uint32(orrery.OutcomeSucceeded) {
 		return []*txn.Execution{x}, nil
 	}
-	broken := brokenDownstream(tx, x)
+	broken := slices.DeleteFunc(brokenDownstream(tx, x), func(old *txn.Execution) bool {
+		return work.Intent(command.Intent) == work.Finish && refuseIntent(tx, old, command) != nil
+	})
 	canComplete := owed.MissesMembers(x.ExecutionRecord) && tx.Job(x.Uid).Def.Job.Each.IsZero()
 	switch {
 	case canComplete && (command.Done || len(broken) == 0):

@@ -84,7 +84,7 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 	if refused := txn.RefuseElsewhere(jobs...); refused != nil {
 		return refused
 	}
-	if refused := repairs.RefuseForBackfill(tx, failed); refused != nil {
+	if refused := repairs.RefuseForBackfill(tx, failed, command.Request.GetFinishes()); refused != nil {
 		return refused
 	}
 	answer, id := txn.ChangedJob(jobs[0]), uint64(0)
@@ -106,6 +106,9 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 			x.RequestId = tx.Request
 			x.Author = starter(tx)
 			bookings.JoinBackfill(x, id, command.Request.GetParallel())
+			if sharesDate(command, part, n) {
+				owed.MarkDueTime(tx, x)
+			}
 			owed.Mark(tx, jobs[i], x)
 			tx.NoteAffected(x)
 			life.Admit(tx, jobs[i], x, nil)
@@ -113,6 +116,16 @@ func startBackfill(tx *txn.Tx, command *orrerypb.StartBackfill) *orrerypb.Answer
 	}
 	life.ReviewBackfill(tx, id)
 	return answer
+}
+
+// sharesDate reports whether the date of the n-th due time in a part of a backfill has other due times too. The due times
+// of a part are sorted, so those of one date are neighbors.
+func sharesDate(command *orrerypb.StartBackfill, part *orrerypb.Backfill, n int) bool {
+	isOnSameDate := func(other int) bool {
+		return other >= 0 && max(n, other) < len(part.Dates) && part.Dates[other] == part.Dates[n]
+	}
+	_, isChosen := slices.BinarySearch(command.Request.GetOnlyDueNs(), part.DueNs[n])
+	return isChosen || isOnSameDate(n-1) || isOnSameDate(n+1)
 }
 
 // makeRoomForBackfill returns a refusal if the cluster or the given scope has too many backfills in progress. Otherwise

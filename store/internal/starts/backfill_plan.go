@@ -80,8 +80,13 @@ func backfillDues(def *defs.Definition, request *orrerypb.StartBackfillRequest, 
 	if err != nil || len(request.Dates) == 0 {
 		return dues, err
 	}
+	isPartial := map[orrery.Date]bool{}
+	for _, due := range dues {
+		isPartial[s.DateOf(due)] = isPartial[s.DateOf(due)] || slices.Contains(request.OnlyDueNs, wire.Nanos(due))
+	}
 	dues = slices.DeleteFunc(dues, func(due time.Time) bool {
-		return !slices.Contains(request.Dates, int32(s.DateOf(due)))
+		isLeftOut := isPartial[s.DateOf(due)] && !slices.Contains(request.OnlyDueNs, wire.Nanos(due))
+		return isLeftOut || !slices.Contains(request.Dates, int32(s.DateOf(due)))
 	})
 	if len(dues) == 0 && !hasRepairs {
 		return nil, orrery.Invalidf("none of the %d dates has a due time", len(request.Dates))

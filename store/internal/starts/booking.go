@@ -77,6 +77,9 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	if refused := cmp.Or(tx.CheckJobVersion(j.Name, j, 0, command.Base), txn.RefuseElsewhere(j)); refused != nil {
 		return refused
 	}
+	if isOfRemovedTrigger(tx, j, request) {
+		return apply.Refuse(orrery.NotFound, "job %q no longer has a trigger for %.200q", j.Name, request.Source)
+	}
 	b := &orrerypb.Booking{
 		AtNs: cmp.Or(request.AtNs, tx.At), Dated: request.AtNs != 0, Date: command.Date,
 		Values: request.Values, Source: request.Source, Member: request.Member, Author: tx.Author,
@@ -132,6 +135,21 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	answer.Changed = true
 	answer.Execution = load.Booking(tx.KV, j.Uid, key).Execution
 	return answer
+}
+
+// isOfRemovedTrigger reports whether a member books a file or a message for a trigger that the job no longer has. A
+// member that was cut off during the edit still watches for it.
+func isOfRemovedTrigger(tx *txn.Tx, j *txn.Job, request *orrerypb.BookRequest) bool {
+	isFromWatcher := request.Uid != 0 && request.Source != "" && request.Source != orrery.TriggerCall
+	if !isFromWatcher || !tx.Has(feature.RemovedTriggers) {
+		return false
+	}
+	return !slices.ContainsFunc(j.Def.Job.Triggers, func(t orrery.Trigger) bool {
+		if request.Member != "" {
+			return t.Kind == orrery.TriggerFile && t.Selects(request.Source)
+		}
+		return t.Kind != orrery.TriggerFile && t.Kind != orrery.TriggerCall
+	})
 }
 
 // MakeSpaceForBooking drops done bookings until the cluster is below its limits on the number and the total size of

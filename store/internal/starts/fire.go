@@ -136,6 +136,9 @@ func applyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 		}
 		x := tx.NewExecution(j, cause)
 		x.DueNs, x.Date = fire.DueNs, tx.DateToStore(fire.Date)
+		if fire.SharesDate {
+			owed.MarkDueTime(tx, x)
+		}
 		owed.Mark(tx, j, x)
 		if attempts.TooLate(tx, x, attempts.WhenQueued) && !x.Elsewhere {
 			tx.EmitCreated(x)

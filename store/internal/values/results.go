@@ -46,7 +46,14 @@ func ResultsOf(x *orrerypb.ExecutionRecord) (results map[string]string, leftOut 
 func ResultsByKey(x *orrerypb.ExecutionRecord) map[string]*orrerypb.Values {
 	all := map[string]*orrerypb.Values{}
 	maps.Copy(all, x.Carried)
+	doneElsewhere := map[uint32]bool{} // the results of these items are among the carried ones
+	for _, row := range x.DoneElsewhere {
+		doneElsewhere[row.Index] = true
+	}
 	for _, slot := range x.Slots {
+		if doneElsewhere[slot.Item.GetIndex()] {
+			continue
+		}
 		if results := facts.LastAttempt(slot).GetResult().GetResults(); len(results) > 0 || slot.ResultsCut {
 			all[ResultKey(x, slot)] = &orrerypb.Values{Plain: results, Sealed: slot.Handed.GetSealed()}
 		}

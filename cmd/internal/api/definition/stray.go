@@ -18,6 +18,7 @@ import (
 var laterKeys = slices.Concat(
 	executorKeys, commandKeys,
 	[]string{"rules", "approval", "member_of", "resource_queue", "canary", "stop_after_percent", "former_rules"},
+	[]string{"latest_only"},
 )
 
 // strays lists the keys that are ignored when a job is decoded from a [Source], because their values look like a
@@ -79,7 +80,7 @@ func (d *Definition) mayHaveLaterKeys() bool {
 	j, used := &d.Job, spellingOf(d.value)
 	hasBadValue := d.Errors != nil && d.value != nil // d.value is nil for an oversized job, which must stay unparsed
 	return hasBadValue || used.executors != nil || used.options != nil ||
-		j.Rules != 0 || j.Approval != nil || j.MemberOf != "" ||
+		j.Rules != 0 || j.Approval != nil || j.MemberOf != "" || j.LatestOnly ||
 		j.ResourceQueue != 0 || j.Canary != nil || j.StopAfterPercent != 0 || j.FormerRules != nil
 }
 

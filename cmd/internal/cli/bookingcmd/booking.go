@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
@@ -19,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
 )
 
 // Command returns `orrery booking` with its subcommands.
@@ -74,7 +76,7 @@ func listCommand() *cobra.Command {
 }
 
 func retryCommand() *cobra.Command {
-	var failed, wait bool
+	var failed, wait, yes bool
 	cmd := &cobra.Command{
 		Use:   "retry JOB [KEY…]",
 		Short: "Run bookings again that did not succeed",
@@ -88,19 +90,22 @@ func retryCommand() *cobra.Command {
 	values := command.AddValuesFlag(cmd, "value to change")
 	cmd.Flags().BoolVar(&failed, "failed", false, "retry all whose last execution has failed or was lost")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the output of each, and wait until it ends")
+	prompt.AddYesFlag(cmd, &yes)
 	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, given []string) (err error) {
 		job, keys := given[0], given[1:]
 		if failed == (len(keys) > 0) {
 			return exit.Usagef("expected either the keys of bookings or --failed")
 		}
 		if failed {
-			if keys, err = failedKeys(cmd.Context(), c, job); err != nil {
+			if keys, err = keysToRetry(cmd, c, job, values, yes); err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "failed bookings of %s: %d\n", job, len(keys))
 		}
 		return await.RetryEach(cmd, c, keys, wait, func(key string) ([]api.Execution, error) {
-			parts, err := c.RetryBooking(cmd.Context(), job, key, values)
+			parts, err := await.Finish(cmd, yes, func(wish client.Wish) ([]api.Execution, error) {
+				return c.RetryBooking(cmd.Context(), job, key, values, wish)
+			})
 			if err != nil && len(keys) > 1 {
 				err = fmt.Errorf("%s: %w", printer.Plain(key), err)
 			}
@@ -109,17 +114,40 @@ func retryCommand() *cobra.Command {
 	})
 }
 
-// failedKeys returns the keys of all failed bookings of a job. All pages must be read before the first retry: a booking
-// that fails again joins the end of the list, and would be retried over and over.
-func failedKeys(ctx context.Context, c *client.Client, job string) (keys []string, err error) {
-	for q := (client.BookingQuery{Failed: true, Limit: 500}); ; {
-		page, _, err := c.Bookings(ctx, job, q)
-		for _, b := range page {
-			keys = append(keys, b.Key)
-			q.After = b
+// keysToRetry returns the keys of all failed bookings of a job. If the bookings differ in a value that changed would
+// replace, all of them would do one booking's work, so that needs a confirmation.
+func keysToRetry(cmd *cobra.Command, c *client.Client, job string, changed command.Values, yes bool) (keys []string, err error) {
+	all, err := failedBookings(cmd.Context(), c, job)
+	if err != nil {
+		return nil, err
+	}
+	var differing string
+	seen := map[string]string{}
+	for _, b := range all {
+		keys = append(keys, b.Key)
+		for _, v := range b.Values {
+			_, isChanged := changed[v.Name]
+			if first, isSeen := seen[v.Name]; isChanged && isSeen && first != v.Text {
+				differing = v.Name
+			}
+			seen[v.Name] = v.Text
 		}
+	}
+	if differing == "" || yes {
+		return keys, nil
+	}
+	return keys, await.Confirm(cmd, orrery.Errorf(orrery.Conflict,
+		"the failed bookings have different values for %s, and -p would give all of them the same", differing))
+}
+
+// failedBookings returns all failed bookings of a job. All pages must be read before the first retry: a booking that
+// fails again joins the end of the list, and would be retried over and over.
+func failedBookings(ctx context.Context, c *client.Client, job string) (all []api.Booking, err error) {
+	for q := (client.BookingQuery{Failed: true, Limit: 500}); ; q.After = all[len(all)-1] {
+		page, _, err := c.Bookings(ctx, job, q)
+		all = append(all, page...)
 		if err != nil || len(page) < q.Limit {
-			return keys, err
+			return all, err
 		}
 	}
 }

@@ -2,14 +2,19 @@ package client
 
 import (
 	"context"
+	"maps"
 	"net/http"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
-// Backfill starts a backfill. With dryRun it only counts the due times.
-func (c *Client) Backfill(ctx context.Context, b api.Backfill, dryRun bool) (jobs []api.BackfillJob, err error) {
-	return jobs, c.doWith(ctx, http.MethodPost, "/v1/backfills", flag("dry_run", dryRun), b, &jobs)
+// Backfill starts a backfill. With dryRun it only counts the due times. confirmed is that of a [Wish], for b.Failed.
+func (c *Client) Backfill(
+	ctx context.Context, b api.Backfill, dryRun, confirmed bool,
+) (jobs []api.BackfillJob, err error) {
+	query := Wish{Confirmed: confirmed && b.Failed}.query()
+	maps.Copy(query, flag("dry_run", dryRun))
+	return jobs, c.doWith(ctx, http.MethodPost, "/v1/backfills", query, b, &jobs)
 }
 
 // BackfillOf returns the progress of a job's latest backfill.

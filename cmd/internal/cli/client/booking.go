@@ -72,7 +72,8 @@ func (c *Client) SettleHeld(ctx context.Context, job, key string, run bool) (s a
 
 // RetryBooking runs a booking again, with values in the place of those of their names, and returns the repair.
 func (c *Client) RetryBooking(
-	ctx context.Context, job, key string, values map[string]string,
+	ctx context.Context, job, key string, values map[string]string, wish Wish,
 ) (parts []api.Execution, err error) {
-	return parts, c.do(ctx, http.MethodPost, jobPath(job, "bookings", key, "retry"), valuesBody(values), &parts)
+	path := jobPath(job, "bookings", key, "retry")
+	return parts, c.doWith(ctx, http.MethodPost, path, wish.query(), valuesBody(values), &parts)
 }

@@ -144,14 +144,14 @@ func (c *Client) RerunEarly(ctx context.Context, name string) (rerun api.Rerun, 
 
 // Run starts an execution and returns its ID.
 func (c *Client) Run(ctx context.Context, name string) (execution string, err error) {
-	return c.RunWith(ctx, name, "", nil)
+	return c.RunWith(ctx, name, "", nil, Wish{})
 }
 
 // RunWith is Run for a date such as 2027-05-06, with values for the job's parameters. The date "" is today.
 func (c *Client) RunWith(
-	ctx context.Context, name, date string, values map[string]string,
+	ctx context.Context, name, date string, values map[string]string, wish Wish,
 ) (execution string, err error) {
-	run, err := c.public.Run(ctx, name, public.Date(date), public.Params(values), public.Strict())
+	run, err := c.public.Run(ctx, name, wish.runOptions(public.Date(date), public.Params(values), public.Strict())...)
 	return run.ID, c.convert(err)
 }
 

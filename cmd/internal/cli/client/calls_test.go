@@ -99,7 +99,7 @@ func TestCallsAreRequests(t *testing.T) {
 		},
 
 		"POST /v1/jobs/a/run?date=2027-05-06&strict=true": func(ctx context.Context, c *Client) {
-			c.RunWith(ctx, "a", "2027-05-06", nil)
+			c.RunWith(ctx, "a", "2027-05-06", nil, Wish{})
 		},
 		"GET /v1/calendars": func(ctx context.Context, c *Client) {
 			c.ListNamed(ctx, api.KindCalendar)
@@ -145,11 +145,11 @@ func TestCallsAreRequests(t *testing.T) {
 			c.CancelBackfill(ctx, "a", true)
 		},
 		`POST /v1/backfills {"jobs":null,"to":"x"}`: func(ctx context.Context, c *Client) {
-			c.Backfill(ctx, api.Backfill{To: "x"}, false)
+			c.Backfill(ctx, api.Backfill{To: "x"}, false, false)
 		},
 
 		`POST /v1/jobs/a/run?strict=true {"n":"1"}`: func(ctx context.Context, c *Client) {
-			c.RunWith(ctx, "a", "", map[string]string{"n": "1"})
+			c.RunWith(ctx, "a", "", map[string]string{"n": "1"}, Wish{})
 		},
 		"POST /v1/jobs/a/bookings?at=2h&key=k": func(ctx context.Context, c *Client) {
 			c.Book(ctx, "a", "2h", "k", nil)
@@ -163,7 +163,7 @@ func TestCallsAreRequests(t *testing.T) {
 		"DELETE /v1/jobs/a/bookings/k": func(ctx context.Context, c *Client) {
 			c.CancelBooking(ctx, "a", "k")
 		},
-		"POST /v1/executions/7/retry": func(ctx context.Context, c *Client) { c.Retry(ctx, "7", nil) },
+		"POST /v1/executions/7/retry": func(ctx context.Context, c *Client) { c.Retry(ctx, "7", nil, Wish{}) },
 		`POST /v1/executions/7/done {"rows":"0"}`: func(ctx context.Context, c *Client) {
 			c.MarkDone(ctx, "7", map[string]string{"rows": "0"}, false)
 		},

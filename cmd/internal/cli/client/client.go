@@ -152,6 +152,7 @@ type failure struct {
 	kind   error // ErrNoAgent, ErrNoToken or nil
 
 	mistakes []public.Mistake
+	override string // see OverrideOf
 }
 
 func (f *failure) Unwrap() error        { return f.error }
@@ -175,6 +176,7 @@ func (c *Client) convert(err error) error {
 		error:    &orrery.Error{Code: orrery.Code(e.Code), Text: e.Message},
 		status:   e.Status,
 		mistakes: e.Mistakes,
+		override: e.Override,
 	}
 	if dial, ok := errors.AsType[*net.OpError](e); ok && dial.Op == "dial" && e.Code == public.Unavailable {
 		f.kind = ErrNoAgent

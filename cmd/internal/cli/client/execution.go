@@ -15,8 +15,10 @@ func executionPath(id, route string) string {
 }
 
 // Retry runs again what did not succeed in an execution, or after it. It returns the parts of the first repair.
-func (c *Client) Retry(ctx context.Context, id string, values map[string]string) (parts []api.Execution, err error) {
-	return parts, c.do(ctx, http.MethodPost, executionPath(id, "retry"), valuesBody(values), &parts)
+func (c *Client) Retry(
+	ctx context.Context, id string, values map[string]string, wish Wish,
+) (parts []api.Execution, err error) {
+	return parts, c.doWith(ctx, http.MethodPost, executionPath(id, "retry"), wish.query(), valuesBody(values), &parts)
 }
 
 // Release lets an execution start that waits for other jobs, a pause or its job to be enabled.

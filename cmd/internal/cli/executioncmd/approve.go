@@ -160,7 +160,11 @@ func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution
 	var shown uint64
 	var text strings.Builder
 	for _, x := range asking {
-		fields := questionOf(x)
+		question, err := questionWithDetails(cmd.Context(), c, x)
+		if err != nil {
+			return err
+		}
+		fields := questionOf(question)
 		if x.JobVersion != shown {
 			fields = append(fields, api.Field{Name: "job", Value: definitionAt(versions, x.JobVersion)})
 			shown = x.JobVersion
@@ -177,26 +181,61 @@ func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution
 	return nil
 }
 
+// questionWithDetails returns x with what only a single execution has: the values of its items, and cautions. The error
+// has the code Conflict if the question has changed since x was read.
+func questionWithDetails(ctx context.Context, c *client.Client, x api.Execution) (api.Execution, error) {
+	parts, err := c.Parts(ctx, x.ID)
+	if err != nil {
+		return x, err
+	}
+	if !parts[0].AwaitsApproval() || parts[0].Approval.Digest != x.Approval.Digest {
+		return x, orrery.Errorf(orrery.Conflict, "execution %s has changed just now; review it again", x.ID)
+	}
+	return parts[0], nil
+}
+
 func questionOf(x api.Execution) api.Fields {
 	fields := api.Fields{{Name: "started_by", Value: cmp.Or(x.StartedBy(), x.Cause)}, {Name: "date", Value: x.Date}}
 	if x.Repairs != "" {
 		fields = append(fields, api.Field{Name: "retry_of", Value: x.Repairs})
 	}
-	var values api.Fields
-	for _, v := range x.Values {
-		values = append(values, api.Field{Name: v.Name, Value: v.Text})
-	}
-	if values != nil {
+	if values := fieldsOf(x.Values); values != nil {
 		fields = append(fields, api.Field{Name: "values", Value: values})
 	}
-	if a := x.Approval; a.ItemCount > 0 {
-		name := "items"
-		if a.ItemCount > len(a.Items) {
-			name = fmt.Sprintf("first of %d items", a.ItemCount)
-		}
-		fields = append(fields, api.Field{Name: name, Value: a.Items})
+	if x.Approval.ItemCount > 0 {
+		fields = append(fields, itemsOf(x.Approval))
+	}
+	if len(x.Approval.Cautions) > 0 {
+		fields = append(fields, api.Field{Name: "caution", Value: strings.Join(x.Approval.Cautions, " ")})
 	}
 	return fields
+}
+
+func fieldsOf(values []api.Value) (fields api.Fields) {
+	for _, v := range values {
+		fields = append(fields, api.Field{Name: v.Name, Value: v.Text})
+	}
+	return fields
+}
+
+// itemsOf returns the items that wait for an approval, each with its own values. If the job runs on members, or the
+// server is of an older release, it returns only the names of the first few.
+func itemsOf(a *api.Approval) api.Field {
+	if len(a.ItemValues) == 0 && a.ItemCount > len(a.Items) {
+		return api.Field{Name: fmt.Sprintf("first of %d items", a.ItemCount), Value: a.Items}
+	}
+	if len(a.ItemValues) == 0 {
+		return api.Field{Name: "items", Value: a.Items}
+	}
+	var all []any
+	for _, item := range a.ItemValues {
+		if len(item.Values) == 0 {
+			all = append(all, item.Item)
+		} else {
+			all = append(all, api.Fields{{Name: item.Item, Value: fieldsOf(item.Values)}})
+		}
+	}
+	return api.Field{Name: "items", Value: all}
 }
 
 // approvedKeys lists the keys of a job's definition that are shown before an approval: the keys that decide what runs,

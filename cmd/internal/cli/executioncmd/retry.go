@@ -41,12 +41,20 @@ func (r *retryFlags) addFlags(cmd *cobra.Command) {
 	prompt.AddYesFlag(cmd, &r.yes)
 }
 
-// retry retries the execution id, or only the items that --item selects, and returns the parts of the new execution.
-func (r *retryFlags) retry(ctx context.Context, c *client.Client, id string) ([]api.Execution, error) {
-	if len(r.items) > 0 {
-		return c.RetryItems(ctx, id, api.ItemRepair{Items: r.items, Values: api.GivenValues(r.values)})
+// request returns a function that retries the execution id, or only the items that --item selects, and returns the
+// parts of the new execution.
+func (r *retryFlags) request(ctx context.Context, c *client.Client, id string) func(client.Wish) ([]api.Execution, error) {
+	return func(wish client.Wish) ([]api.Execution, error) {
+		if len(r.items) > 0 {
+			return c.RetryItems(ctx, id, api.ItemRepair{Items: r.items, Values: api.GivenValues(r.values)}, wish)
+		}
+		return c.Retry(ctx, id, r.values, wish)
 	}
-	return c.Retry(ctx, id, r.values)
+}
+
+// finish retries the execution id, unless that would repeat work.
+func (r *retryFlags) finish(cmd *cobra.Command, c *client.Client, id string) ([]api.Execution, error) {
+	return await.Finish(cmd, r.yes, r.request(cmd.Context(), c, id))
 }
 
 // JobRetryCommand returns `orrery job retry`, which chooses a failed execution of each job and retries it.
@@ -57,8 +65,9 @@ func JobRetryCommand() *cobra.Command {
 		Short: "Retry the latest failure of jobs, and let their chains continue",
 		Long: "Retry the latest execution of each job that failed or was lost, and print the new execution's ID. Unlike\n" +
 			"`job run`, this keeps the date and the parameters, and the jobs that wait for the failed one follow. A\n" +
-			"failure that has stopped a chain comes first. Otherwise, if the job has run again since, a terminal asks\n" +
-			"first. For another execution, use `execution retry`.\n\n" +
+			"failure that has stopped a chain comes first. Work that is done, dismissed or under way is not retried.\n" +
+			"If the work may have happened, as after a lost attempt, a terminal asks first, and a script needs --yes.\n" +
+			"For another execution, use `execution retry`.\n\n" +
 			"NAME can be a quoted pattern, such as 'web-*'. Without --all, patterns and --scope choose only jobs whose\n" +
 			"last execution has failed.",
 		Example: "  orrery job retry enrich --wait\n  orrery job retry 'import-*'\n  orrery job retry --scope shop",
@@ -67,7 +76,6 @@ func JobRetryCommand() *cobra.Command {
 	r.addFlags(cmd)
 	all := cmd.Flags().Bool("all", false, "retry every execution that is not done, oldest first")
 	cmd.MarkFlagsMutuallyExclusive("all", "param")
-	cmd.MarkFlagsMutuallyExclusive("all", "item")
 	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, patterns []string) error {
 		if *all {
 			jobs, err := lookup.MatchJobs(cmd.Context(), c, patterns)
@@ -87,6 +95,7 @@ func retryCommand() *cobra.Command {
 			"those that failed or never started run again. If ID succeeded, the jobs after it that did not are retried. The date\n" +
 			"stays the same, and so do the parameters that -p does not change. The definition is today's, and the jobs\n" +
 			"that need a success follow. JOB alone selects the job's latest failure, as in `job retry`.\n\n" +
+			"If another execution has done the work of ID, a terminal asks first. In a script, it runs again.\n\n" +
 			"With --item, or the ID of an item such as 41.3, only those items run, and only they decide the exit code\n" +
 			"of --wait. JOB alone then selects the execution that has left the first of them undone.",
 		Example: "  orrery execution retry 41\n  orrery execution retry 41 -p rows=12\n" +
@@ -101,7 +110,7 @@ func retryCommand() *cobra.Command {
 		}
 		ids, err := findExecutions(cmd.Context(), c, names)
 		return errors.Join(err, await.RetryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
-			return r.retry(cmd.Context(), c, id)
+			return await.Again(cmd, r.yes, r.request(cmd.Context(), c, id))
 		}))
 	})
 }
@@ -117,17 +126,19 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 			if err != nil {
 				return nil, err
 			}
-			return r.retry(ctx, c, id)
+			return r.finish(cmd, c, id)
 		}
 		problems, _ := c.Attention(ctx, job) // an older member has no attention list
 		if a := findRetryCure(problems, job); a.Cure.Execution != "" {
 			// This includes a failure for which dependent jobs still wait, even if the job has run on its own since.
-			fmt.Fprintf(cmd.ErrOrStderr(), "retrying execution %s of %s\n", a.Cure.Execution, job)
+			if len(r.values) == 0 { // values may select another execution
+				fmt.Fprintf(cmd.ErrOrStderr(), "retrying execution %s of %s\n", a.Cure.Execution, job)
+			}
 			if a.More > 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "not done either: %s; to retry them too, run orrery job retry %s --all\n",
 					printer.Plural(a.More, "other run"), job)
 			}
-			return c.Retry(ctx, a.Cure.Execution, r.values)
+			return r.finish(cmd, c, a.Cure.Execution)
 		}
 		hasOtherCure := warnOfProblems(cmd, problems, job)
 		failure, err := latestFailure(ctx, c, job)
@@ -164,7 +175,7 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 		if err != nil {
 			return nil, err
 		}
-		return c.Retry(ctx, fmt.Sprint(failure.Group), r.values)
+		return r.finish(cmd, c, fmt.Sprint(failure.Group))
 	})
 }
 
@@ -192,6 +203,14 @@ func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execu
 func (r *retryFlags) retryUndone(cmd *cobra.Command, c *client.Client, jobs []string) error {
 	var ids []string
 	for _, job := range jobs {
+		if len(r.items) > 0 {
+			lacking, err := executionsLacking(cmd.Context(), c, job, r.items[0])
+			if err != nil {
+				return err
+			}
+			ids = append(ids, lacking...)
+			continue
+		}
 		all, err := c.Attention(cmd.Context(), job)
 		if err != nil {
 			return err
@@ -214,7 +233,7 @@ func (r *retryFlags) retryUndone(cmd *cobra.Command, c *client.Client, jobs []st
 		return orrery.Errorf(orrery.Conflict, "nothing was retried; see orrery job attention")
 	}
 	return await.RetryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
-		return c.Retry(cmd.Context(), id, nil)
+		return r.finish(cmd, c, id)
 	})
 }
 

@@ -18,19 +18,20 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/lookup"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/timeflag"
 )
 
 // JobRunCommand returns `orrery job run`, which starts an execution or books one for later.
 func JobRunCommand() *cobra.Command {
-	var wait bool
+	var wait, yes bool
 	var date, at, key string
 	var chosen []string
 	cmd := &cobra.Command{
 		Use:   "run NAME",
 		Short: "Run a job now, or book it for later",
 		Long: "Start an execution of a job and print its ID. With --wait, show its output, and exit with 1\n" +
-			"if it fails.\n\n" +
+			"if it fails. If it would repeat work of a failed execution or of its retry, a terminal asks first.\n\n" +
 			"With --at or --key, book the execution instead, and print the booking's key. Each key runs only once, so\n" +
 			"the command is safe to repeat. Before its time, the same key replaces the booking.\n\n" +
 			"With --item, the execution has only those items or members, and so have the jobs after it. If the job's\n" +
@@ -50,6 +51,7 @@ func JobRunCommand() *cobra.Command {
 		"the date that the execution is for, such as 2027-01-31 (default: today, moved by the job's for_date)",
 	)
 	addItemFlag(cmd, &chosen, "run")
+	prompt.AddYesFlag(cmd, &yes)
 	f.StringVar(&at, "at", "", "book it for this time, or after this duration"+timeflag.ZoneHelp("the job's zone"))
 	f.StringVar(&key, "key", "", "book the execution under this key (default: with --at, a new one)")
 	return connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, names []string) error {
@@ -64,7 +66,9 @@ func JobRunCommand() *cobra.Command {
 			return exit.Usagef("--item cannot be combined with --at or --key: a booking runs all items")
 		case len(chosen) > 0:
 			request := api.ItemRun{Items: chosen, Values: api.GivenValues(values), Date: date}
-			id, err := c.RunItems(cmd.Context(), names[0], request)
+			id, err := await.Again(cmd, yes, func(wish client.Wish) (string, error) {
+				return c.RunItems(cmd.Context(), names[0], request, wish)
+			})
 			if err != nil {
 				return err
 			}
@@ -81,7 +85,9 @@ func JobRunCommand() *cobra.Command {
 			return showBooked(cmd, c, b, wait)
 		}
 		warnOfStoppedChains(cmd, c, names[0])
-		id, err := c.RunWith(cmd.Context(), names[0], date, values)
+		id, err := await.Again(cmd, yes, func(wish client.Wish) (string, error) {
+			return c.RunWith(cmd.Context(), names[0], date, values, wish)
+		})
 		if err != nil {
 			return err
 		}

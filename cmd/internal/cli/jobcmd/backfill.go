@@ -30,7 +30,7 @@ func backfillCommand() *cobra.Command {
 	var out output.Flags
 	var b api.Backfill
 	var values command.Values
-	var dryRun, wait, cancel, running, yes bool
+	var missing, dryRun, wait, cancel, running, yes bool
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "backfill NAME…",
 		Short: "Run jobs for past dates",
@@ -43,7 +43,7 @@ func backfillCommand() *cobra.Command {
 			"  orrery job backfill ledger --failed --wait\n" +
 			"  orrery job backfill ledger --cancel",
 	}, func(cmd *cobra.Command, c *client.Client, patterns []string) (err error) {
-		start := b.From != "" || b.To != "" || b.Failed || b.StopOnFailure ||
+		start := b.From != "" || b.To != "" || b.Failed || missing || b.StopOnFailure ||
 			b.LatestFirst || dryRun || len(values) > 0 || cmd.Flags().Changed("parallel")
 		switch {
 		case cancel && (start || wait):
@@ -65,6 +65,10 @@ func backfillCommand() *cobra.Command {
 		for name, value := range values {
 			b.Params[name] = api.Scalar(value)
 		}
+		if missing {
+			b.Missing = &api.DateRange{From: b.From, To: b.To}
+			b.From, b.To = "", ""
+		}
 		if b.Failed && !dryRun && !yes {
 			if err := confirmRepeats(cmd, c, b); err != nil {
 				return err
@@ -74,7 +78,7 @@ func backfillCommand() *cobra.Command {
 		err = output.Show(cmd, out, func(ctx context.Context) (_ []api.BackfillJob, err error) {
 			switch {
 			case start:
-				all, err = c.Backfill(ctx, b, dryRun)
+				all, err = c.Backfill(ctx, b, dryRun, yes)
 			case cancel:
 				all, err = eachBackfill(b.Jobs, func(job string) (api.BackfillJob, error) {
 					return c.CancelBackfill(ctx, job, running)
@@ -118,8 +122,9 @@ func backfillCommand() *cobra.Command {
 		&b.Failed,
 		"failed",
 		false,
-		"run the dates again that did not succeed in the latest backfill, with its values unless -p is given",
+		"repair what did not succeed in the latest backfill and is still undone; -p corrects its values",
 	)
+	f.BoolVar(&missing, "missing", false, "run only the due times that have never run; for a single job")
 	f.BoolVar(&b.StopOnFailure, "stop-on-failure", false, "cancel the executions that have not started as soon as one fails")
 	f.BoolVar(&dryRun, "dry-run", false, "count the executions, and start nothing")
 	f.BoolVar(
@@ -139,7 +144,7 @@ func confirmRepeats(cmd *cobra.Command, c *client.Client, b api.Backfill) error 
 	if printer.Terminal(cmd.InOrStdin()) == nil {
 		return nil
 	}
-	plan, err := c.Backfill(cmd.Context(), b, true) // a dry run, whose warnings name the repeated work
+	plan, err := c.Backfill(cmd.Context(), b, true, false) // a dry run, whose warnings name the repeated work
 	if len(plan) == 0 || len(plan[0].RepeatedDates) == 0 {
 		return err
 	}

@@ -22,6 +22,8 @@ func (oneJob) Executions(*orrerypb.ListExecutionsRequest, int) ([]*orrerypb.Exec
 func (oneJob) Values(uint64) ([]*orrerypb.Value, error)                      { return nil, nil }
 func (oneJob) Concerns(string, time.Time) ([]*orrerypb.Concern, bool, error) { return nil, false, nil }
 
+func (oneJob) Work(*orrerypb.WorkRequest) (*orrerypb.Standing, error) { return nil, nil }
+
 func (oneJob) PeekExecution(uint64) (*orrerypb.ExecutionRecord, error) { return nil, nil }
 
 func (oneJob) ResourceUse(*orrerypb.ResourceUseRequest) ([]*orrerypb.ResourceUse, error) {

@@ -45,6 +45,9 @@ type State interface {
 
 	// Concerns returns what needs attention around a job, and whether there is more.
 	Concerns(job string, now time.Time) ([]*orrerypb.Concern, bool, error)
+
+	// Work returns where the work stands that a start would do, or nil if nothing is known about it.
+	Work(req *orrerypb.WorkRequest) (*orrerypb.Standing, error)
 }
 
 // Cluster is the current view of a cluster, from which explanations are derived.

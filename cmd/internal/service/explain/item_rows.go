@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -85,9 +86,15 @@ func (c Cluster) followedRun(r *orrerypb.ExecutionRecord, job orrery.Job) *orrer
 }
 
 // toRepairItems returns the commands for the items of an execution that did not succeed, in a sentence each.
-func toRepairItems(r *orrerypb.ExecutionRecord, p *api.Progress) (sentences []string) {
+func (c Cluster) toRepairItems(r *orrerypb.ExecutionRecord, p *api.Progress) (sentences []string) {
 	if !canRetry(r) || (p.Succeeded == p.Total && p.Left == 0) {
 		return nil
+	}
+	switch standing := c.standingOf(r); work.StateOf(standing) {
+	case work.Done:
+		return []string{"The rest has been done or dismissed since."}
+	case work.UnderWay, work.Continued:
+		return []string{fmt.Sprintf("Execution %d has taken up the rest, or a part of it.", standing.By)}
 	}
 	sentences = append(sentences,
 		fmt.Sprintf("To run only the %ss that did not succeed: orrery execution retry %d.", p.Of, r.GetId()))

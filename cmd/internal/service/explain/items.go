@@ -57,7 +57,7 @@ func (c Cluster) whyItems(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence
 		about, _ := c.whySilent(r.GetSlots()[i], job)
 		parts = append(parts, fmt.Sprintf("%s is running%s.", api.ExecutionID(r, i), about))
 	}
-	parts = slices.Concat(parts, c.aboutOthers(r, job), toRepairItems(r, p))
+	parts = slices.Concat(parts, c.aboutOthers(r, job), c.toRepairItems(r, p))
 	return strings.Join(parts, " "), decided
 }
 

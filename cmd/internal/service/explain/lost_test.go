@@ -37,6 +37,8 @@ type someExecutions struct {
 	all []*orrerypb.ExecutionRecord
 }
 
+func (someExecutions) Work(*orrerypb.WorkRequest) (*orrerypb.Standing, error) { return nil, nil }
+
 func (s someExecutions) PeekExecution(id uint64) (*orrerypb.ExecutionRecord, error) {
 	for _, x := range s.all {
 		if x.Id == id {

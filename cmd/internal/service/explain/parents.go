@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -126,10 +127,24 @@ func (c Cluster) toContinue(x *orrerypb.ExecutionRecord) (text string) {
 	}
 	command := fmt.Sprintf("orrery execution retry %d", x.GetId())
 	done := fmt.Sprintf("orrery execution done %d", x.GetId())
-	if x.GetElsewhere() {
+	switch standing := c.standingOf(x); {
+	case work.StateOf(standing) == work.UnderWay:
+		return fmt.Sprintf(" Execution %d is doing the work at which the chain has stopped.", standing.By)
+	case work.StateOf(standing) == work.Continued:
+		command = fmt.Sprintf("orrery execution retry %d", standing.By)
+	case x.GetElsewhere(), work.StateOf(standing) == work.Done:
 		command = done
-	} else if losses.Succeeded.Attempt != nil {
+	case losses.Succeeded.Attempt != nil:
 		command = done + " if that was all its work, or else " + command
 	}
 	return fmt.Sprintf("%s To continue the chain that stopped at %s, run %s.", text, x.GetJobName(), command)
+}
+
+// standingOf says where the work stands that a retry of x would do. It returns nil if that is unknown.
+func (c Cluster) standingOf(x *orrerypb.ExecutionRecord) *orrerypb.Standing {
+	if c.State == nil {
+		return nil
+	}
+	standing, _ := c.State.Work(&orrerypb.WorkRequest{Retry: &orrerypb.Repair{Execution: x.GetId()}})
+	return standing
 }

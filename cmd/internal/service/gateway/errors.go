@@ -15,6 +15,7 @@ type Refusal struct {
 
 	Mistakes   []api.Mistake // in the submitted definitions
 	Dependents []string      // what prevents a deletion
+	Override   string        // see api.Problem.Override
 	At         *int          // position of the mistake in a checked text, in UTF-16 units; nil: unknown
 
 	// DkronText is the text for Dkron's clients, which look for its phrases; "": that of Cause.

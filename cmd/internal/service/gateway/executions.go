@@ -64,6 +64,13 @@ func (c *Client) Values(execution uint64) ([]*orrerypb.Value, error) {
 	return response.GetValues(), err
 }
 
+// AskedItems returns the items that an execution would run once it is approved, with their own values. The result is nil
+// if the execution waits for no approval, or the server that answers has a release that cannot tell.
+func (c *Client) AskedItems(execution uint64) ([]*orrerypb.ItemValues, error) {
+	response, err := c.read(executionRequest(execution))
+	return response.GetAskedItems(), err
+}
+
 func executionsRequest(r *orrerypb.ListExecutionsRequest) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_ListExecutions{ListExecutions: r}}
 }
@@ -231,4 +238,14 @@ func (c *Client) RerunEarly(job string) (Written, error) {
 func (c *Client) Ping(p *orrerypb.PingRequest) error {
 	_, err := c.commit(&orrerypb.Request{Author: c.Author(), Body: &orrerypb.Request_Ping{Ping: p}})
 	return err
+}
+
+// Work returns where the work stands that a retry or a new run would do. The result is nil if nothing is known
+// against it, or if the server that answers has a release that cannot tell.
+func (c *Client) Work(r *orrerypb.WorkRequest) (*orrerypb.Standing, error) {
+	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Work{Work: r}})
+	if isUnknownKind(err) {
+		return nil, nil
+	}
+	return response.GetStanding(), err
 }

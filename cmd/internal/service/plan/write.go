@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -57,7 +58,7 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 		return c.Unless(orrery.Errorf(orrery.Conflict, "job %q has no execution whose retry it waits for", ch.name)).
 			Repair(&orrerypb.Repair{Job: ch.name})
 	case ch.action == actionRetry:
-		return c.Repair(&orrerypb.Repair{Execution: ch.execution})
+		return c.Repair(&orrerypb.Repair{Execution: ch.execution, Intent: uint32(work.Finish)})
 	case ch.action == actionEnable, ch.action == actionDisable:
 		return c.Toggle(&orrerypb.ToggleRequest{Name: ch.name, Enabled: ch.action == actionEnable})
 	}

@@ -1,10 +1,15 @@
 package runs
 
 import (
+	"bytes"
+	"fmt"
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -22,6 +27,82 @@ func Decide(c *gateway.Client, id string, d api.Decision, reject bool) ([]api.Ex
 		return nil, err
 	}
 	return readAfter(c, answer.Execution, "answered")
+}
+
+// maxCompared is how many of a job's latest executions are compared with one that waits for an approval.
+const maxCompared = 100
+
+// completeQuestion adds what an approver must see beyond the record of an execution that waits. values are its values.
+func completeQuestion(c *gateway.Client, record *orrerypb.ExecutionRecord, values []*orrerypb.Value, a *api.Approval) error {
+	addRefusals(c, record, a)
+	asked, err := c.AskedItems(record.Id)
+	if err != nil {
+		return err
+	}
+	for _, item := range asked {
+		a.ItemValues = append(a.ItemValues, api.ItemValues{Item: item.Text, Values: api.FromValues(item.Values)})
+	}
+	latest := &orrerypb.ListExecutionsRequest{Job: record.JobName}
+	others, _, err := c.Executions(latest, gateway.Range{End: maxCompared})
+	if orrery.CodeOf(err) == orrery.NotFound { // the job was renamed or deleted just now
+		return nil
+	}
+	a.Cautions = cautionsAbout(c, record, values, others)
+	return err
+}
+
+// cautionsAbout names the latest of the others that runs the same as x, and the latest that was asked for after x. Only
+// executions count that have succeeded or may still do so. values are those of x, and others are newest first.
+func cautionsAbout(
+	c *gateway.Client, x *orrerypb.ExecutionRecord, values []*orrerypb.Value, others []*orrerypb.ExecutionRecord,
+) (all []string) {
+	others = slices.DeleteFunc(others, func(other *orrerypb.ExecutionRecord) bool {
+		outcome := orrery.Outcome(other.Outcome)
+		return other.Id == x.Id || (outcome != orrery.OutcomeNone && outcome != orrery.OutcomeSucceeded)
+	})
+	isEqual := func(other *orrerypb.ExecutionRecord) bool { return runsTheSame(c, x, values, other) }
+	// A job that has only defaults and a fixed list runs the same every time, which is no reason for a caution.
+	hasInput := slices.ContainsFunc(values, work.IsWritten) || x.Origin != 0 || x.PartOfList
+	if i := slices.IndexFunc(others, isEqual); i >= 0 && hasInput {
+		likeness := "has the same values"
+		if len(x.Parents) > 0 && x.Approval.ItemCount > 0 {
+			likeness = "is for the same date and items"
+		}
+		all = append(all, fmt.Sprintf("Execution %d %s, and %s.", others[i].Id, likeness, progressOf(others[i])))
+	}
+	isNewer := func(other *orrerypb.ExecutionRecord) bool {
+		return other.Root > x.Root && other.StartedNs != 0 && other.Backfill == 0 && !isEqual(other)
+	}
+	if i := slices.IndexFunc(others, isNewer); i >= 0 {
+		all = append(all, fmt.Sprintf("Execution %d is newer, and %s.", others[i].Id, progressOf(others[i])))
+	}
+	return all
+}
+
+// runsTheSame reports whether other has asked to run what x would run. values are those of x. In a chain, the values of
+// single items are not compared, so the date must be the same instead.
+func runsTheSame(c *gateway.Client, x *orrerypb.ExecutionRecord, values []*orrerypb.Value, other *orrerypb.ExecutionRecord) bool {
+	asked, otherAsked := x.Approval, other.Approval
+	switch {
+	case len(x.Parents) == 0: // the subject of a chained execution also names its parents
+		return bytes.Equal(asked.Subject, otherAsked.GetSubject())
+	case asked.ItemCount != otherAsked.GetItemCount(), !slices.Equal(asked.Items, otherAsked.GetItems()):
+		return false
+	case asked.ItemCount > 0 && x.Date != other.Date:
+		return false
+	}
+	others, err := c.Values(other.Id)
+	return err == nil && slices.EqualFunc(values, others, func(a, b *orrerypb.Value) bool {
+		return a.Name == b.Name && a.Value == b.Value && !a.Secret
+	})
+}
+
+// progressOf says whether an execution that has not failed has ended, as the end of a sentence.
+func progressOf(x *orrerypb.ExecutionRecord) string {
+	if orrery.Outcome(x.Outcome) == orrery.OutcomeSucceeded {
+		return "has succeeded"
+	}
+	return "has not ended"
 }
 
 // addRefusals says why the caller could not answer an execution that waits. The state has the last word: only it knows

@@ -19,9 +19,13 @@ import (
 // DefaultParallel is how many runs of a job a backfill starts at once. It is the only number that every overlap allows.
 const DefaultParallel = 1
 
-// StartBackfill runs the due times of past dates or, with dryRun, only counts them.
-func StartBackfill(c *gateway.Client, b api.Backfill, dryRun bool) (jobs []api.BackfillJob, err error) {
-	plan, err := planBackfill(c, b)
+// StartBackfill runs the due times of past dates or, with dryRun, only counts them. With b.Failed, confirmed also
+// retries the work that is in doubt.
+func StartBackfill(c *gateway.Client, b api.Backfill, dryRun, confirmed bool) (jobs []api.BackfillJob, err error) {
+	if b.Missing != nil {
+		b.From, b.To = b.Missing.From, b.Missing.To
+	}
+	plan, err := planBackfill(c, b, confirmed)
 	var repeated []int32
 	if err == nil && b.Failed {
 		repeated, err = warnOfRepeats(c, b.Jobs, plan)
@@ -76,10 +80,12 @@ func (p backfillPlan) count(names []string) (jobs []api.BackfillJob) {
 }
 
 // planBackfill checks a backfill against its jobs, and returns what it would run.
-func planBackfill(c *gateway.Client, b api.Backfill) (plan backfillPlan, err error) {
+func planBackfill(c *gateway.Client, b api.Backfill, confirmed bool) (plan backfillPlan, err error) {
 	switch {
 	case len(b.Jobs) == 0 || len(b.Jobs) > orrery.MaxFires:
 		return backfillPlan{}, orrery.Invalidf("jobs: %d names: expected 1 to %d", len(b.Jobs), orrery.MaxFires)
+	case b.Missing != nil && (b.Failed || len(b.Jobs) > 1):
+		return backfillPlan{}, orrery.Invalidf("missing: expected a single job, and no failed")
 	case b.Parallel < 0 || b.Parallel > orrery.MaxFires:
 		return backfillPlan{}, orrery.Invalidf("parallel %d: expected 1 to %d", b.Parallel, orrery.MaxFires)
 	}
@@ -94,8 +100,10 @@ func planBackfill(c *gateway.Client, b api.Backfill) (plan backfillPlan, err err
 	case err != nil:
 	case !k.Has(feature.Holds) && (b.Failed || b.StopOnFailure || b.Dates != nil): // an older leader would ignore them
 		err = gateway.ErrOlderRelease
+	case !k.Has(feature.Work) && b.Missing != nil: // an older leader would run whole dates
+		err = gateway.ErrOlderRelease
 	case b.Failed:
-		plan.broken, err = chooseFailedDates(c, b, request)
+		plan.broken, err = chooseFailedDates(c, b, request, confirmed)
 	default:
 		err = chooseDates(b, request)
 	}
@@ -139,6 +147,13 @@ func planBackfill(c *gateway.Client, b api.Backfill) (plan backfillPlan, err err
 		}
 	}
 	plan.command, err = store.PlanBackfill(definitions, request, time.Now())
+	if err != nil || b.Missing == nil {
+		return plan, err
+	}
+	if err := limitToMissing(c, plan.command); err != nil {
+		return backfillPlan{}, err
+	}
+	plan.command, err = store.PlanBackfill(definitions, plan.command.Request, time.Now())
 	return plan, err
 }
 
@@ -171,7 +186,7 @@ func chooseDates(b api.Backfill, request *orrerypb.StartBackfillRequest) (err er
 // chooseFailedDates sets the dates that did not succeed in the latest backfill of the first job and, unless b has
 // values, those of that backfill. It returns the executions that are repaired instead; see [chooseRepairs].
 func chooseFailedDates(
-	c *gateway.Client, b api.Backfill, request *orrerypb.StartBackfillRequest,
+	c *gateway.Client, b api.Backfill, request *orrerypb.StartBackfillRequest, confirmed bool,
 ) ([]*orrerypb.ExecutionRecord, error) {
 	if b.From != "" || b.To != "" || b.Dates != nil {
 		return nil, orrery.Invalidf("failed chooses the dates itself: expected no from, to or dates")
@@ -193,8 +208,10 @@ func chooseFailedDates(
 	for _, part := range all[0].GetJobs() {
 		if c.SeesJob(part.GetName()) {
 			request.Dates = append(request.Dates, part.GetFailedDates()...)
+			request.OnlyDueNs = append(request.OnlyDueNs, part.GetFailedDueNs()...)
 		}
 	}
+	request.OnlyDueNs = ascending(request.OnlyDueNs)
 	request.Dates = ascending(request.Dates)
 	if len(request.Dates) == 0 {
 		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has no dates that did not succeed", all[0].GetId())
@@ -213,7 +230,7 @@ func chooseFailedDates(
 			)
 		}
 	}
-	return chooseRepairs(c, b, all[0], request)
+	return chooseRepairs(c, b, all[0], request, confirmed)
 }
 
 // isOpen reports whether some runs of a job in a backfill have not ended.
@@ -221,7 +238,7 @@ func isOpen(j *orrerypb.BackfillJob) bool {
 	return j.GetTotal() > j.GetSucceeded()+j.GetFailed()+j.GetCancelled()+j.GetSkipped()
 }
 
-func ascending(dates []int32) []int32 { return slices.Compact(slices.Sorted(slices.Values(dates))) }
+func ascending[T cmp.Ordered](all []T) []T { return slices.Compact(slices.Sorted(slices.Values(all))) }
 
 // checkRoot refuses a job that only runs after others, and names the first job of its chain.
 func checkRoot(c *gateway.Client, def *store.Definition) error {

@@ -14,15 +14,16 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// A failed date of a backfill normally runs again from its first job. If a job has fanned out on that date, this would
-// repeat the items that have succeeded, so the executions that did not succeed are repaired instead.
+// `backfill --failed` repairs the executions that did not succeed, anywhere in their chains. Running a failed date from
+// its first job would repeat the due times, jobs and items that have succeeded, so that is only the last resort.
 
-// obstacle says why a date must run from the start, although it may have items that have succeeded.
+// obstacle says why a date must run from the start, although parts of it may have succeeded.
 type obstacle string
 
 const (
 	notUpgraded obstacle = "some servers run an older release"
-	newValues   obstacle = "values are given"
+	newValues   obstacle = "a value is given that the failed job does not take"
+	otherValues obstacle = "values of the latest backfill are replaced, which only with --yes counts as a correction"
 	newJobs     obstacle = "a job was not named in the latest backfill"
 	notKept     obstacle = "an execution that did not succeed is no longer kept"
 	notAllowed  obstacle = "a repair needs the role run in another scope"
@@ -31,19 +32,19 @@ const (
 
 // pastDate is what the history knows about one date of a backfill.
 type pastDate struct {
-	fannedOut bool                        // in that backfill, or in one that it has repaired
-	broken    []*orrerypb.ExecutionRecord // they did not succeed, and have no repair
-	open      uint64                      // an execution that continues the date outside the backfill; 0: none
-	obstacle  obstacle                    // "": none
+	broken   []*orrerypb.ExecutionRecord // they did not succeed, and have no repair
+	open     uint64                      // an execution that continues the date outside the backfill; 0: none
+	obstacle obstacle                    // "": none
 }
 
-// chooseRepairs replaces the dates of a request on which a job of the former backfill has fanned out by repairs, and
-// returns the executions to repair. Such a date that was repaired since is left out.
+// chooseRepairs replaces the dates of a request by repairs, and returns the executions to repair. It leaves out work
+// that is done, dismissed or under way, and work that needs a confirmation unless confirmed is set.
 func chooseRepairs(
 	c *gateway.Client, b api.Backfill, former *orrerypb.BackfillRecord, request *orrerypb.StartBackfillRequest,
+	confirmed bool,
 ) (broken []*orrerypb.ExecutionRecord, err error) {
 	parts, fansOut, err := partsFrom(c, former, b.Jobs)
-	if err != nil || !fansOut {
+	if err != nil {
 		return nil, err
 	}
 	general, err := obstacleToAll(c, b, former)
@@ -54,35 +55,58 @@ func chooseRepairs(
 	if err != nil {
 		return nil, err
 	}
+	fix := correctionFor(former, b.Params, confirmed)
 	var whole []int32
 	hindered := map[obstacle][]int32{}
 	for _, date := range request.Dates {
 		d := past[date]
-		switch why := cmp.Or(general, d.obstacle); {
-		case !d.fannedOut && d.obstacle != notKept:
-			whole = append(whole, date)
-		case why != "":
-			whole = append(whole, date)
-			hindered[why] = append(hindered[why], date)
-		case d.open != 0:
+		why := cmp.Or(general, d.obstacle)
+		if why == "" && d.open != 0 {
 			return nil, orrery.Errorf(orrery.Conflict, "execution %d is still repairing %v: wait for it, or cancel it",
 				d.open, orrery.Date(date))
+		}
+		left, takeValues, err := fix.withoutSettled(c, d.broken)
+		switch {
+		case err != nil:
+			return nil, err
+		case why == "" && len(left) == 0:
+		case why == "" && len(fix.replaced) > 0: // other values are other work, so the failures stay listed
+			whole = append(whole, date)
+			hindered[otherValues] = append(hindered[otherValues], date)
+		case why == "" && takeValues:
+			broken = append(broken, left...)
 		default:
-			broken = append(broken, d.broken...)
+			whole = append(whole, date)
+			why = cmp.Or(why, newValues)
+			hindered[why] = append(hindered[why], date)
+			if why == newValues && fix.keepsFormer {
+				request.Replaces = append(request.Replaces, idsOf(left)...)
+			}
 		}
 	}
 	if len(whole)+len(broken) == 0 {
 		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has nothing left to repair in these jobs", former.GetId())
 	}
-	warnOfWholeDates(c, hindered)
+	if fansOut {
+		warnOfWholeDates(c, hindered)
+	} else if len(hindered[otherValues]) > 0 {
+		c.Warn("", "the failures stay listed, because "+string(otherValues))
+	}
 	if b.LatestFirst {
 		slices.SortStableFunc(broken, func(x, y *orrerypb.ExecutionRecord) int { return cmp.Compare(y.Date, x.Date) })
 	}
 	request.Dates = whole
-	for _, x := range broken {
-		request.Repairs = append(request.Repairs, x.GetId())
-	}
+	request.Finishes = true
+	request.Corrects = len(b.Params) > 0
+	request.Repairs = idsOf(broken)
 	return broken, nil
+}
+
+func idsOf(all []*orrerypb.ExecutionRecord) (ids []uint64) {
+	for _, x := range all {
+		ids = append(ids, x.Id)
+	}
+	return ids
 }
 
 // partsFrom returns the parts of a backfill that belong to the named jobs or to jobs after them, and whether one of
@@ -123,8 +147,8 @@ func obstacleToAll(c *gateway.Client, b api.Backfill, former *orrerypb.BackfillR
 		return "", err
 	case !k.Has(feature.ItemRows):
 		return notUpgraded, nil
-	case len(b.Params) > 0:
-		return newValues, nil
+	case len(b.Params) > 0 && !k.Has(feature.Work):
+		return notUpgraded, nil
 	case slices.ContainsFunc(b.Jobs, isNew):
 		return newJobs, nil
 	}
@@ -201,7 +225,6 @@ func forgottenDates(backfill uint64, part *orrerypb.BackfillJob, kept []*orreryp
 
 // add takes account of an execution in one of the date's trees.
 func (d *pastDate) add(x *orrerypb.ExecutionRecord, rights orrery.Rights) {
-	d.fannedOut = d.fannedOut || x.Progress != nil || (x.Repairs != 0 && x.Backfill != 0)
 	notMeant := []orrery.Reason{orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonOver, orrery.ReasonResumed}
 	switch {
 	case orrery.Outcome(x.Outcome) == orrery.OutcomeNone:

@@ -12,6 +12,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -34,6 +35,7 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 	old, invalid := t.prepare(c, r)
 	var mismatches []string
 	if mayRepair(old, r) && !m.Skip {
+		adoptResults(c, old, r)
 		mismatches, invalid = prepareResults(c, old, r)
 	}
 	if orrery.CodeOf(invalid) == orrery.NotFound && old != nil { // the leader says that its job is gone
@@ -56,6 +58,21 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 	}
 	c.Warn("", mismatches...)
 	return parts, done, nil
+}
+
+// adoptResults adds to the mark r the results of the execution that has done the work of old, if there is one. The chain
+// then continues with what was really done. Results that a person has given come first.
+func adoptResults(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair) {
+	standing, _ := c.Work(&orrerypb.WorkRequest{Retry: &orrerypb.Repair{Execution: old.Id}})
+	if work.StateOf(standing) != work.Done || standing.By == 0 || items.HasRows(old) {
+		return
+	}
+	success, err := c.PeekExecution(standing.By)
+	if err != nil { // the warnings then say what the next jobs lack
+		return
+	}
+	results, _ := store.ResultsOf(success)
+	r.Results = orrery.Given{Values: results}.With(orrery.Given{Values: r.Results}).Values
 }
 
 // maxMismatches is how many jobs get a warning of their own: a response has room for eight warnings.

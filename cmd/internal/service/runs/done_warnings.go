@@ -23,7 +23,7 @@ func describeTakenOver(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) string
 	results, _ := store.ResultsOf(old)
 	results = maps.Clone(results)
 	maps.DeleteFunc(results, func(name, _ string) bool { _, replaced := r.Results[name]; return replaced })
-	if len(results) == 0 {
+	if len(results) == 0 || (len(old.GetDoneElsewhere()) > 0 && len(rowsOfRepair(old, r.Items)) == 0) {
 		return ""
 	}
 	names := api.ListNames(slices.Sorted(maps.Keys(results)))

@@ -99,12 +99,14 @@ func Describe(c *gateway.Client, record *orrerypb.ExecutionRecord, id string) ([
 		parts = parts[part : part+1]
 	}
 	explain.AddWaits(c, []*orrerypb.ExecutionRecord{record}, parts)
-	if parts[0].AwaitsApproval() {
-		addRefusals(c, record, parts[0].Approval)
-	}
 	stored, err := storedValues(c, record)
 	if err != nil {
 		return nil, err
+	}
+	if parts[0].AwaitsApproval() {
+		if err := completeQuestion(c, record, stored, parts[0].Approval); err != nil {
+			return nil, err
+		}
 	}
 	if NamesPart(id) {
 		stored = valuesOfPart(c, record, part, stored)

@@ -57,6 +57,13 @@ func keepCorrections(
 	return corrected, nil
 }
 
+// hasCorrections reports whether an item that x has left last ran with values of its own, other than those that are
+// changed now. x must have its items, which records in lists lack.
+func hasCorrections(c *gateway.Client, x *orrerypb.ExecutionRecord, changed map[string]string) bool {
+	from, _ := keepCorrections(c, x, &orrerypb.Repair{}, changed) // nil if the items have different corrections
+	return from != x
+}
+
 // correctionsIn returns the values that an execution had for its own items alone, and that are not changed now, or nil.
 // Those of a retry for all items count if a follow-up has dropped them since. x may be nil.
 func correctionsIn(x *orrerypb.ExecutionRecord, shared orrery.Given, changed map[string]string) *orrerypb.Values {

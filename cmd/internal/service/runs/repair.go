@@ -8,7 +8,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -18,26 +17,33 @@ import (
 // Retry runs again what did not succeed in a target, and returns the parts of the first new execution. changed replace
 // the values of their names. done is set whenever the repair has happened, even with an error.
 func Retry(
-	c *gateway.Client, t Target, changed map[string]string,
+	c *gateway.Client, t Target, changed map[string]string, wish Wish,
 ) (parts []api.Execution, done gateway.Written, err error) {
-	r := &orrerypb.Repair{}
+	t = selectByValues(c, t, changed)
+	r := &orrerypb.Repair{Intent: uint32(wish.Intent), Confirmed: wish.Confirmed}
 	old, invalid := t.prepare(c, r)
-	warnOfLaterRoll(c, old)
 	switch {
 	case mayRepair(old, r) && succeededInArchive(c, old):
 		invalid = orrery.Errorf(orrery.Conflict, "execution %d has succeeded, which only the archive knows, "+
 			"so a retry would repeat its work; if you want that, use orrery job run %s", old.Id, old.JobName)
 	case mayRepair(old, r):
 		r.Values, invalid = valuesOfItems(c, old, r, changed)
-		warnOfLosses(c, old)
-		if len(r.Items) == 0 {
-			warnOfItems(c, old, changed)
-		}
 	case len(changed) > 0:
 		r.Values = &orrerypb.Values{} // the leader says why it cannot have any
 	}
+	var v verdict
+	if invalid == nil && old != nil && old.RepairedBy == 0 {
+		v, invalid = wish.askOfRetry(c, old.Id, r, t.selecting(changed))
+	}
 	parts, done, err = repair(c.Unless(invalid), r)
-	return parts, done, t.explainArchived(c, err)
+	if err != nil {
+		return parts, done, t.explainArchived(c, err)
+	}
+	v.warn(c, wish)
+	if mayRepair(old, r) && len(r.Items) == 0 {
+		warnOfItems(c, old, changed)
+	}
+	return parts, done, nil
 }
 
 // succeededInArchive reports whether a restore or a recovery has cancelled a run whose success it could not read.
@@ -49,18 +55,9 @@ func succeededInArchive(c *gateway.Client, x *orrerypb.ExecutionRecord) bool {
 	return orrery.Outcome(ended.GetOutcome()) == orrery.OutcomeSucceeded
 }
 
-// warnOfLosses warns of the work that the retry of an execution may repeat.
-func warnOfLosses(c *gateway.Client, old *orrerypb.ExecutionRecord) {
-	losses := explain.LossesOf(c, old)
-	c.Warn("", losses.AboutRetry()...)
-	if losses.Succeeded.Attempt != nil {
-		c.Warn("", "If that was all its work, cancel this retry, and mark it with orrery execution done.")
-	}
-}
-
 // RetryBooking is Retry for the last run of a booking, which may have left the history.
 func RetryBooking(
-	c *gateway.Client, job, key string, changed map[string]string,
+	c *gateway.Client, job, key string, changed map[string]string, wish Wish,
 ) (parts []api.Execution, done gateway.Written, err error) {
 	r := &orrerypb.Repair{Job: job, Booking: key}
 	b, invalid := c.LatestBooking(job, key)
@@ -72,16 +69,35 @@ func RetryBooking(
 		Given:   b.GetValues(),
 	}
 	if invalid == nil && needsRepair(last) {
-		if record, err := c.PeekExecution(last.Id); err == nil {
-			warnOfLosses(c, record)
-			warnOfItems(c, record, changed)
-			if b.GetDueNs() == 0 { // an earlier release has kept no values
-				last.Given = cmp.Or(record.GetSharedGiven(), record.GetGiven())
-			}
-		}
-		r.Values, invalid = readAgain(c, last, b.GetBody(), changed)
+		r.Values, invalid = valuesOfBooking(c, b, last, r, changed)
 	}
-	return repair(c.Unless(invalid), r)
+	var v verdict
+	if invalid == nil && needsRepair(last) {
+		v, invalid = wish.askOfRetry(c, last.Id, r, nil)
+	}
+	parts, done, err = repair(c.Unless(invalid), r)
+	if err == nil {
+		v.warn(c, wish)
+	}
+	return parts, done, err
+}
+
+// valuesOfBooking returns the values of the retry r of a booking, as [readAgain] does. last outlines its last run.
+func valuesOfBooking(
+	c *gateway.Client, b *orrerypb.Booking, last *orrerypb.ExecutionRecord, r *orrerypb.Repair, changed map[string]string,
+) (*orrerypb.Values, error) {
+	record, err := c.PeekExecution(last.Id)
+	if err != nil { // it has left the history
+		return readAgain(c, last, b.GetBody(), changed)
+	}
+	warnOfItems(c, record, changed)
+	if hasCorrections(c, record, changed) {
+		return valuesOfItems(c, record, r, changed)
+	}
+	if b.GetDueNs() == 0 { // an earlier release has kept no values
+		last.Given = cmp.Or(record.GetSharedGiven(), record.GetGiven())
+	}
+	return readAgain(c, last, b.GetBody(), changed)
 }
 
 func needsRepair(x *orrerypb.ExecutionRecord) bool {
@@ -226,9 +242,6 @@ func repair(c *gateway.Client, r *orrerypb.Repair) (parts []api.Execution, done 
 			orrery.Unknown, "the repair is execution %d, which could not be read afterwards: %v",
 			done.GetExecution(), err,
 		)
-	}
-	if !r.Done && record.GetRepairs() != 0 {
-		warnOfEditedValues(c, record)
 	}
 	return api.FromExecution(record), done, nil
 }

@@ -2,7 +2,6 @@ package runs
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -37,17 +36,6 @@ func warnOfItems(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[s
 	}
 }
 
-// warnOfLaterRoll warns if the retry of a roll may bring back what a later one has replaced. old may be nil.
-func warnOfLaterRoll(c *gateway.Client, old *orrerypb.ExecutionRecord) {
-	if !items.IsRoll(old) {
-		return
-	}
-	view, _ := c.PeekJob(old.JobName) // the leader says that it is gone
-	if items.IsOvertaken(old, view.GetState()) {
-		c.Warn("", "A later roll has succeeded, and this retry has the values of the earlier one. Cancel it if it would undo that.")
-	}
-}
-
 // countSucceeded counts the items or members that have succeeded in an execution, or in those that it repairs.
 func countSucceeded(x *orrerypb.ExecutionRecord) int {
 	if len(x.GetOthers()) > 0 {
@@ -60,60 +48,4 @@ func countSucceeded(x *orrerypb.ExecutionRecord) int {
 		}
 	}
 	return n
-}
-
-// warnOfEditedValues says how an edit has made the values of a retry differ from those of the execution that it repairs.
-func warnOfEditedValues(c *gateway.Client, retry *orrerypb.ExecutionRecord) {
-	old, err := c.PeekExecution(retry.GetRepairs())
-	if err != nil || old.GetJobVersion() == retry.GetJobVersion() {
-		return
-	}
-	before, _ := c.Values(old.GetId()) // without them, nothing is named
-	after, err := c.Values(retry.GetId())
-	if err != nil {
-		return
-	}
-	if dropped := droppedValues(before, after); dropped != nil {
-		c.Warn("", fmt.Sprintf(
-			"The job was edited since execution %d, so the retry runs without %s. If it needs that, cancel it, and retry or run the job with -p.",
-			old.GetId(), strings.Join(dropped, ", ")))
-	}
-	if edited := editedDefaults(before, after); edited != nil && countSucceeded(old) > 0 {
-		c.Warn("", fmt.Sprintf(
-			"The retry has the new default of %s. The items or members that have succeeded with the former one do not run again. To run all, use orrery job run.",
-			strings.Join(edited, ", ")))
-	}
-}
-
-func isWritten(v *orrerypb.Value) bool { return v.Source != string(orrery.SourceDefault) }
-
-// editedDefaults names the parameters that have their default both times, and another value.
-func editedDefaults(before, after []*orrerypb.Value) (names []string) {
-	for _, was := range before {
-		isEdited := func(v *orrerypb.Value) bool { return v.Name == was.Name && !isWritten(v) && v.Value != was.Value }
-		if !isWritten(was) && slices.ContainsFunc(after, isEdited) {
-			names = append(names, was.Name)
-		}
-	}
-	return names
-}
-
-// droppedValues describes the written values that are gone. One that has a new name is not.
-func droppedValues(before, after []*orrerypb.Value) (dropped []string) {
-	isNew := func(v *orrerypb.Value) bool {
-		return !slices.ContainsFunc(before, func(was *orrerypb.Value) bool { return was.Name == v.Name })
-	}
-	for _, was := range before {
-		isKept := slices.ContainsFunc(after, func(v *orrerypb.Value) bool {
-			return (v.Name == was.Name && isWritten(v)) || (isNew(v) && !was.Secret && v.Value == was.Value)
-		})
-		switch {
-		case isKept || !isWritten(was):
-		case was.Secret:
-			dropped = append(dropped, "the secret value of "+was.Name)
-		default:
-			dropped = append(dropped, was.Name+"="+check.Shorten(was.Value))
-		}
-	}
-	return dropped
 }

@@ -2,6 +2,7 @@ package runs
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -21,6 +22,7 @@ type Request struct {
 	Values Values   // nil: none
 	Strict bool     // refuse values for a job without params, instead of ignoring them, and a run without its list
 	Items  []string // the only items or members to run; none: all. It needs Values
+	Wish   Wish
 }
 
 // Start starts an execution. before is the job before that, since an ephemeral one may be gone afterwards.
@@ -44,21 +46,44 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 	if invalid == nil && before != nil && r.Values != nil && (len(params) > 0 || r.Strict) {
 		run.Values, invalid = seal(c, params, r.Values)
 	}
-	var undone []*orrerypb.Concern
-	if before.GetState().GetUndone() > 0 {
-		undone, _, _ = c.Concerns(r.Job, time.Now()) // now, as the run may end one; without them, there is no warning
+	var v verdict
+	if state := before.GetState(); invalid == nil && (state.GetUndone()+state.GetOpen() > 0 || len(before.GetDependents()) > 0) {
+		v, invalid = askOfRun(c, before, run, r.Wish)
 	}
 	done, err = c.Unless(invalid).Run(run)
 	if before == nil {
 		before = done.ViewOf(orrery.Job{Name: r.Job})
 	}
-	if err == nil && len(r.Items) > 0 {
-		warnOfChosen(c, before, undone, done.GetExecution())
+	if err != nil {
+		return done, before, err
 	}
-	if err == nil && len(undone) > 0 {
-		warnOfSameWork(c, undone, done.GetExecution())
+	v.warn(c, r.Wish)
+	if before.GetState().GetOpen() > 0 {
+		warnIfSkipped(c, done.GetExecution())
 	}
-	return done, before, err
+	if next := before.GetDependents(); len(r.Items) > 0 && len(next) > 0 {
+		c.Warn("", fmt.Sprintf("The chain continues with only these items, in %s.", api.ListNames(next)))
+	}
+	return done, before, nil
+}
+
+// warnIfSkipped warns if a new execution was skipped at once, as happens with overlap: skip.
+func warnIfSkipped(c *gateway.Client, id uint64) {
+	x, _ := c.PeekExecution(id) // without it, there is no warning
+	if orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSkipped {
+		c.Warn("", fmt.Sprintf("Execution %d was skipped, and will not run: %s.", id, api.DescribeReason(orrery.Reason(x.Reason), "")))
+	}
+}
+
+// askOfRun is [Wish.ask] for a manual run of a job.
+func askOfRun(c *gateway.Client, view *orrerypb.JobView, run *orrerypb.RunRequest, wish Wish) (verdict, error) {
+	k, err := c.Catalog()
+	if err != nil {
+		return verdict{}, err
+	}
+	today := gateway.DefinitionOf(view).DateAt(k.Config, time.Now())
+	manual := &orrerypb.Manual{Job: run.Name, Date: cmp.Or(run.Date, int32(today)), Values: run.Values, Items: run.Items}
+	return wish.ask(c, &orrerypb.WorkRequest{Run: manual})
 }
 
 func seal(c *gateway.Client, params orrery.Params, read Values) (*orrerypb.Values, error) {

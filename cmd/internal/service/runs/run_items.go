@@ -3,7 +3,6 @@ package runs
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -11,16 +10,15 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/check"
-	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // StartItems starts an execution for some items, and returns what [Retry] does.
-func StartItems(c *gateway.Client, job string, r api.ItemRun) ([]api.Execution, gateway.Written, error) {
+func StartItems(c *gateway.Client, job string, r api.ItemRun, wish Wish) ([]api.Execution, gateway.Written, error) {
 	if err := CheckItems(r.Items); err != nil {
 		return nil, gateway.Written{}, err
 	}
-	request := Request{Job: job, Date: r.Date, Items: r.Items, Strict: true}
+	request := Request{Job: job, Date: r.Date, Items: r.Items, Strict: true, Wish: wish}
 	request.Values = func() (map[string]string, error) { return r.Values, nil }
 	done, _, err := Start(c, request)
 	if err != nil {
@@ -108,47 +106,4 @@ func takesListFromParent(view *orrerypb.JobView) bool {
 	}
 	job := gateway.DefinitionOf(view)
 	return slices.ContainsFunc(job.Needs, func(n orrery.Need) bool { return orrery.TakesList(job, n.Job) })
-}
-
-// maxUndoneSearched is how many undone runs of a job are searched for an item. Each is one read.
-const maxUndoneSearched = 20
-
-// warnOfChosen says what a new execution of some items starts after it, and what it does not repair. concerns are those of its
-// job from before it.
-func warnOfChosen(c *gateway.Client, job *orrerypb.JobView, concerns []*orrerypb.Concern, id uint64) {
-	if next := job.GetDependents(); len(next) > 0 {
-		c.Warn("", fmt.Sprintf("The chain continues with only these items, in %s.", api.ListNames(next)))
-	}
-	x, _ := c.PeekExecution(id) // without it, no item is named
-	chosen := chosenIn(x)
-	for _, k := range concerns[:min(len(concerns), maxUndoneSearched)] {
-		if k.Job != job.GetState().GetName() {
-			continue
-		}
-		old, _ := c.PeekExecution(k.Execution) // without it, there is no warning
-		rows := slices.DeleteFunc(items.Rows(old), func(row *orrerypb.ItemRow) bool {
-			return !chosen[row.Text] || items.StateOf(row).Settled()
-		})
-		if len(rows) > 0 && !isSameWork(k, x) {
-			c.Warn("", fmt.Sprintf("Execution %d has left %s undone, and this execution does not repair it. "+
-				"For that, use orrery execution retry %d %s instead.",
-				old.Id, api.ListItems(rows), cmp.Or(k.Broken, old.Id), api.ItemFlag(old, rows[0])))
-			return
-		}
-	}
-}
-
-// chosenIn returns the items or members of a new execution, which may have its slots by now.
-func chosenIn(x *orrerypb.ExecutionRecord) map[string]bool {
-	chosen := map[string]bool{}
-	for _, row := range items.Rows(x) {
-		chosen[row.Text] = true
-	}
-	for _, item := range x.GetRerun() {
-		chosen[item.Text] = true
-	}
-	for _, member := range x.GetMembers() {
-		chosen[member] = true
-	}
-	return chosen
 }

@@ -42,6 +42,14 @@ func CheckItems(names []string) error {
 	return nil
 }
 
+// selecting returns those of the changed values that may select other work: none if the target is some items.
+func (t Target) selecting(changed map[string]string) map[string]string {
+	if len(t.Items) > 0 || NamesPart(t.ID) {
+		return nil
+	}
+	return changed
+}
+
 // resolve returns the execution and the names of its items as the state takes them.
 func (t Target) resolve(c *gateway.Client) (execution uint64, names []string, err error) {
 	id, part, err := api.ParseExecutionID(t.ID)
@@ -111,7 +119,7 @@ func (t Target) explainArchived(c *gateway.Client, refusal error) error {
 // rowsOfRepair returns the rows of an execution that a repair covers: those with some names or, without any, all that
 // are left or awaited. The state reports wrong names.
 func rowsOfRepair(old *orrerypb.ExecutionRecord, names []string) []*orrerypb.ItemRow {
-	rows := items.Rows(old)
+	rows := items.CurrentRows(old)
 	if len(names) == 0 {
 		return items.Filter(rows, func(s items.State) bool { return s.Left() || s == items.Awaited })
 	}

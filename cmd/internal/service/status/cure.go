@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -117,16 +118,18 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return cautionForPods(job, x)
 	case endedInSilence(x):
 		return "its member went silent, and may have done the work; only if it has not, retry"
+	case x.GetProblem() != "" && len(x.GetParents()) > 0 && k.Culprit == k.Job && job.MemberOf == "":
+		return fmt.Sprintf("if the list from %s is wrong, dismiss this and run %[1]s again; or else retry", x.Parents[0].Job)
 	case losses.Deleted != "":
 		return "its member was deleted, and may have done the work or still run it; only if it has not, retry"
-	case callCautions[orrery.Reason(x.GetReason())] == "":
+	case callCautions[orrery.Reason(x.GetReason())] == "", len(x.GetSlots()) == 0:
 		return ""
 	}
 	if k.Culprit != k.Job {
 		view, _ := s.c.PeekJob(k.Culprit) // without it, there is no caution
 		job = gateway.DefinitionOf(view)
 	}
-	if callsWithEffect(job) {
+	if jobs.CallsWithEffect(job) {
 		return callCautions[orrery.Reason(x.GetReason())] + "; only if it has not, retry"
 	}
 	return ""
@@ -148,6 +151,8 @@ var callCautions = map[orrery.Reason]string{
 	orrery.ReasonShutdown:  callAborted,
 	orrery.ReasonCutOff:    callAborted,
 	orrery.ReasonDeadline:  callAborted,
+	orrery.ReasonUser:      callAborted,
+	orrery.ReasonReplaced:  callAborted,
 }
 
 const callAborted = "the call was aborted, but may have taken effect"
@@ -170,16 +175,6 @@ func (s *survey) cautionForBookings(k *concern) string {
 		return ""
 	}
 	return "the execution of " + api.ListNames(lost) + " was lost, and may have done the work; only if it has not, retry"
-}
-
-// callsWithEffect reports whether a job makes an HTTP request that is not safe to repeat.
-func callsWithEffect(job orrery.Job) bool {
-	set, known := orrery.ExecutorOptions(job.Executor)
-	if job.Executor != "http" || !known {
-		return false
-	}
-	options := set.Read(job.ExecutorConfig)
-	return !slices.Contains([]string{"GET", "HEAD", "OPTIONS"}, options.Method("method"))
 }
 
 // causeOf returns the cause as a clause, or "" if it is unknown. job and x may be missing.
@@ -348,16 +343,76 @@ func cureOf(k *concern) api.Cure {
 		return inspect(k.Culprit, "check "+k.Culprit+" on its own machine; a ping that reports a success ends this")
 	case k.Kind == attention.Failed && k.Bookings > 0:
 		return cure(api.CureRetryBookings, k.Job, 0, "", "booking", "retry", k.Job, "--failed")
+	case k.Broken != 0 && isUnwanted(k.Standing):
+		return cureOfUnwanted(k)
 	case k.Broken != 0 && k.leftMembersOut():
 		return cure(api.CureRetry, k.Job, k.Broken, "once they are back, complete it", "execution", "retry", broken)
 	case k.Broken != 0:
-		return cure(api.CureRetry, k.Culprit, k.Broken, "", "execution", "retry", broken)
+		return cureOfBroken(k)
 	case k.Culprit == k.Job && (k.Undone.GetOwed() || k.Dropped > 0):
 		return cureWithoutRepair(k)
 	case k.Kind == attention.Late:
 		return inspect(k.Culprit, "see what holds up "+k.Culprit)
 	}
 	return cure(api.CureRun, k.Culprit, 0, "", "job", "run", k.Culprit)
+}
+
+// cureOfBroken returns the cure for a concern that names an execution to repair. That is a retry, unless the retry would
+// repeat work, or run with other values.
+func cureOfBroken(k *concern) api.Cure {
+	cure := api.Cure{Action: api.CureRetry, Job: k.Culprit, Execution: api.FormatID(k.Broken)}
+	command := []string{"orrery", "execution", "retry"}
+	by := api.FormatID(k.Standing.GetBy())
+	switch work.StateOf(k.Standing) {
+	case work.UnderWay:
+		cure = api.Cure{Action: api.CureInspect, Job: k.Culprit, Execution: by, Advice: "another execution is doing its work"}
+		command = []string{"orrery", "execution", "why"}
+	case work.Continued:
+		cure.Execution = by
+	case work.Done:
+		cure.Action = api.CureDone
+		cure.Advice = "another execution has done its work; to continue its chain, mark it as done"
+		command = []string{"orrery", "execution", "done"}
+	default:
+		cure.NewerSuccess = api.FormatID(k.Standing.GetNewerSuccess())
+		cure.Params = formerDefaults(k.Standing)
+	}
+	command = append(command, cure.Execution)
+	for _, value := range assignments(cure.Params) {
+		command = append(command, "-p", value)
+	}
+	cure.Command = shellquote.Join(command...)
+	return cure
+}
+
+// isUnwanted reports whether a retry is probably not what anybody wants: a person has let the work go, or a later run has
+// replaced it.
+func isUnwanted(s *orrerypb.Standing) bool {
+	return work.StateOf(s) == work.LetGo || work.Doubt(s.GetDoubt()) == work.Overtaken
+}
+
+// cureOfUnwanted returns the cure for a concern whose execution to repair [isUnwanted].
+func cureOfUnwanted(k *concern) api.Cure {
+	job, id := k.Culprit, k.Broken
+	advice := fmt.Sprintf("a later run has succeeded, which orrery execution retry %d may undo; unless you want that, dismiss it", id)
+	if work.StateOf(k.Standing) == work.LetGo {
+		advice = fmt.Sprintf("execution %d of %s was dismissed, so dismiss this too", id, job)
+		job, id = k.Job, cmp.Or(k.Execution, id)
+	}
+	command := shellquote.Join("orrery", "job", "dismiss", job, "--execution", api.FormatID(id))
+	return api.Cure{Action: api.CureDismiss, Job: job, Execution: api.FormatID(id), Advice: advice, Command: command}
+}
+
+// formerDefaults returns the defaults that an execution ran with, and that have been edited since, or nil.
+func formerDefaults(s *orrerypb.Standing) map[string]string {
+	if len(s.GetEdited()) == 0 {
+		return nil
+	}
+	former := map[string]string{}
+	for _, e := range s.Edited {
+		former[e.Name] = e.Before
+	}
+	return former
 }
 
 // cureOfSecret returns the cure for the first secret that a job lacks.

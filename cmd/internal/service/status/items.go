@@ -19,7 +19,7 @@ func whyItemsAreLeft(k *concern, x *orrerypb.ExecutionRecord) string {
 		return "its roll has left out members that were away"
 	case k.leftMembersOut():
 		return "its roll has left out members that were away: " + nameItems(x, items.Away.Is)
-	case p == nil && len(x.GetOthers()) > 0 && x.Problem == "":
+	case p == nil && len(x.GetOthers()) > 0 && x.Problem == "" && x.Outcome != 0:
 		return "its retry never started (" + x.Reason + "); not done: " + nameItems(x, isUnsettled)
 	case p == nil || orrery.Reason(x.GetReason()) != orrery.ReasonIncomplete:
 		return ""
@@ -38,7 +38,7 @@ func cautionForValues(x *orrerypb.ExecutionRecord, job *orrerypb.JobState) strin
 	case x.GetRepairedBy() != 0:
 	case items.IsOvertaken(x, job):
 		return "a later roll has succeeded, which this one may undo: dismiss it, or else retry"
-	case x.GetRepairs() != 0 && x.Approval.GetRejected() && x.Given != nil && x.SharedGiven == nil:
+	case x.GetRepairs() != 0 && x.Approval.GetRejected() && x.Given != nil && x.SharedGiven == nil: // from before state 9
 		return "its rejected retry hands on its values: give others with -p when you retry"
 	}
 	return ""

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kballard/go-shellquote"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -63,6 +65,7 @@ func addWork(a *api.Attention, k *concern) {
 		a.Date = orrery.Date(work.Date).String()
 		a.Booking = work.Booking
 		a.Params = shownParams(work.Values)
+		a.Due = wire.Time(work.Occurrence)
 		a.Cause = workLabel(*a) + ": " + a.Cause
 	}
 	if k.Kind == attention.Failed && k.Bookings > 1 && k.Execution != 0 {
@@ -89,7 +92,11 @@ func workLabel(a api.Attention) string {
 	if len(own) > maxWorkLabel {
 		own = append(own[:maxWorkLabel], '…')
 	}
-	return strings.TrimSuffix("for "+a.Date+", "+string(own), ", ")
+	when := a.Date
+	if !a.Due.IsZero() {
+		when += " (due " + a.Due.UTC().Format(time.RFC3339) + ")"
+	}
+	return strings.TrimSuffix("for "+when+", "+string(own), ", ")
 }
 
 // assignments returns each value as name=value, sorted.
@@ -147,6 +154,9 @@ func cureWithoutRepair(k *concern) api.Cure {
 // canRunAgain reports whether a new run can have the same date and values as some work.
 func canRunAgain(work *orrerypb.Undone) bool {
 	hasValues := work.Values != nil && len(work.Values.Sealed) == 0
+	if work.Occurrence != 0 || work.Origin != 0 {
+		return false
+	}
 	return work.Subject == 0 || (hasValues && work.Booking == "" && !work.Chained)
 }
 

@@ -72,6 +72,8 @@ export const consequences = (a) => [a.stranded?.length
     ? h("p", null, "Stranded behind it: ", a.stranded.map((job, i) => [i > 0 && ", ", jobLink(job)]), ".")
     : null,
   a.cure.advice && h("p", {class: "soft"}, sentence(a.cure.advice)),
+  a.cure.newer_success
+    && h("p", {class: "soft"}, `Execution ${a.cure.newer_success} has succeeded since, but for other work.`),
   a.more && h("p", null, h("a", {href: jobAddress(a.job)}, `${a.more} more of this job`)), whoKnows(a.acknowledged)];
 
 /**

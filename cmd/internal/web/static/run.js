@@ -1,6 +1,6 @@
 // Running a job by hand: the dialog for its parameters, date and time, and the message that follows the run.
 
-import {get, jobPath, post, request} from "./api.js";
+import {get, jobPath, post} from "./api.js";
 import {toast} from "./dialog.js";
 import {h} from "./dom.js";
 import {ask, labelled} from "./form.js";
@@ -10,6 +10,7 @@ import {subscribe} from "./live.js";
 import {paramFields} from "./params.js";
 import {action, executionAddress, isBad, isOpen, jobAddress, linked, reasonText, time} from "./parts.js";
 import {isRedacted, isWithheld} from "./markers.js";
+import {startOnce} from "./start.js";
 import {plural} from "./time.js";
 
 /** @typedef {import("../api").Attention} Attention */
@@ -134,8 +135,8 @@ function listNote(job, former) {
  */
 async function start(job, { values, date, items }) {
   const { headers } = items.length > 0
-    ? await request("POST", jobPath(job, "/items:run"), { body: { items, values, date } })
-    : await request("POST", jobPath(job, "/run"), { query: { date }, body: values });
+    ? await startOnce(jobPath(job, "/items:run"), { items, values, date })
+    : await startOnce(jobPath(job, "/run"), values, { date });
   const id = headers.get("X-Orrery-Execution") ?? "";
   if (id) follow(job, id);
   else toast(`Started ${job}.`);

@@ -82,12 +82,17 @@ export function questionView(refresh) {
 const comparable = ({ x, approval, version }) => ({
   ...(version.definition ?? version.job),
   values: Object.fromEntries((x.values ?? []).map(({ name, text }) => [name, text])),
-  items: itemsOf(approval)
+  items: approval.item_values?.map(textOf).join(", ") ?? itemsOf(approval)
 });
 
+/** @param {import("../../api").ItemValues} row */
+const textOf = ({ item, values = [] }) => [item, ...values.map(({ name, text }) => `${name}=${text}`)].join(" ");
+
 /** @param {Question["approval"]} approval */
-const itemsOf = ({ items = [], item_count: all = 0 }) =>
-  items.join(", ") + (all > items.length ? ` and ${digits(all - items.length)} more` : "");
+const itemsOf = ({ items = [], item_count: all = 0, item_values: rows }) => rows?.some(({ values }) => values)
+  ? rows.map((row) => h("div", null, h("b", null, row.item), valuesOf(row)))
+  : rows?.map(({ item }) => item).join(", ")
+    ?? items.join(", ") + (all > items.length ? ` and ${digits(all - items.length)} more` : "");
 
 /**
  * command shows the whole command, and all other options of the executor.
@@ -104,7 +109,7 @@ function command({ executor, executor_config: config }) {
   ];
 }
 
-/** @param {Execution} x */
+/** @param {Pick<Execution, "values">} x */
 const valuesOf = ({ values = [] }) =>
   values.map(({ name, text }) => h("div", null, h("code", null, `${name}=${text}`)));
 
@@ -116,6 +121,7 @@ function facts({ x, approval, version }) {
   const definition = jobAddress(x.job_name, `?tab=versions&version=${version.version}`);
   /** @type {[string, Child][]} */
   const all = [
+    ["Caution", approval.cautions && h("b", { class: "amber" }, approval.cautions.join(" "))],
     ["Values", x.values?.length && valuesOf(x)],
     [plural(approval.item_count ?? 0, version.job.each ? "item" : "member"), itemsOf(approval)],
     ["Runs on", [parent ? `the member of ${parent}` : members, tagged && ` with ${tagged}`]],

@@ -7,6 +7,7 @@ import {ask, mistakes} from "../form.js";
 import {go, stays} from "../navigation.js";
 import {valueLines} from "../params.js";
 import {grouped} from "../parts.js";
+import {startOnce} from "../start.js";
 import {plural} from "../time.js";
 import {warnings} from "./cut.js";
 import {unfinished} from "./standing.js";
@@ -27,7 +28,8 @@ const named = 10;
  */
 export async function repair(job, path, body, stay) {
   const stayed = stays();
-  const { headers } = await request("POST", `v1/executions/${path}`, { body });
+  const address = `v1/executions/${path}`;
+  const { headers } = await (path.endsWith("retry") ? startOnce(address, body) : request("POST", address, { body }));
   const id = headers.get("X-Orrery-Execution") ?? "";
   if (stay || !stayed()) (await import("../run.js")).follow(job, id);
   else go(`#/executions/${id}`);
@@ -75,13 +77,13 @@ export function retry(parts, o = {}) {
 }
 
 /**
- * retryAll asks, and retries executions in their order. One that is refused does not keep the others from it.
+ * retryAll asks, and retries executions in their order. The cluster refuses those that would repeat work, which
+ * does not keep the others from it.
  * @param {readonly number[]} ids
  * @param {import("../dom.js").Child} [which] describes them
- * @param {(id: number) => Promise<void>} [check] throws if one no longer needs it, once the user has agreed
  * @returns {Promise<boolean>} false if the user declined
  */
-export async function retryAll(ids, which, check) {
+export async function retryAll(ids, which) {
   if (!(await confirm(`Retry ${plural(ids.length, "execution")}?`,
         [h("p", null, "They run again with the same parameters and dates, and their chains continue."), which],
         "Retry"))) {
@@ -90,8 +92,7 @@ export async function retryAll(ids, which, check) {
   const refusals = [];
   for (const id of ids) {
     try {
-      await check?.(id);
-      await request("POST", `v1/executions/${id}/retry`);
+      await request("POST", `v1/executions/${id}/retry`, { query: { intent: "finish" } });
     } catch (error) {
       refusals.push(`${id}: ${/** @type {Error} */ (error).message}`);
     }
@@ -106,28 +107,19 @@ export async function retryAll(ids, which, check) {
 }
 
 /**
- * retryEntries is retryAll for the cures of some entries, oldest first. It leaves out those that have ended while it
- * asked.
- * @param {readonly Attention[]} entries whose cure is a retry
+ * retryEntries is retryAll for the cures of some entries, oldest first.
+ * @param {readonly Attention[]} entries of which it takes those whose cure is a retry
  */
 export function retryEntries(entries) {
-  const byCure = [...grouped(entries, ({ cure }) => cure.execution).values()];
+  const retries = entries.filter(({ cure }) => cure.action === "retry");
+  const booked = entries.filter(({ cure }) => cure.action === "retry_bookings").map(({ job }) => job).join(", ");
+  const byCure = [...grouped(retries, ({ cure }) => cure.execution).values()];
   const all = byCure.map((same) => same.find((a) => a.job === a.cure.job) ?? same[0]); // the others only await it
-  const jobs = new Map(all.map(({ job, cure }) => [Number(cure.execution), job]));
-  /** @type {Map<string | undefined, Attention[]>} by job */
-  const current = new Map();
-  /** @param {number} id */
-  async function check(id) {
-    const job = jobs.get(id);
-    if (!current.has(job)) current.set(job, await get("v1/attention", { job }));
-    if (!current.get(job)?.some(({ cure }) => cure.action === "retry" && Number(cure.execution) === id)) {
-      throw new Error("its work is done, under way or dismissed by now");
-    }
-  }
   const which = all.map(
     ({ cure, cause }) =>
       h("p", null, h("b", null, `${cure.job} ${cure.execution}`), `: ${cause}`, cure.advice && `; ${cure.advice}`));
-  return retryAll([...jobs.keys()].sort((a, b) => a - b), which, check);
+  if (booked) which.push(h("p", { class: "amber" }, `This leaves out the failed bookings of ${booked}.`));
+  return retryAll(all.map(({ cure }) => Number(cure.execution)).sort((a, b) => a - b), which);
 }
 
 /**

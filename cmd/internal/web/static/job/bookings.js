@@ -11,6 +11,7 @@ import {valueLines} from "../params.js";
 import {action, badge, empty, executionAddress, time} from "../parts.js";
 import {digits} from "../time.js";
 import {heldButtons} from "./held.js";
+import {startOnce} from "../start.js";
 
 /** @typedef {import("../../api").Booking} Booking */
 
@@ -103,7 +104,7 @@ export function bookings(page, job) {
   async function retry(key) {
     const changed = valueLines("Parameters to change");
     await ask(`Retry the booking ${key}?`, [h("p", null, again("It runs")), changed.node],
-      { does: "Retry", act: async () => request("POST", `${path(key)}/retry`, { body: changed.values() }) });
+      { does: "Retry", act: async () => startOnce(`${path(key)}/retry`, changed.values()) });
     await list.refresh();
   }
 
@@ -124,7 +125,9 @@ export function bookings(page, job) {
     const refusals = [];
     for (const key of keys) {
       if (page.signal.aborted) return;
-      await request("POST", `${path(key)}/retry`).catch((error) => refusals.push(`${key}: ${error.message}`));
+      await request("POST", `${path(key)}/retry`, {
+        query: { intent: "finish" }
+      }).catch((error) => refusals.push(`${key}: ${error.message}`));
     }
     toast(`Retried ${digits(keys.length - refusals.length)} of ` +
       `${digits(keys.length)}.${refusals.length ? ` The first that was not is ${refusals[0]}` : ""}`);

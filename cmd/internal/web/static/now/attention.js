@@ -123,7 +123,7 @@ export function needingAttention(signal) {
       draw();
       /** @type {HTMLElement | undefined} */ (node.querySelectorAll("a.name")[atFirst])?.focus();
     };
-    const retryAll = async () => (await import("../executions/repair.js")).retryEntries(retried);
+    const retryAll = async () => (await import("../executions/repair.js")).retryEntries(open);
     node.hidden = all.length === 0;
     show(node,
       h("header", null, h("h2", null, open.length || fresh || resolved ? "Needs attention" : "Acknowledged"),

@@ -1,0 +1,46 @@
+package work
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// Doubt is a reason why work may have happened although its execution has not succeeded, or why it may no longer be
+// wanted. The zero value means that there is none.
+type Doubt string
+
+// The doubts.
+const (
+	Unseen        Doubt = "unseen"         // its member went silent or was deleted
+	LateSuccess   Doubt = "late_success"   // an attempt reported a success after its loss was final
+	BeforeRestore Doubt = "before_restore" // a restore has ended it
+	CallSent      Doubt = "call_sent"      // it is a call with an effect, and was given up before its response
+	SameValues    Doubt = "same_values"    // a retry would change its values to those with which another run has succeeded
+	Overtaken     Doubt = "overtaken"      // it is a roll or has latest_only, and a later run has succeeded
+)
+
+// abortsCall lists the reasons for which a call ends without a response although it may have been sent.
+var abortsCall = []execution.Reason{
+	execution.ReasonTimeout, execution.ReasonRestarted, execution.ReasonShutdown, execution.ReasonCutOff,
+	execution.ReasonDeadline, execution.ReasonUser, execution.ReasonReplaced,
+}
+
+// DoubtOfSlot returns why a slot that has not succeeded may still have done its work, or "". isCall says that the job
+// makes a request that is not safe to repeat, such as an HTTP POST.
+func DoubtOfSlot(s *orrerypb.SlotRecord, isCall bool) Doubt {
+	if len(s.Attempts) == 0 || s.N == 0 || execution.Outcome(s.Outcome) == execution.OutcomeSucceeded {
+		return ""
+	}
+	succeededLate := func(a *orrerypb.AttemptRecord) bool { return a.Late && a.Result.GetSucceeded() }
+	switch reason := execution.Reason(s.Attempts[len(s.Attempts)-1].Reason); {
+	case slices.ContainsFunc(s.Attempts, succeededLate):
+		return LateSuccess
+	case EndedUnseen(s, execution.ReasonSilent), EndedUnseen(s, execution.ReasonShutdown):
+		return Unseen
+	case isCall && slices.Contains(abortsCall, reason):
+		return CallSent
+	}
+	return ""
+}

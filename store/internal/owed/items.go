@@ -1,0 +1,214 @@
+package owed
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+	"github.com/orrery-scheduler/orrery/store/internal/values"
+)
+
+// The undone work of an execution with items is the items that it has left. Only an item's own success, or a person,
+// ends that. The success may come in another chain: o2 fails in the list [o1, o2], and succeeds in the next list,
+// [o2, o3]. The first execution then notes o2 in its field DoneElsewhere, so that no repair runs the item again.
+
+// settleItems compares the items of the closed execution x with those that other executions have left on the same
+// date, and removes the records that have nothing left.
+func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
+	if j.Undone == 0 || !tx.Has(feature.Work) || x.Progress.GetStarted() == 0 {
+		return
+	}
+	ran := newItemRun(x)
+	for _, u := range recordsOnDate(tx, j, x) {
+		old := tx.Execution(u.Execution)
+		if old == nil || !old.Closed() || continuesWork(x, u) || !haveLikeItems(old, x) {
+			continue
+		}
+		isSameWork := sharesItems(x, old, u, isAskedFor(tx, x))
+		for _, row := range items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Unsettled) {
+			done := ran.succeeded[row.Text]
+			if done != nil && (isSameWork || wasHandedOver(tx, old, row, x)) {
+				noteDoneElsewhere(tx, old, row, done, ran.results[items.Key(x.ExecutionRecord, done)])
+			}
+		}
+		switch left := leftRows(old.ExecutionRecord, u); {
+		case !ran.hasWholeList(old) && awaitsCollector(tx, j, old):
+		case len(left) == 0, isSameWork && ran.owesAll(left):
+			settle(tx, j, x, u, settled)
+			continue
+		}
+		keepApart(tx, j, x, old, u)
+	}
+}
+
+// itemRun has the items of a closed execution, by their texts.
+type itemRun struct {
+	x         *txn.Execution
+	rows      map[string]*orrerypb.ItemRow
+	succeeded map[string]*orrerypb.ItemRow // those that x itself has run with success
+	results   map[string]*orrerypb.Values  // by [items.Key]
+}
+
+func newItemRun(x *txn.Execution) itemRun {
+	r := itemRun{
+		x:         x,
+		rows:      map[string]*orrerypb.ItemRow{},
+		succeeded: map[string]*orrerypb.ItemRow{},
+		results:   values.ResultsByKey(x.ExecutionRecord),
+	}
+	for _, row := range items.Rows(x.ExecutionRecord) {
+		r.rows[row.Text] = row
+		if items.StateOf(row) == items.Succeeded && row.Execution == x.Id {
+			r.succeeded[row.Text] = row
+		}
+	}
+	return r
+}
+
+// hasWholeList reports whether the run has every item of old, so that the jobs after it see all of them.
+func (r itemRun) hasWholeList(old *txn.Execution) bool {
+	lacks := func(row *orrerypb.ItemRow) bool { return r.rows[row.Text] == nil }
+	return !slices.ContainsFunc(items.Rows(old.ExecutionRecord), lacks)
+}
+
+// owesAll reports whether the run has failed in a chain of its own, and has left all the given items too. Its record
+// then takes over, so that an order that fails in every list of a night is listed once.
+func (r itemRun) owesAll(left []*orrerypb.ItemRow) bool {
+	isNotOwed := func(row *orrerypb.ItemRow) bool {
+		return r.rows[row.Text] == nil || items.StateOf(r.rows[row.Text]).Settled()
+	}
+	return facts.IsFailure(r.x.Outcome) && r.x.Origin != 0 && !r.x.PartOfList && !slices.ContainsFunc(left, isNotOwed)
+}
+
+// recordsOnDate returns the undone records of a job that are for the date of x.
+func recordsOnDate(tx *txn.Tx, j *txn.Job, x *txn.Execution) []*orrerypb.Undone {
+	prefix := datePrefix(x.Date)
+	if facts.BookingKeyOf(x.ExecutionRecord) != "" { // a booking is only the same work as itself
+		prefix = WorkKey(work.KeyOf(x).OfDate())
+	}
+	all := undoneWithPrefix(tx.KV, j.JobState, prefix)
+	for _, name := range []string{sharedFailure, SharedMiss} {
+		if u := load.Undone(tx.KV, j.Uid, name); u != nil && u.Date == x.Date {
+			all = append(all, u)
+		}
+	}
+	return all
+}
+
+// haveLikeItems reports whether two executions both have items, or both have members, and belong to one scope.
+func haveLikeItems(old, x *txn.Execution) bool {
+	return items.HasRows(old.ExecutionRecord) && old.Scope == x.Scope &&
+		items.IsRoll(old.ExecutionRecord) == items.IsRoll(x.ExecutionRecord)
+}
+
+// sharesItems reports whether an item of x is the same work as the item of that name in old, which has left the record
+// u. Either the key of x covers that of old, or the commands see the same values. byHand says that a person has started
+// the chain of x.
+func sharesItems(x, old *txn.Execution, u *orrerypb.Undone, byHand bool) bool {
+	input := inputOf(x)
+	switch {
+	case work.KeyOf(x).Covers(work.KeyOf(old)):
+		return true
+	case old.Date != x.Date, old.Occurrence != 0 && old.Occurrence != x.Occurrence, input != u.Input, takesItemResults(old):
+		return false
+	case old.Subject == x.Subject:
+		return byHand || !takesResult(x)
+	}
+	hasSameRoot := len(x.Parents) == 0 || maps.Equal(x.Inherited.GetPlain(), old.Inherited.GetPlain())
+	return byHand && hasSameRoot && u.Booking == ""
+}
+
+// takesItemResults reports whether each item of x gets values of its own from the parent that x follows.
+func takesItemResults(x *txn.Execution) bool {
+	if x.Def == nil {
+		return len(x.Parents) > 0
+	}
+	job := &x.Def.Job
+	parent := values.FollowedParent(job, x.Parents)
+	return parent != nil && len(jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(parent))) < len(job.Params)
+}
+
+// wasHandedOver reports whether old has only waited for an item, and its parent job has since done that item in the
+// chain of x. The item has then moved to that chain as a whole.
+func wasHandedOver(tx *txn.Tx, old *txn.Execution, row *orrerypb.ItemRow, x *txn.Execution) bool {
+	if items.StateOf(row) != items.Awaited || old.Def == nil {
+		return false
+	}
+	followed := values.FollowedParent(&old.Def.Job, old.Parents).GetJob()
+	parent := ExecutionRecord(tx, facts.ParentNamed(load.BriefTree(tx.KV, old.Root).GetEnded(), followed).GetExecution())
+	return slices.ContainsFunc(parent.GetDoneElsewhere(), func(done *orrerypb.ItemRow) bool {
+		return done.Text == row.Text && ExecutionRecord(tx, done.Execution).GetRoot() == x.Root
+	})
+}
+
+// noteDoneElsewhere records in old that its item row has succeeded in another execution. done is the item's row there,
+// and results are its results, or nil.
+func noteDoneElsewhere(tx *txn.Tx, old *txn.Execution, row, done *orrerypb.ItemRow, results *orrerypb.Values) {
+	old.DoneElsewhere = append(old.DoneElsewhere, &orrerypb.ItemRow{
+		Index: row.Index, Text: row.Text, State: done.State, Execution: done.Execution, Slot: done.Slot, Member: done.Member,
+	})
+	key := items.Key(old.ExecutionRecord, row)
+	old.Carried = maps.Clone(old.Carried) // the execution that old repairs may share the map
+	delete(old.Carried, key)
+	if results != nil {
+		if old.Carried == nil {
+			old.Carried = map[string]*orrerypb.Values{}
+		}
+		old.Carried[key] = results
+	}
+	tx.SaveExecution(old)
+}
+
+// leftRows returns the items that the undone record u stands for now. x is its execution.
+func leftRows(x *orrerypb.ExecutionRecord, u *orrerypb.Undone) []*orrerypb.ItemRow {
+	return items.Filter(items.CurrentRows(x), func(s items.State) bool {
+		return s.Left() || s == items.Awaited || (s == items.Away && (u.Reason == items.ReasonAway || x.Completes))
+	})
+}
+
+// awaitsCollector reports whether old has done some items itself, and a job that runs once for all of them has not run
+// because of the others. Its record then stays until a person continues the chain, even if no item is left.
+func awaitsCollector(tx *txn.Tx, j *txn.Job, old *txn.Execution) bool {
+	if old.Outcome == uint32(orrery.OutcomeSucceeded) || items.Count(items.Rows(old.ExecutionRecord), items.State.GoesOn) == 0 {
+		return false
+	}
+	return slices.ContainsFunc(load.ChildIDs(tx.KV, j.Name), func(uid uint64) bool {
+		child := tx.Job(uid)
+		return facts.IsEnabled(child.JobState) && needsSuccessOf(child.Def, j.Name) && jobs.Followed(&child.Def.Job) != j.Name
+	})
+}
+
+// keepApart gives the owed record u, of old, a key of its own if x has the same key but lacks some of its items, as
+// after an edit of the list. A failure of x would otherwise replace the record, and those items would be forgotten.
+func keepApart(tx *txn.Tx, j *txn.Job, x, old *txn.Execution, u *orrerypb.Undone) {
+	if x.Outcome == uint32(orrery.OutcomeSucceeded) || work.KeyOf(x) != work.KeyOf(u) || !lacksItems(tx, x, u) {
+		return
+	}
+	RemoveUndone(tx, j, WorkKeyOf(u))
+	old.Origin = old.Root
+	u.Origin = old.Root
+	PutUndone(tx, j, u)
+}
+
+// lacksItems reports whether the owed record u has items left that are not in the list of x. Members do not count: one
+// that is no longer in a roll has left the fleet.
+func lacksItems(tx *txn.Tx, x *txn.Execution, u *orrerypb.Undone) bool {
+	if !u.Owed || !tx.Has(feature.Work) || continuesWork(x, u) || !x.Progress.GetItems() {
+		return false
+	}
+	old := ExecutionRecord(tx, u.Execution)
+	if items.IsRoll(old) {
+		return false
+	}
+	has := newItemRun(x).rows
+	return slices.ContainsFunc(leftRows(old, u), func(row *orrerypb.ItemRow) bool { return has[row.Text] == nil })
+}

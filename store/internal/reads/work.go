@@ -1,0 +1,34 @@
+package reads
+
+import (
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/answers"
+	"github.com/orrery-scheduler/orrery/store/internal/lazy"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// getStanding answers where the work stands that a retry or a manual run would do. The response has no standing if
+// nothing is known about that work.
+func getStanding(q txn.Query, request *orrerypb.WorkRequest, r *orrerypb.Response) error {
+	if run := request.GetRun(); run != nil {
+		uid, ok := q.VisibleUID(run.Job)
+		if !ok {
+			return answers.NoJob(run.Job)
+		}
+		r.Standing = owed.StandingOfRun(q, uid, run)
+		return nil
+	}
+	retry := request.GetRetry()
+	x := load.Execution(q.KV, retry.GetExecution())
+	if x == nil || !lazy.SeesExecution(q, x) {
+		return answers.NoExecution(retry.GetExecution())
+	}
+	x, overwritten := owed.SelectByValues(q, x, request.Changed)
+	r.Standing = owed.StandingOfRetry(q, x, retry)
+	if r.Standing != nil {
+		r.Standing.Overwritten = overwritten
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package repairs
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/apply"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// The API asks where the work stands before it sends a retry, and explains a refusal. The state decides again, because
+// another request may have come in between, as when two colleagues press Retry at once.
+
+// hasIntent reports whether a command is a retry whose intent the state checks.
+func hasIntent(tx *txn.Tx, command *orrerypb.Repair) bool {
+	return work.Intent(command.Intent) != work.Unchecked && !command.Done && tx.Has(feature.Work)
+}
+
+// query returns a view of the state that includes the changes of this transaction, with the author's rights.
+func query(tx *txn.Tx) txn.Query {
+	tx.Flush()
+	return txn.Query{State: tx.State, KV: tx.KV, Rights: tx.Rights}
+}
+
+// refuseIntent returns a refusal if [work.Decide] does not let a command retry x, and nil otherwise.
+func refuseIntent(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrerypb.Answer {
+	if !hasIntent(tx, command) {
+		return nil
+	}
+	standing := owed.StandingOfRetry(query(tx), x.ExecutionRecord, command)
+	request := work.Request{Intent: work.Intent(command.Intent), Confirmed: command.Confirmed, IsRetry: true}
+	if err := work.Decide(standing, request); err != nil {
+		return apply.Refuse(orrery.Conflict, "%v", err)
+	}
+	return nil
+}
+
+// forgetIfAllDone lets the retry of old run the items that old has left, if other chains have done all of them. Such a
+// retry can only be meant to run them again.
+func forgetIfAllDone(old *txn.Execution) {
+	if owed.IsAllDoneElsewhere(old.ExecutionRecord) {
+		old.DoneElsewhere = nil
+	}
+}
