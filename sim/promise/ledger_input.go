@@ -69,7 +69,7 @@ func (r *reader) takesInput(x *execution) (takes bool) {
 	for name, param := range def.Params {
 		parent, _ := resultAmong(parents, cmp.Or(param.From, name))
 		isInherited := root != nil && root.version != nil && slices.Contains(root.version.def.Params.Names(), name)
-		isEmptyList := len(parents) == 1 && parents[0].hasItems() && !parents[0].hasRun()
+		isEmptyList := len(parents) == 1 && parents[0].hasItems() && !parents[0].hasRun() && parents[0].marked == nil
 		if parent == nil && param.Default == nil && !isInherited && !follows && !isEmptyList {
 			return false
 		}

@@ -151,10 +151,13 @@ func (r *reader) isAskedFor(x *execution) bool {
 	return root.cause == orrery.CauseManual || root.cause == orrery.CauseBackfill
 }
 
-// mayRetryOtherWork reports whether a failure may be a person's attempt at work that is listed already.
+// mayRetryOtherWork reports whether a failure may be a person's attempt at work that is listed already under another task.
+// It is not if its own task is listed.
 func (r *reader) mayRetryOtherWork(x *execution) bool {
+	listed := x.job.backlog.undone
 	return isFailure(x.outcome) && x.subject != "" && x.original().cause != orrery.CauseChain && r.isAskedFor(x) &&
-		slices.ContainsFunc(x.job.backlog.undone, func(u *undone) bool { return u.mayShareValues(x) })
+		!slices.ContainsFunc(listed, func(u *undone) bool { return u.task == x.task }) &&
+		slices.ContainsFunc(listed, func(u *undone) bool { return u.mayShareValues(x) })
 }
 
 // forgetUncertain stops tracking undone work that x may have done, if the log does not show whether it has. A later
