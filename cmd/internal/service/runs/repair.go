@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -40,6 +41,10 @@ func Retry(
 		return parts, done, t.explainArchived(c, err)
 	}
 	v.warn(c, wish)
+	if mayRepair(old, r) && old.Repairs != 0 && v.standing.GetDoubt() == "" {
+		// A standing knows only the attempts of old, and not the lost ones of the executions that old was to repair.
+		c.Warn("", explain.LossesOf(c, old).AboutRetry()...)
+	}
 	if mayRepair(old, r) && len(r.Items) == 0 {
 		warnOfItems(c, old, changed)
 	}
