@@ -174,7 +174,7 @@ func runsAListAgain(m *member, b *browsertest.Tab) {
 	b.Says("may repeat 1 item that succeeded")
 	inspect(b, "item-run-anyway")
 	b.Press("Start anyway")
-	b.Says("Run by hand")
+	matches(b, ".about", "Run by hand") // on the new page; the dialog has these words too
 	wantItems(m, "export", "acme:failed zeta:succeeded")
 
 	goTo(b, "jobs/export")
