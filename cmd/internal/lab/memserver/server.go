@@ -55,7 +55,9 @@ func Start(t testing.TB, state *store.State, version uint32, started func(*orrer
 		StartIndex: func() (uint64, bool) { return 0, true },
 		Jobs:       func(int) ([]*orrerypb.JobState, int, bool) { return nil, 0, false },
 	})
+	booted := time.Now().Add(-time.Hour) // the kernel's boot clock would not follow the virtual time of synctest
 	s.Host = host.New(host.Config{
+		Boot:        func() time.Duration { return time.Since(booted) },
 		Self:        Name,
 		Incarnation: 1,
 		Send:        func(actors.Address, proto.Message) {},

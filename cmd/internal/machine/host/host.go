@@ -43,6 +43,9 @@ type Config struct {
 	// Now is the wall clock of the actors; nil: the system's.
 	Now func() time.Time
 
+	// Boot is the boot clock of the actors; nil: [Boot].
+	Boot func() time.Duration
+
 	// Chance and Knob implement those of [actors.Env] in a simulation; nil means always false.
 	// They must be safe for concurrent use.
 	Chance func(what string) bool
@@ -73,6 +76,9 @@ type Host struct {
 func New(cfg Config) *Host {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.Boot == nil {
+		cfg.Boot = Boot
 	}
 	h := &Host{
 		cfg:     cfg,
@@ -232,7 +238,7 @@ type env struct {
 func (e *env) Self() string        { return e.host.cfg.Self }
 func (e *env) Incarnation() uint64 { return e.host.cfg.Incarnation }
 func (e *env) Now() time.Time      { return e.host.cfg.Now().Round(0) }
-func (e *env) Boot() time.Duration { return Boot() }
+func (e *env) Boot() time.Duration { return e.host.cfg.Boot() }
 
 func (e *env) Send(to actors.Address, msg any) {
 	if to.Member == "" || to.Member == e.host.cfg.Self {
