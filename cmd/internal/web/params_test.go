@@ -107,8 +107,9 @@ func retriesBookings(m *member, b *browsertest.Tab) {
 	b.Says("Retry all 2 that failed")
 	m.ask("POST", "v1/jobs", `{"name":"invoice","command":"true","params":{"customer":{}}}`)
 	b.Press("Retry all 2 that failed")
-	b.Press("Retry all")
-	b.Says("Retried 2 of 2.")
+	b.Says("Retry 2 executions?")
+	b.Press("Retry")
+	b.Says("2 executions retried.")
 	m.until("all have succeeded", func() bool { return len(executionsOf(m, "invoice", "state=succeeded")) == 3 })
 }
 

@@ -139,7 +139,7 @@ export function table(known, {filter, limit, showAll}, done) {
                      m.remote ? origin(m.remote) : h("span", { class: "soft" }, m.Addr)),
                    h("td", { class: "state" }, state(m),
                      m.draining && (m.remote || m.statusText === "alive") && [" ", badge("disabled", "drained")],
-                     m.remote && absence(m.remote)),
+                     m.sick && [" ", badge("failed", "sick")], m.remote && absence(m.remote)),
                    h("td", { class: "part" }, role(known, m)),
                    h(
                      "td", {

@@ -1,6 +1,6 @@
 // Repairing an execution: running it again within its chain, or marking it as done.
 
-import {get, request} from "../api.js";
+import {get, jobPath, request} from "../api.js";
 import {confirm, toast} from "../dialog.js";
 import {h} from "../dom.js";
 import {ask, mistakes} from "../form.js";
@@ -17,6 +17,7 @@ import {unfinished} from "./standing.js";
 
 /** named is how many items a dialog names. */
 const named = 10;
+const largestPage = 500;
 
 /**
  * repair sends the request, and opens the execution that it makes. With stay, or if the user has left the page,
@@ -77,49 +78,72 @@ export function retry(parts, o = {}) {
 }
 
 /**
- * retryAll asks, and retries executions in their order. The cluster refuses those that would repeat work, which
- * does not keep the others from it.
+ * retryAll asks, and retries executions in their order, and then the failed bookings of some jobs. The cluster refuses
+ * those that would repeat work, which does not keep the others from it. Leaving the page stops the bookings, of which
+ * there may be a million.
  * @param {readonly number[]} ids
  * @param {import("../dom.js").Child} [which] describes them
+ * @param {readonly string[]} [jobs] whose failed bookings are retried
  * @returns {Promise<boolean>} false if the user declined
  */
-export async function retryAll(ids, which) {
-  if (!(await confirm(`Retry ${plural(ids.length, "execution")}?`,
+export async function retryAll(ids, which, jobs = []) {
+  const stayed = stays();
+  const all = ids.map((id) => [String(id), `v1/executions/${id}`]);
+  for (const job of jobs) {
+    for (const { key, execution } of await failedBookings(job)) {
+      if (!ids.includes(Number(execution))) all.push([key, jobPath(job, `/bookings/${encodeURIComponent(key)}`)]);
+    }
+  }
+  if (!(await confirm(`Retry ${plural(all.length, "execution")}?`,
         [h("p", null, "They run again with the same parameters and dates, and their chains continue."), which],
         "Retry"))) {
     return false;
   }
   const refusals = [];
-  for (const id of ids) {
+  let done = 0;
+  for (const [i, [name, path]] of all.entries()) {
+    if (i >= ids.length && !stayed()) break;
     try {
-      await request("POST", `v1/executions/${id}/retry`, { query: { intent: "finish" } });
+      await request("POST", `${path}/retry`, { query: { intent: "finish" } });
+      done++;
     } catch (error) {
-      refusals.push(`${id}: ${/** @type {Error} */ (error).message}`);
+      refusals.push(`${name}: ${/** @type {Error} */ (error).message}`);
     }
   }
-  toast(
-    [
-      `${plural(ids.length - refusals.length, "execution")} retried.`,
-      refusals.length > 0 && ` ${refusals.length} refused. ${refusals[0]}`
-    ],
-    refusals.length ? "bad" : "good");
+  toast([`${plural(done, "execution")} retried.`, refusals.length > 0 && ` ${refusals.length} refused. ${refusals[0]}`],
+    done < all.length ? "bad" : "good");
   return true;
 }
 
 /**
+ * failedBookings reads all of them before the first retry, since a booking that fails again joins the end of the list.
+ * @param {string} job
+ */
+async function failedBookings(job) {
+  /** @type {import("../../api").Booking[]} */
+  const all = [];
+  for (let after = {};;) {
+    const page = await get(jobPath(job, "/bookings"), { failed: true, limit: largestPage, ...after });
+    all.push(...page);
+    if (page.length < largestPage) return all;
+    after = { after: page.at(-1).at, after_key: page.at(-1).key };
+  }
+}
+
+/**
  * retryEntries is retryAll for the cures of some entries, oldest first.
- * @param {readonly Attention[]} entries of which it takes those whose cure is a retry
+ * @param {readonly Attention[]} entries of which it takes those whose cure is a retry of an execution or of bookings
  */
 export function retryEntries(entries) {
   const retries = entries.filter(({ cure }) => cure.action === "retry");
-  const booked = entries.filter(({ cure }) => cure.action === "retry_bookings").map(({ job }) => job).join(", ");
+  const booked = entries.filter(({ cure }) => cure.action === "retry_bookings");
   const byCure = [...grouped(retries, ({ cure }) => cure.execution).values()];
   const all = byCure.map((same) => same.find((a) => a.job === a.cure.job) ?? same[0]); // the others only await it
-  const which = all.map(
-    ({ cure, cause }) =>
-      h("p", null, h("b", null, `${cure.job} ${cure.execution}`), `: ${cause}`, cure.advice && `; ${cure.advice}`));
-  if (booked) which.push(h("p", { class: "amber" }, `This leaves out the failed bookings of ${booked}.`));
-  return retryAll(all.map(({ cure }) => Number(cure.execution)).sort((a, b) => a - b), which);
+  const which = [...all, ...booked].map(
+    ({ cure, cause }) => h("p", null, h("b", null, `${cure.job} ${cure.execution ?? "bookings"}`), `: ${cause}`,
+      cure.advice && `; ${cure.advice}`));
+  const ids = all.map(({ cure }) => Number(cure.execution)).sort((a, b) => a - b);
+  return retryAll(ids, which, booked.map(({ job }) => job));
 }
 
 /**

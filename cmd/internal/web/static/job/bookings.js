@@ -1,7 +1,7 @@
 // A job's bookings: the first that have failed or wait, and any one by its key.
 
 import {get, jobPath, request} from "../api.js";
-import {confirm, toast} from "../dialog.js";
+import {confirm} from "../dialog.js";
 import {h} from "../dom.js";
 import {chosenValues, starter} from "../executions/origin.js";
 import {ask} from "../form.js";
@@ -17,7 +17,6 @@ import {startOnce} from "../start.js";
 
 /** listed is how many are shown. A job may have a million. */
 const listed = 10;
-const largestPage = 500;
 
 const again = (/** @type {string} */ who) =>
   `${who} again with today’s definition. Missing values are read again from the body of the call or message.`;
@@ -108,29 +107,8 @@ export function bookings(page, job) {
     await list.refresh();
   }
 
-  /**
-   * retryAll reads all keys first, since a booking that fails again joins the end of the list. Leaving the page stops
-   * it.
-   */
   async function retryAll() {
-    if (!(await confirm(`Retry all failed bookings of ${job}?`, again("They run"), "Retry all"))) return;
-    const keys = [];
-    for (let after = {};;) {
-      const { all } = await some({ failed: true, limit: largestPage, ...after }, page.signal);
-      keys.push(...all.map(({ key }) => key));
-      if (all.length < largestPage) break;
-      after = { after: all[largestPage - 1].at, after_key: all[largestPage - 1].key };
-    }
-    /** @type {string[]} */
-    const refusals = [];
-    for (const key of keys) {
-      if (page.signal.aborted) return;
-      await request("POST", `${path(key)}/retry`, {
-        query: { intent: "finish" }
-      }).catch((error) => refusals.push(`${key}: ${error.message}`));
-    }
-    toast(`Retried ${digits(keys.length - refusals.length)} of ` +
-      `${digits(keys.length)}.${refusals.length ? ` The first that was not is ${refusals[0]}` : ""}`);
+    await (await import("../executions/repair.js")).retryAll([], h("p", null, again("The bookings run")), [job]);
     await list.refresh();
   }
 
