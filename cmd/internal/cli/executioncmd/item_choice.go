@@ -1,8 +1,10 @@
 package executioncmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/cli/await"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
@@ -64,6 +67,33 @@ func executionsLacking(ctx context.Context, c *client.Client, job, item string) 
 		}
 	}
 	return ids, nil
+}
+
+// retryUndoneItems implements `job retry --all --item`. In each execution of the jobs, oldest first, it retries those of
+// the chosen items that the execution has left undone.
+func (r *retryFlags) retryUndoneItems(cmd *cobra.Command, c *client.Client, jobs []string) error {
+	undone := map[string][]string{} // the items, by execution
+	for _, job := range jobs {
+		for _, item := range r.items {
+			ids, err := executionsLacking(cmd.Context(), c, job, item)
+			if err != nil {
+				return err
+			}
+			for _, id := range ids {
+				undone[id] = append(undone[id], item)
+			}
+		}
+	}
+	if len(undone) == 0 && len(jobs) > 0 {
+		return orrery.Errorf(orrery.Conflict, "nothing was retried; see orrery job attention")
+	}
+	byAge := func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }
+	ids := slices.SortedFunc(maps.Keys(undone), byAge)
+	return await.RetryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
+		own := *r
+		own.items = undone[id]
+		return own.finish(cmd, c, id)
+	})
 }
 
 // byOpenItem returns the finder for `execution cancel`. chosen points to the values of --item. Without items, the

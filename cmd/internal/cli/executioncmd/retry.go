@@ -201,16 +201,11 @@ func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execu
 // recommends a retry, oldest first. It skips an execution whose recommendation comes with a caution, because that
 // execution may have done its work.
 func (r *retryFlags) retryUndone(cmd *cobra.Command, c *client.Client, jobs []string) error {
+	if len(r.items) > 0 {
+		return r.retryUndoneItems(cmd, c, jobs)
+	}
 	var ids []string
 	for _, job := range jobs {
-		if len(r.items) > 0 {
-			lacking, err := executionsLacking(cmd.Context(), c, job, r.items[0])
-			if err != nil {
-				return err
-			}
-			ids = append(ids, lacking...)
-			continue
-		}
 		all, err := c.Attention(cmd.Context(), job)
 		if err != nil {
 			return err
