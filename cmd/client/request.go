@@ -110,7 +110,7 @@ func (c *Client) prepare(r Request) (Request, error) {
 		)
 	}
 	r.Method = cmp.Or(r.Method, http.MethodGet)
-	h := http.Header{"User-Agent": {"orrery-go"}, "Accept": {"application/json, application/problem+json"}}
+	h := http.Header{"User-Agent": {userAgent}, "Accept": {"application/json, application/problem+json"}}
 	switch r.Body.(type) {
 	case nil, []byte:
 	case io.Reader:
@@ -270,3 +270,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 }
+
+// userAgent names the latest release that has added a key to [Job]. When this client writes a job, a newer server keeps
+// the job's keys of later releases.
+const userAgent = "orrery-go/1.3"

@@ -211,12 +211,12 @@ type Execution struct {
 	Root            string            `json:"root,omitzero"`    // first execution of the chain
 	Scope           string            `json:"scope,omitzero"`   // scope of the job when it fired
 	Parents         []Parent          `json:"parents,omitzero"`
-	Blocker         string            `json:"blocker,omitzero"` // execution that blocked this one
+	Blocker         string            `json:"blocker,omitzero"` // execution that blocked this one, or whose failure has stopped its backfill
 	Attempts        []Attempt         `json:"attempts,omitzero"`
 	Warnings        []string          `json:"warnings,omitzero"`
 	LeftOut         []string          `json:"left_out,omitzero"`          // with targets: all, the first 100 matching members that were not available when it started. A roll lists them as items instead
 	LeftOutCount    int               `json:"left_out_count,omitzero"`    // number of all such members
-	Failure         string            `json:"failure,omitzero"`           // with the reasons start_failed and restarted: the cause in the words of its member, if that has reported one
+	Failure         string            `json:"failure,omitzero"`           // with the reasons start_failed and restarted, and for an HTTP call without a response: the cause in the words of its member, if that has reported one
 	OutputHasReason bool              `json:"output_has_reason,omitzero"` // the first line of output says why it failed, and the job's own output follows
 	JobVersion      uint64            `json:"job_version,omitzero"`       // version of the job that it runs; it follows edits until it has members
 	Wait            string            `json:"wait,omitzero"`              // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping, turn, approval)
@@ -310,23 +310,23 @@ type Progress struct {
 
 // Approval is the question whether an execution may start, and its answer.
 type Approval struct {
-	State         string       `json:"state,omitzero"` // withdrawn: the execution has ended otherwise, without an answer (waiting, approved, rejected, expired, withdrawn)
-	Role          string       `json:"role,omitzero"`  // that an answer needs (run, write, admin)
-	SecondPerson  bool         `json:"second_person,omitzero"`
-	Barred        []string     `json:"barred,omitzero"` // with second_person: who cannot approve
-	AskedAt       time.Time    `json:"asked_at,omitzero"`
-	Until         time.Time    `json:"until,omitzero"`       // when the question expires
-	Digest        string       `json:"digest,omitzero"`      // of what is approved; send it with the answer
-	AskedAgain    int          `json:"asked_again,omitzero"` // how often a change has renewed the question
-	Items         []string     `json:"items,omitzero"`       // the first of those that it would run
-	ItemCount     int          `json:"item_count,omitzero"`
-	By            string       `json:"by,omitzero"` // who has answered
-	At            time.Time    `json:"at,omitzero"` // time of the answer
-	Note          string       `json:"note,omitzero"`
-	CannotApprove string       `json:"cannot_approve,omitzero"` // why the caller may not; only for a single execution that waits
-	CannotReject  string       `json:"cannot_reject,omitzero"`  // likewise
-	ItemValues    []ItemValues `json:"item_values,omitzero"`    // all items that it would run, with their own values; only for a single execution that waits
-	Cautions      []string     `json:"cautions,omitzero"`       // other executions of the job that are newer or have the same values, in a sentence each; likewise
+	State          string            `json:"state,omitzero"` // withdrawn: the execution has ended otherwise, without an answer (waiting, approved, rejected, expired, withdrawn)
+	Role           string            `json:"role,omitzero"`  // that an answer needs (run, write, admin)
+	SecondPerson   bool              `json:"second_person,omitzero"`
+	Barred         []string          `json:"barred,omitzero"` // with second_person: who cannot approve
+	AskedAt        time.Time         `json:"asked_at,omitzero"`
+	Until          time.Time         `json:"until,omitzero"`       // when the question expires
+	Digest         string            `json:"digest,omitzero"`      // of what is approved; send it with the answer
+	AskedAgain     int               `json:"asked_again,omitzero"` // how often a change has renewed the question
+	Items          []string          `json:"items,omitzero"`       // the first of those that it would run; the execution's list of items has all, with their values
+	ItemCount      int               `json:"item_count,omitzero"`
+	By             string            `json:"by,omitzero"` // who has answered
+	At             time.Time         `json:"at,omitzero"` // time of the answer
+	Note           string            `json:"note,omitzero"`
+	CannotApprove  string            `json:"cannot_approve,omitzero"`  // why the caller may not; only for a single execution that waits
+	CannotReject   string            `json:"cannot_reject,omitzero"`   // likewise
+	Cautions       []string          `json:"cautions,omitzero"`        // other executions of the job that are newer or have the same values, in a sentence each; likewise
+	ExecutorConfig map[string]string `json:"executor_config,omitzero"` // what would run, with the arguments of the command; likewise, and only for a caller who may approve but not write the job
 }
 
 // Cost is what the processes of a command have used.
@@ -341,12 +341,6 @@ type Failure struct {
 	ID     string `json:"id,omitzero"`     // such as 17.3
 	Name   string `json:"name,omitzero"`   // of the item, shortened
 	Ending string `json:"ending,omitzero"` // such as 'exit code 3'
-}
-
-// ItemValues is an item that waits for an approval, with the values that only this item gets.
-type ItemValues struct {
-	Item   string  `json:"item,omitzero"`
-	Values []Value `json:"values,omitzero"`
 }
 
 // Mistake is an error in a job's definition.

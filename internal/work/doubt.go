@@ -16,7 +16,7 @@ const (
 	Unseen        Doubt = "unseen"         // its member went silent or was deleted
 	LateSuccess   Doubt = "late_success"   // an attempt reported a success after its loss was final
 	BeforeRestore Doubt = "before_restore" // a restore has ended it
-	CallSent      Doubt = "call_sent"      // it is a call with an effect, and was given up before its response
+	CallSent      Doubt = "call_sent"      // it is a call with an effect, may have been sent, and got no response
 	SameValues    Doubt = "same_values"    // a retry would change its values to those with which another run has succeeded
 	Overtaken     Doubt = "overtaken"      // it is a roll or has latest_only, and a later run has succeeded
 )
@@ -34,13 +34,24 @@ func DoubtOfSlot(s *orrerypb.SlotRecord, isCall bool) Doubt {
 		return ""
 	}
 	succeededLate := func(a *orrerypb.AttemptRecord) bool { return a.Late && a.Result.GetSucceeded() }
-	switch reason := execution.Reason(s.Attempts[len(s.Attempts)-1].Reason); {
+	switch {
 	case slices.ContainsFunc(s.Attempts, succeededLate):
 		return LateSuccess
 	case EndedUnseen(s, execution.ReasonSilent), EndedUnseen(s, execution.ReasonShutdown):
 		return Unseen
-	case isCall && slices.Contains(abortsCall, reason):
+	case isCall && lacksResponse(s.Attempts):
 		return CallSent
 	}
 	return ""
+}
+
+// lacksResponse reports whether the latest of a call's attempts that may have been sent got no response. Later attempts
+// that were not sent change nothing: a server that has crashed during the call also refuses the retry's connection.
+func lacksResponse(attempts []*orrerypb.AttemptRecord) bool {
+	for _, a := range slices.Backward(attempts) {
+		if !CallNotSent(a) {
+			return CallUnanswered(a) || slices.Contains(abortsCall, execution.Reason(a.Reason))
+		}
+	}
+	return false
 }

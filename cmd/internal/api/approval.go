@@ -82,7 +82,7 @@ type Approval struct {
 	Until        time.Time `json:"until" doc:"when the question expires"`
 	Digest       string    `json:"digest" doc:"of what is approved; send it with the answer"`
 	AskedAgain   int       `json:"asked_again,omitempty" doc:"how often a change has renewed the question"`
-	Items        []string  `json:"items,omitempty" doc:"the first of those that it would run"`
+	Items        []string  `json:"items,omitempty" doc:"the first of those that it would run; the execution's list of items has all, with their values"`
 	ItemCount    int       `json:"item_count,omitempty"`
 
 	By   string    `json:"by,omitempty" doc:"who has answered"`
@@ -92,14 +92,8 @@ type Approval struct {
 	CannotApprove string `json:"cannot_approve,omitempty" doc:"why the caller may not; only for a single execution that waits"`
 	CannotReject  string `json:"cannot_reject,omitempty" doc:"likewise"`
 
-	ItemValues []ItemValues `json:"item_values,omitempty" doc:"all items that it would run, with their own values; only for a single execution that waits"`
-	Cautions   []string     `json:"cautions,omitempty" doc:"other executions of the job that are newer or have the same values, in a sentence each; likewise"`
-}
-
-// ItemValues is an item that waits for an approval, with the values that only this item gets.
-type ItemValues struct {
-	Item   string  `json:"item"`
-	Values []Value `json:"values,omitempty"`
+	Cautions       []string          `json:"cautions,omitempty" doc:"other executions of the job that are newer or have the same values, in a sentence each; likewise"`
+	ExecutorConfig map[string]string `json:"executor_config,omitempty" doc:"what would run, with the arguments of the command; likewise, and only for a caller who may approve but not write the job"`
 }
 
 // ApprovalOf returns the approval of an execution, or nil if it has not asked for one.

@@ -45,14 +45,14 @@ type Execution struct {
 	Root      string    `json:"root,omitempty" doc:"first execution of the chain"`
 	Scope     string    `json:"scope,omitempty" doc:"scope of the job when it fired"`
 	Parents   []Parent  `json:"parents,omitempty"`
-	Blocker   string    `json:"blocker,omitempty" doc:"execution that blocked this one"`
+	Blocker   string    `json:"blocker,omitempty" doc:"execution that blocked this one, or whose failure has stopped its backfill"`
 	Attempts  []Attempt `json:"attempts,omitempty"`
 	Warnings  []string  `json:"warnings,omitempty"`
 
 	LeftOut      []string `json:"left_out,omitempty" doc:"with targets: all, the first 100 matching members that were not available when it started. A roll lists them as items instead"`
 	LeftOutCount int      `json:"left_out_count,omitempty" doc:"number of all such members"`
 
-	Failure string `json:"failure,omitempty" doc:"with the reasons start_failed and restarted: the cause in the words of its member, if that has reported one"`
+	Failure string `json:"failure,omitempty" doc:"with the reasons start_failed and restarted, and for an HTTP call without a response: the cause in the words of its member, if that has reported one"`
 
 	OutputHasReason bool `json:"output_has_reason,omitempty" doc:"the first line of output says why it failed, and the job's own output follows"`
 
@@ -149,12 +149,14 @@ func (x *Execution) Ending() string {
 		return x.Problem
 	} else if p != nil && orrery.Reason(x.Reason) == orrery.ReasonIncomplete {
 		return p.Text
+	} else if x.Blocker != "" && orrery.Reason(x.Reason) == orrery.ReasonUser {
+		return "its backfill stopped at the failure of execution " + x.Blocker
 	}
 	switch reason := orrery.Reason(x.Reason); reason {
 	case "":
 		return x.State
 	case orrery.ReasonExit:
-		return fmt.Sprintf("exit code %d", x.ExitCode)
+		return cmp.Or(x.Failure, fmt.Sprintf("exit code %d", x.ExitCode))
 	case orrery.ReasonStartFailed:
 		return strings.TrimSuffix(DescribeReason(reason, "")+": "+x.Failure, ": ")
 	default:
@@ -341,7 +343,7 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	case x.Closed() && len(r.GetSlots()) == 1 && orrery.Reason(r.GetReason()) != orrery.ReasonIncomplete:
 		x.Reason = cmp.Or(r.GetReason(), x.Reason)
 	}
-	if x.Reason == last.GetReason() && IsVague(orrery.Reason(x.Reason)) {
+	if x.Reason == last.GetReason() && (IsVague(orrery.Reason(x.Reason)) || CallEnding(last) != "") {
 		x.Failure = FailureLine(last)
 	}
 	if x.Output == "" && orrery.Outcome(last.GetOutcome()) == orrery.OutcomeLost {

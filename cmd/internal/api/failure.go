@@ -8,6 +8,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -52,4 +53,16 @@ func FailureLine(a *orrerypb.AttemptRecord) string {
 // evicted has the reason restarted, although its member has not restarted.
 func IsVague(reason orrery.Reason) bool {
 	return reason == orrery.ReasonStartFailed || reason == orrery.ReasonRestarted
+}
+
+// CallEnding returns "not sent" or "no response" for an HTTP call that has failed in that way, and otherwise "". Such a
+// call has the exit code 1, which tells a person nothing. a may be nil.
+func CallEnding(a *orrerypb.AttemptRecord) string {
+	switch {
+	case work.CallNotSent(a):
+		return "not sent"
+	case work.CallUnanswered(a):
+		return "no response"
+	}
+	return ""
 }

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -48,6 +50,33 @@ func Items(r *orrerypb.ExecutionRecord) (listed []Execution) {
 		}
 	}
 	return NotNull(listed)
+}
+
+// AskedItems returns an element for each item that an execution would run once it is approved, with the values that only
+// this item gets. Items have no ids before the start, so each has that of the execution.
+func AskedItems(r *orrerypb.ExecutionRecord, asked []*orrerypb.ItemValues) []Execution {
+	x := commonToItems(r)
+	x.ID = FormatID(r.GetId())
+	x.State = StateOf(r)
+	x.ItemState = string(items.Open)
+	x.ChosenItems = nil
+	x.setHold(gate.ForApproval, "")
+	all := make([]Execution, len(asked))
+	for i, item := range asked {
+		x.Item = cmp.Or(item.Text, `""`)
+		x.Values = FromValues(item.Values)
+		all[i] = x
+	}
+	return all
+}
+
+// JoinValues returns values on one line, such as "amount=12 currency=EUR".
+func JoinValues(values []Value) string {
+	pairs := make([]string, len(values))
+	for i, v := range values {
+		pairs[i] = v.Name + "=" + v.Text
+	}
+	return strings.Join(pairs, " ")
 }
 
 // ItemHistory is [Items] for a list of several executions, where a failure must show only once: it omits the items

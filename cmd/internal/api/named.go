@@ -331,7 +331,7 @@ type DueMove struct {
 	Before time.Time `json:"before,omitzero" doc:"absent if the job was never due"`
 	After  time.Time `json:"after,omitzero" doc:"absent if the job is never due again"`
 	Past   time.Time `json:"past,omitzero" doc:"a new due time that has already passed, and does not run"`
-	Ran    time.Time `json:"ran,omitzero" doc:"a past due time that took the place of the one in after, so that the job runs twice"`
+	Ran    time.Time `json:"ran,omitzero" doc:"a past due time that took the place of the one in after; the warnings say whether that one is skipped"`
 }
 
 // Holiday is a date of a calendar.

@@ -21,6 +21,8 @@ type Move struct {
 	Next  time.Time `json:"next,omitzero" readOnly:"true" doc:"next due time after the move"`
 	Once  string    `json:"once,omitempty" readOnly:"true" enum:"repeats,skips" doc:"one-time effect of moving the job now: it repeats the last run, or skips the next"`
 	Scope string    `json:"scope,omitempty" readOnly:"true" doc:"the job's scope; the next apply of that scope undoes the move"`
+
+	Skipped time.Time `json:"skipped,omitzero" readOnly:"true" doc:"a new due time that is skipped, because it would repeat the work of its date"`
 }
 
 // Moved is the response to Moving.

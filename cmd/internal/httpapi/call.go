@@ -77,6 +77,9 @@ func (c *call) client() *gateway.Client {
 		Caller: c.who.Caller, From: cmp.Or(c.proxiedFrom(), auth.HostOf(c.r.RemoteAddr)),
 		Key: c.params.Key, Issued: c.params.Issued, Freshness: &c.freshness, Listener: listener{c},
 		OldClient: c.r.UserAgent() == unversionedAgent,
+
+		DropsLatestOnly: c.r.UserAgent() == unversionedGoAgent || olderRelease(c.r.UserAgent(), "1.3") != "",
+		MayBeOfDkron:    !c.acceptsProblems() && !c.isStrict(),
 	}
 	if c.op.narrows() {
 		r.Role = c.op.needs.role

@@ -90,6 +90,30 @@ func TestAWaitingRunSaysWhetherItsReaderMayAnswer(t *testing.T) {
 	}
 }
 
+func TestOnlyAnApproverSeesTheArgumentsOfAWaitingRun(t *testing.T) {
+	w := newWorld(t, withTokens)
+	approver := bearer(secret + "run")
+	pay := job("a", "pay --to ACME-4711 --password hunter2", `"approval":{"second_person":true},"each":{"x":["p"]}`)
+	w.a.ask("POST", "/v1/jobs", pay, boss).want(201, "")
+	start := func(who string) string {
+		return "/v1/executions/" + w.a.ask("POST", "/v1/jobs/a", "", who).header.Get("X-Orrery-Execution")
+	}
+	hides := func(path, who, text string) {
+		t.Helper()
+		if body := w.b.ask("GET", path, "", who).want(200, "").body; strings.Contains(body, text) {
+			t.Errorf("%s shows %s: %s", path, text, body)
+		}
+	}
+	x := start(boss)
+	w.b.ask("GET", x, "", approver).want(200, "--to ACME-4711")
+	w.b.ask("GET", x+"/items", "", approver).want(200, `"item":"p"`)
+	hides(x, approver, "hunter2")
+	hides(x, bearer(secret+"read"), "ACME")
+	hides(start(approver), approver, "ACME")
+	w.b.ask("POST", x+"/reject", "", approver).want(200, "")
+	hides(x, approver, "ACME")
+}
+
 func TestTheGoClientHandlesItems(t *testing.T) {
 	w := newWorld(t)
 	w.a.ask("POST", "/v1/jobs", job("a", "false", `"each":{"x":["p","q","r"]}`)).want(201, "")

@@ -140,6 +140,7 @@ func putNamed(c *call, q dryRunParams) error {
 	change, err := c.api.planner.ReadNamed(c.client(), body, c.op.kind, c.r.PathValue("name"), !q.DryRun)
 	if err == nil && change.Named != nil && !q.DryRun {
 		err = writeNamed(c, &orrerypb.WriteNamed{Named: change.Named})
+		change.SkipRepeats()
 	}
 	return c.reply(change.Change, err)
 }

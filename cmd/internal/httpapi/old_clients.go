@@ -23,6 +23,9 @@ const (
 	// lines send orrery/RELEASE.
 	unversionedAgent = "orrery"
 
+	// unversionedGoAgent is the User-Agent of the Go client of release 1.2. Later ones send orrery-go/RELEASE.
+	unversionedGoAgent = "orrery-go"
+
 	// headerClientFrom is the client's address in a forwarded request. It is only shown, and only members are believed.
 	headerClientFrom = "X-Orrery-From"
 

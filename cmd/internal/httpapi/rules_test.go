@@ -385,3 +385,20 @@ func TestAJobThatCannotBeReadIsNotWrittenUnderOtherRules(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAClientThatKnowsLatestOnlyRemovesIt(t *testing.T) {
+	w := newWorld(t)
+	for agent, keeps := range map[string]bool{
+		"orrery": true, "orrery/1.1.0": true, "orrery-go": true, "orrery/1.3.0": false, "orrery-go/1.3": false,
+	} {
+		edit := job("a", "false")
+		for path, body := range map[string]string{"/v1/jobs": edit, "/v1/jobs:apply": "[" + edit + "]"} {
+			w.a.ask("POST", "/v1/jobs", job("a", "true", `"latest_only":true`)).want(201, "")
+			w.a.ask("POST", path, body, "User-Agent: "+agent)
+			stored := as[api.Job](w.a.ask("GET", "/v1/jobs/a", "").want(200, `"command":"false"`))
+			if stored.LatestOnly != keeps {
+				t.Errorf("after %s by %s, latest_only is %t", path, agent, stored.LatestOnly)
+			}
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -29,21 +30,21 @@ func (s *Sender) isAnswered(ctx context.Context, n *orrerypb.Notification) (bool
 }
 
 // addQuestion adds the question of an execution, which may be nil, to template data. address is that of the API, or "".
-func addQuestion(notice *orrery.Notice, record *orrerypb.ExecutionRecord, address string) {
+func addQuestion(notice *orrery.Notice, record *orrerypb.ExecutionRecord, items []*orrerypb.ItemValues, address string) {
 	notice.ExitCode = 0
-	notice.Output = questionOf(record)
+	notice.Output = questionOf(record) + describeAsked(record.GetApproval(), items)
 	r := &report{Notice: *notice, why: notice.Output}
 	m := r.message(nil, address)
 	notice.Link = m.link
 	notice.Report = m.title + "\n\n" + m.body() + "\n"
 }
 
-// questionOf says who may approve an execution, until when, and which items it would run.
+// questionOf says who may approve an execution, and until when.
 func questionOf(record *orrerypb.ExecutionRecord) string {
 	if record == nil {
 		return ""
 	}
-	text, a := explain.FromRecord(record, orrery.Job{}).Text, record.GetApproval()
+	text := explain.FromRecord(record, orrery.Job{}).Text
 	if who := record.GetAuthor().GetWho(); who != "" {
 		text += " It was started by " + oneLine(who, maxOrigin) + "."
 	}
@@ -56,12 +57,29 @@ func questionOf(record *orrerypb.ExecutionRecord) string {
 	if record.GetBackfill() != 0 {
 		text += fmt.Sprintf(" Each date of backfill %d needs its own approval.", record.GetBackfill())
 	}
+	return text
+}
+
+// describeAsked returns a new line with the first items of a question and their own values, or "" if it has no items.
+// items is nil for an execution on members. The line ends between two items, since half an amount would mislead.
+func describeAsked(a *orrerypb.Approval, items []*orrerypb.ItemValues) string {
 	if a.GetItemCount() == 0 {
-		return text
+		return ""
 	}
-	items := strings.Join(a.Items, ", ")
-	if len(a.Items) < int(a.ItemCount) {
-		items += ", …"
+	var shown []string
+	length := 0
+	for i, text := range a.Items {
+		if i < len(items) && len(items[i].Values) > 0 {
+			text += " (" + api.JoinValues(api.FromValues(items[i].Values)) + ")"
+		}
+		length += len(text)
+		if i > 0 && length > maxOrigin {
+			break
+		}
+		shown = append(shown, oneLine(text, maxOrigin))
 	}
-	return text + "\n" + oneLine(fmt.Sprintf("Items (%d): %s", a.ItemCount, items), maxOrigin)
+	if len(shown) < int(a.ItemCount) {
+		shown = append(shown, "…")
+	}
+	return fmt.Sprintf("\nItems (%d): %s", a.ItemCount, strings.Join(shown, ", "))
 }

@@ -31,6 +31,7 @@ func TestAQuestionReachesPeopleAndRaisesNoAlert(t *testing.T) {
 		response, err := state(owned("ops@example.org"))(ctx, r)
 		response.Executions = []*orrerypb.ExecutionRecord{waiting}
 		response.Values = []*orrerypb.Value{{Name: "version", Value: "1.4.2"}}
+		response.AskedItems = []*orrerypb.ItemValues{{Text: "eu", Values: []*orrerypb.Value{{Name: "n", Value: "7"}}}}
 		return response, err
 	})
 	for i, digest := range []string{"old", "new"} {
@@ -61,7 +62,7 @@ func TestAQuestionReachesPeopleAndRaisesNoAlert(t *testing.T) {
 		t.Errorf("sent to %q, want %q", receivers, want)
 	}
 	for _, text := range texts {
-		for _, part := range []string{"1.4.2", "Items (2): eu, us", "approve 42", hooks.Link + "/ui/#/executions/42"} {
+		for _, part := range []string{"1.4.2", "Items (2): eu (n=7), us", "approve 42", hooks.Link + "/ui/#/executions/42"} {
 			if strings.Count(text, part) != 1 {
 				t.Errorf("want %q once in %s", part, text)
 			}

@@ -248,6 +248,8 @@ func failureSuffix(slot *orrerypb.SlotRecord) string {
 	switch reason := orrery.Reason(last.GetReason()); {
 	case orrery.Outcome(slot.GetOutcome()) != orrery.OutcomeFailed || last == nil:
 		return ""
+	case api.CallEnding(last) != "":
+		return " (" + api.CallEnding(last) + ")"
 	case reason == orrery.ReasonExit || reason == "":
 		return fmt.Sprintf(" (exit code %d)", last.GetResult().GetExitCode())
 	default:

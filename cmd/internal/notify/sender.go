@@ -431,10 +431,10 @@ func isTakenBack(n *orrerypb.Notification, x *orrerypb.ExecutionRecord) bool {
 	return kindOf(n) == store.NotificationAfter && x.GetFormerOutcome() != 0 && x.GetOutcome() != n.GetOutcome()
 }
 
-// record returns the execution and its values, or nil if it is no longer kept.
+// record returns the execution and the response that has its values, or nil if it is no longer kept.
 func (s *Sender) record(
 	ctx context.Context, n *orrerypb.Notification,
-) (*orrerypb.ExecutionRecord, []*orrerypb.Value, error) {
+) (*orrerypb.ExecutionRecord, *orrerypb.Response, error) {
 	response, err := s.cfg.Ask(ctx, &orrerypb.Request{Body: &orrerypb.Request_GetExecution{
 		GetExecution: &orrerypb.GetExecutionRequest{Id: n.GetExecution()},
 	}})
@@ -444,9 +444,9 @@ func (s *Sender) record(
 	}
 	switch answer := response.GetAnswer(); {
 	case len(response.GetExecutions()) == 1 && isTakenBack(n, response.GetExecutions()[0]):
-		return n.GetRecord(), response.GetValues(), nil
+		return n.GetRecord(), response, nil
 	case len(response.GetExecutions()) == 1:
-		return response.GetExecutions()[0], response.GetValues(), nil
+		return response.GetExecutions()[0], response, nil
 	case orrery.Code(answer.GetCode()) == orrery.NotFound:
 		return nil, nil, nil
 	default:
@@ -458,11 +458,11 @@ func (s *Sender) record(
 func (s *Sender) notice(
 	ctx context.Context, n *orrerypb.Notification,
 ) (orrery.Notice, *orrerypb.ExecutionRecord, error) {
-	record, values, err := s.record(ctx, n)
+	record, response, err := s.record(ctx, n)
 	notice := noticeOf(n, record, s.cfg.Self)
-	notice.Values = valuesOf(n, values)
+	notice.Values = valuesOf(n, response.GetValues())
 	if n.GetKind() == gate.NotificationAsked {
-		addQuestion(&notice, record, s.hooks.Load().Link)
+		addQuestion(&notice, record, response.GetAskedItems(), s.hooks.Load().Link)
 	}
 	return notice, record, err
 }

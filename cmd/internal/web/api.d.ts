@@ -32,7 +32,7 @@ export interface Approval {
   digest: string;
   /** how often a change has renewed the question */
   asked_again?: number;
-  /** the first of those that it would run */
+  /** the first of those that it would run; the execution's list of items has all, with their values */
   items?: Array<string>;
   item_count?: number;
   /** who has answered */
@@ -44,10 +44,10 @@ export interface Approval {
   cannot_approve?: string;
   /** likewise */
   cannot_reject?: string;
-  /** all items that it would run, with their own values; only for a single execution that waits */
-  item_values?: Array<ItemValues>;
   /** other executions of the job that are newer or have the same values, in a sentence each; likewise */
   cautions?: Array<string>;
+  /** what would run, with the arguments of the command; likewise, and only for a caller who may approve but not write the job */
+  executor_config?: Record<string, string>;
 }
 
 export interface ApprovalRule {
@@ -618,7 +618,7 @@ export interface DueMove {
   after?: string;
   /** a new due time that has already passed, and does not run */
   past?: string;
-  /** a past due time that took the place of the one in after, so that the job runs twice */
+  /** a past due time that took the place of the one in after; the warnings say whether that one is skipped */
   ran?: string;
 }
 
@@ -727,7 +727,7 @@ export interface Execution {
   /** scope of the job when it fired */
   scope?: string;
   parents?: Array<Parent>;
-  /** execution that blocked this one */
+  /** execution that blocked this one, or whose failure has stopped its backfill */
   blocker?: string;
   attempts?: Array<Attempt>;
   warnings?: Array<string>;
@@ -735,7 +735,7 @@ export interface Execution {
   left_out?: Array<string>;
   /** number of all such members */
   left_out_count?: number;
-  /** with the reasons start_failed and restarted: the cause in the words of its member, if that has reported one */
+  /** with the reasons start_failed and restarted, and for an HTTP call without a response: the cause in the words of its member, if that has reported one */
   failure?: string;
   /** the first line of output says why it failed, and the job's own output follows */
   output_has_reason?: boolean;
@@ -969,11 +969,6 @@ export interface ImportedCalendar {
   all_notes: number;
   /** this year and the next two */
   years: Array<Year>;
-}
-
-export interface ItemValues {
-  item: string;
-  values?: Array<Value>;
 }
 
 export interface Job {
@@ -1279,6 +1274,8 @@ export interface Move {
   once?: "repeats" | "skips";
   /** the job's scope; the next apply of that scope undoes the move */
   scope?: string;
+  /** a new due time that is skipped, because it would repeat the work of its date */
+  skipped?: string;
 }
 
 export interface Moved {

@@ -42,7 +42,8 @@ func TestARunIsApproved_long(t *testing.T) {
 	putRelease(o.member, "first")
 	wanted, unwanted := askForRelease(o.member, "1.4.2"), askForRelease(o.member, "<b>0.9</b>")
 
-	o.as(t, "the role is too low", o.issue("shop", "run"), wanted, func(t *testing.T, b *browsertest.Tab) {
+	runner := o.issue("shop", "run")
+	o.as(t, "the role is too low", runner, wanted, func(t *testing.T, b *browsertest.Tab) {
 		matches(b, ".question [role=note]", "role write")
 		b.Check("it cannot be approved", approvalIsOff)
 		inspect(b, "approval-role")
@@ -83,6 +84,14 @@ func TestARunIsApproved_long(t *testing.T) {
 		matches(b, ".about", "Approved byshop.write.*tested on staging")
 		b.Says("installing 1.4.2 in")
 		inspect(b, "approval-approved")
+	})
+	o.ask("POST", "v1/jobs:apply",
+		`[{name: pay, schedule: "@manually", scope: shop, approval: true, command: "pay --to ACME-4711"}]`)
+	o.ask("POST", "v1/jobs/pay/run", "")
+	payment := "executions/" + executionsOf(o.member, "pay", "")[0].ID
+	o.as(t, "an approver sees the arguments", runner, payment, func(t *testing.T, b *browsertest.Tab) {
+		matches(b, ".question", "pay --to ACME-4711")
+		inspect(b, "approval-arguments")
 	})
 	o.as(t, "the audit log", rootToken, "cluster", func(t *testing.T, b *browsertest.Tab) {
 		matches(b, ".audit", "write approved an execution of release.*tested on staging.*root rejected an execution of release")

@@ -114,7 +114,7 @@ func settlesItems(m *member, b *browsertest.Tab) {
 	b.Press("Retry this item")
 	b.Press("Retry")
 	chooseItem(b, wantItems(m, "bill", "closed:failed globex:succeeded hooli:skipped"), "closed")
-	b.Says("this repair has left it out. See " + first + ".0")
+	b.Says("this repair has left it out. See execution " + first)
 	inspect(b, "item-left")
 	b.Press("Mark as done")
 	b.Says("1 item never started, and will not run: hooli.")

@@ -169,3 +169,17 @@ func TestAMemberThatWasAwayIsCompleted_long(t *testing.T) {
 	r.pipe("", "job run patch --item m4", exit.Usage, "matches: m1, m2 and m3")
 	r.do("job run patch --item m3 --wait", "1 of 1 member succeeded")
 }
+
+func TestChosenItemsAreRetriedInAllExecutions_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`{name: bill, each: {c: [a, b, c]}, params: {bad: {}},
+		command: "test $c != $bad || test -e DIR/up"}`)
+	for _, bad := range []string{"a", "b", "c"} {
+		s.pipe("", "job run bill --wait -p bad="+bad, exit.Failed)
+	}
+	s.write("up", "")
+	s.do("job retry bill --all --item b --item '#0' --wait")
+	s.do("execution why bill --item '#1'", `\bb\b`, "succeeded")
+	s.do("execution list bill --unrepaired", `^ID.*\n.*bad=c.*\nto repair`)
+	s.pipe("", "job retry bill --all --item a --item b", exit.Conflict, "nothing was retried")
+}

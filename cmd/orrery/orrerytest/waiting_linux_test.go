@@ -127,16 +127,13 @@ func TestWhatCanNeverWorkIsSaid(t *testing.T) {
 	s.apply(monthly, "the pause weekend will hold the run of Sat")
 }
 
-func TestRemovingAHolidayWarnsOfASecondRun(t *testing.T) {
+func TestRemovingAHolidaySkipsNoRunOfANewJob(t *testing.T) {
 	s := newMemorySession(t)
 	now := time.Now().UTC()
 	day := func(n int) time.Time { return now.AddDate(0, 0, n) }
 	s.apply(fmt.Sprintf(`
 - {calendar: closed, dates: [%s..%s]}
 - {name: invoices, schedule: "0 0 %d * *", days: {except: closed, instead: previous}, command: "true"}`, day(0).Format(time.DateOnly), day(3).Format(time.DateOnly), day(3).Day()))
-	s.apply(
-		`{calendar: closed, dates: [2020-01-01]}`,
-		"job invoices was due on "+day(-1).Format(time.DateOnly)+" in place of "+day(3).Format(time.DateOnly),
-		"orrery job skip invoices",
-	)
+	s.apply(`{calendar: closed, dates: [2020-01-01]}`, "invoices .* "+day(3).Format(time.DateOnly))
+	s.do("pause list -o json", `^\[\]`)
 }

@@ -250,6 +250,7 @@ var workStories = map[string]func(s session){
 		s.apply(fmt.Sprintf(`{name: ledger, timezone: UTC, schedule: "0 %d * * *",
 			command: "test $ORRERY_DATE != 2026-03-02 -o -e DIR/up && echo $ORRERY_DATE >> DIR/booked"}`, inHalfADay()))
 		s.pipe("", "job backfill ledger --from 2026-03-01 --to 2026-03-04 --stop-on-failure --wait", exit.Failed)
+		s.do("job attention ledger", "its backfill stopped at the failure of execution "+s.latestFailure("ledger"))
 		s.write("up", "")
 		s.do("execution retry --wait " + s.latestFailure("ledger"))
 		s.do("job attention ledger", "for 2026-03-03", "for 2026-03-04")

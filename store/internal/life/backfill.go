@@ -45,6 +45,14 @@ func ReviewBackfill(tx *txn.Tx, id uint64) {
 // Executions that have slots may finish, unless running is true. The backfill stores the cancellation, so that it also
 // applies to child executions that are created later. The answer says whether anything has changed.
 func CancelBackfill(tx *txn.Tx, b *orrerypb.BackfillRecord, within txn.Reach, running bool) *orrerypb.Answer {
+	return cancelBackfill(tx, b, within, running, 0)
+}
+
+// cancelBackfill is [CancelBackfill]. failure is the execution that stops the backfill, or 0 if a user does. The
+// cancelled executions name it as their blocker.
+func cancelBackfill(
+	tx *txn.Tx, b *orrerypb.BackfillRecord, within txn.Reach, running bool, failure uint64,
+) *orrerypb.Answer {
 	cancelled := &orrerypb.CancelBackfill{Id: b.Id, Running: running, Reach: within}
 	// The record holds one cancellation. A repeat adds its scopes to the stored ones, except that the first request to
 	// stop running executions replaces them.
@@ -68,6 +76,9 @@ func CancelBackfill(tx *txn.Tx, b *orrerypb.BackfillRecord, within txn.Reach, ru
 		if spared || !within.Has(x.Scope) || tx.Knob("cancel-strands-backfill") {
 			return
 		}
+		if tx.Has(feature.Work) {
+			x.Blocker = failure
+		}
 		if StopAttempts(tx, x, orrery.ReasonUser) {
 			answer.Changed = true
 			tx.NoteAffected(x)
@@ -89,7 +100,7 @@ func stopBackfillOnFailure(tx *txn.Tx, x *txn.Execution) {
 	}
 	if b.GetRequest().GetStopOnFailure() && b.Cancelled == nil && b.Open > 0 && txn.Reach(b.Reach).Has(x.Scope) {
 		b.Stopped = tx.Has(feature.Work)
-		CancelBackfill(tx, b, b.Reach, false)
+		cancelBackfill(tx, b, b.Reach, false, x.Id)
 	}
 }
 

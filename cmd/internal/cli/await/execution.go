@@ -26,9 +26,10 @@ func ReportOutcome(cmd *cobra.Command, x public.Execution) error {
 	text := fmt.Sprintf("execution %s: %s", x.ID, x.State)
 	if x.Reason != "" && (x.Progress == nil || x.Progress.Failed == 0) {
 		ended := api.Execution{Reason: x.Reason, ExitCode: x.ExitCode, NodeName: x.NodeName, Problem: x.Problem}
-		if x.State == "lost" {
-			// Include the details of the loss. The reason alone would blame the member even if Kubernetes has evicted
-			// the pod.
+		ended.Blocker = x.Blocker
+		if x.State == "lost" || x.Reason == string(orrery.ReasonExit) {
+			// The reason alone would blame the member even if Kubernetes has evicted the pod, and would give an exit
+			// code to a call that was not sent.
 			ended.Failure = x.Failure
 		}
 		text += ", " + ended.Ending()

@@ -249,7 +249,7 @@ func TestCallsAreRequests(t *testing.T) {
 		var asked []string
 		c := connect(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
-			if r.UserAgent() != "orrery-go" {
+			if r.UserAgent() != "orrery-go/1.3" {
 				t.Errorf("%s is asked for by %q", r.URL, r.UserAgent())
 			}
 			asked = append(asked, strings.TrimSpace(r.Method+" "+r.URL.String()+" "+string(bytes.TrimSpace(body))))

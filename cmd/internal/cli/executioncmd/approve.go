@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -151,23 +152,27 @@ func findAsking(ctx context.Context, c *client.Client, names []string) (api.Exec
 }
 
 // printQuestions shows what the user is asked to approve: the values and items of each execution, and the job's
-// definition. The definition is repeated only where its version differs from that of the previous execution.
+// definition. The definition is repeated only where it differs from that of the previous execution.
 func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution) error {
 	versions, err := c.Versions(cmd.Context(), asking[0].JobName)
 	if err != nil {
 		return err
 	}
-	var shown uint64
+	var shown any
 	var text strings.Builder
 	for _, x := range asking {
 		question, err := questionWithDetails(cmd.Context(), c, x)
 		if err != nil {
 			return err
 		}
-		fields := questionOf(question)
-		if x.JobVersion != shown {
-			fields = append(fields, api.Field{Name: "job", Value: definitionAt(versions, x.JobVersion)})
-			shown = x.JobVersion
+		items, err := c.Items(cmd.Context(), x.ID, "")
+		if err != nil {
+			return err
+		}
+		fields, definition := questionOf(question, items), definitionOf(question, versions)
+		if !reflect.DeepEqual(definition, shown) {
+			fields = append(fields, api.Field{Name: "job", Value: definition})
+			shown = definition
 		}
 		heading := fmt.Sprintf("execution %s of %s", x.ID, x.JobName)
 		if err := output.WriteYAML(&text, api.Fields{{Name: heading, Value: fields}}); err != nil {
@@ -176,12 +181,13 @@ func printQuestions(cmd *cobra.Command, c *client.Client, asking []api.Execution
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), text.String())
 	if strings.Contains(text.String(), orrery.Redacted) {
-		fmt.Fprintln(cmd.ErrOrStderr(), "secret values are never shown, and a command's arguments only to the role write")
+		fmt.Fprintln(cmd.ErrOrStderr(),
+			"what may be secret is hidden, and so are a command's arguments unless you may approve")
 	}
 	return nil
 }
 
-// questionWithDetails returns x with what only a single execution has: the values of its items, and cautions. The error
+// questionWithDetails returns x with what only a single execution has: the command's arguments, and cautions. The error
 // has the code Conflict if the question has changed since x was read.
 func questionWithDetails(ctx context.Context, c *client.Client, x api.Execution) (api.Execution, error) {
 	parts, err := c.Parts(ctx, x.ID)
@@ -194,7 +200,7 @@ func questionWithDetails(ctx context.Context, c *client.Client, x api.Execution)
 	return parts[0], nil
 }
 
-func questionOf(x api.Execution) api.Fields {
+func questionOf(x api.Execution, items []api.Execution) api.Fields {
 	fields := api.Fields{{Name: "started_by", Value: cmp.Or(x.StartedBy(), x.Cause)}, {Name: "date", Value: x.Date}}
 	if x.Repairs != "" {
 		fields = append(fields, api.Field{Name: "retry_of", Value: x.Repairs})
@@ -203,7 +209,7 @@ func questionOf(x api.Execution) api.Fields {
 		fields = append(fields, api.Field{Name: "values", Value: values})
 	}
 	if x.Approval.ItemCount > 0 {
-		fields = append(fields, itemsOf(x.Approval))
+		fields = append(fields, itemsOf(x.Approval, items))
 	}
 	if len(x.Approval.Cautions) > 0 {
 		fields = append(fields, api.Field{Name: "caution", Value: strings.Join(x.Approval.Cautions, " ")})
@@ -220,15 +226,15 @@ func fieldsOf(values []api.Value) (fields api.Fields) {
 
 // itemsOf returns the items that wait for an approval, each with its own values. If the job runs on members, or the
 // server is of an older release, it returns only the names of the first few.
-func itemsOf(a *api.Approval) api.Field {
-	if len(a.ItemValues) == 0 && a.ItemCount > len(a.Items) {
+func itemsOf(a *api.Approval, items []api.Execution) api.Field {
+	if len(items) == 0 && a.ItemCount > len(a.Items) {
 		return api.Field{Name: fmt.Sprintf("first of %d items", a.ItemCount), Value: a.Items}
 	}
-	if len(a.ItemValues) == 0 {
+	if len(items) == 0 {
 		return api.Field{Name: "items", Value: a.Items}
 	}
 	var all []any
-	for _, item := range a.ItemValues {
+	for _, item := range items {
 		if len(item.Values) == 0 {
 			all = append(all, item.Item)
 		} else {
@@ -245,14 +251,18 @@ var approvedKeys = slices.Concat(
 	api.CommandKeys(), api.ExecutorKeys(),
 )
 
-// definitionAt returns the [approvedKeys] of one version of a job, with their values. If versions no longer includes
-// that version, it returns a sentence that says so.
-func definitionAt(versions []api.Version, version uint64) any {
-	i := slices.IndexFunc(versions, func(v api.Version) bool { return v.Version == version })
+// definitionOf returns the [approvedKeys] of the version of a job that x would run, with their values. If versions no
+// longer includes that version, it returns a sentence that says so.
+func definitionOf(x api.Execution, versions []api.Version) any {
+	i := slices.IndexFunc(versions, func(v api.Version) bool { return v.Version == x.JobVersion })
 	if i < 0 {
-		return fmt.Sprintf("version %d, which can no longer be shown", version)
+		return fmt.Sprintf("version %d, which can no longer be shown", x.JobVersion)
 	}
-	return slices.DeleteFunc(versions[i].Job.AsWritten(), func(f api.Field) bool {
+	job := versions[i].Job
+	if x.Approval.ExecutorConfig != nil {
+		job.ExecutorConfig = x.Approval.ExecutorConfig
+	}
+	return slices.DeleteFunc(job.AsWritten(), func(f api.Field) bool {
 		return !slices.Contains(approvedKeys, f.Name)
 	})
 }

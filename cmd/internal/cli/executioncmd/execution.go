@@ -51,6 +51,7 @@ func getCommand() *cobra.Command {
 func whyCommand() *cobra.Command {
 	var out output.Flags
 	var due string
+	var findChosen executionFinder
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "why ID | JOB [ID | --due TIME]",
 		Short: "Explain why a job did not run, is waiting, ran late or failed",
@@ -66,6 +67,13 @@ func whyCommand() *cobra.Command {
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if len(names) == 2 && cmd.Flags().Changed("due") {
 			return exit.Usagef("expected an ID or --due TIME, not both")
+		}
+		if cmd.Flags().Changed("item") {
+			job, id, err := findChosen(cmd.Context(), c, names)
+			if err != nil {
+				return err
+			}
+			names = []string{job, id}
 		}
 		times := timeflag.InJobZone(cmd, c, names[0])
 		times.IsDue = true
@@ -87,6 +95,8 @@ func whyCommand() *cobra.Command {
 	out.AddTo(cmd, false)
 	cmd.Flags().StringVar(&due, "due", "",
 		"explain this due time: 02:30 is the latest one, 02:30Z in UTC"+timeflag.ZoneHelp("the job's zone"))
+	findChosen = orItem(cmd, byIDOrLatest)
+	cmd.MarkFlagsMutuallyExclusive("due", "item")
 	return cmd
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/complete"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/items"
 )
 
 func itemsCommand() *cobra.Command {
@@ -22,9 +23,10 @@ func itemsCommand() *cobra.Command {
 	var states string
 	var wholeRun bool
 	cmd := withExecution(&cobra.Command{
-		Use:     "items JOB | [JOB] ID",
-		Short:   "List the items or members of an execution, failed ones first",
-		Long:    "List the items of an execution, or else its members. Failed ones come first. JOB alone selects the job's\nlatest execution.",
+		Use:   "items JOB | [JOB] ID",
+		Short: "List the items or members of an execution, failed ones first",
+		Long: "List the items of an execution, or else its members. Failed ones come first. JOB alone selects the job's\n" +
+			"latest execution. Other commands take an item's name or position, as in --item acme or --item '#3'.",
 		Example: "  orrery execution items invoice\n  orrery execution items 17 --state failed,lost -o csv",
 	}, byIDOrLatest, func(cmd *cobra.Command, c *client.Client, _, id string) error {
 		list := c.Items
@@ -69,12 +71,22 @@ func stateForPeople(x api.Execution) string {
 	return x.State
 }
 
+// itemTable lists items. For people, it shows each item's position in place of its ID: the position stays the same in
+// every repair, whereas 41.3 may become 42.0.
 func itemTable(all []api.Execution, forPeople bool) printer.Table {
 	t := printer.Table{
-		Columns:  []string{"ID", "ITEM", "STATE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "WHY", "CPU", "MEMORY"},
+		Columns:  []string{"ID", "ITEM", "STATE", "STARTED", "TOOK", "MEMBER", "ATTEMPT", "WHY", "CPU", "MEMORY", "VALUES"},
 		Optional: []string{"ATTEMPT", "STARTED", "MEMORY", "CPU"},
 	}
+	byPosition := forPeople && len(all) > 0 && all[0].Index != nil
+	if byPosition {
+		t.Columns[0] = "POSITION"
+	}
 	for _, x := range all {
+		if byPosition && x.Index != nil {
+			x.ID = items.IndexName(uint32(*x.Index))
+			x.Earlier, _, _ = strings.Cut(x.Earlier, ".")
+		}
 		why := x.WaitsFor
 		if x.Closed() && x.Reason != "" {
 			why = x.Ending()
@@ -90,9 +102,10 @@ func itemTable(all []api.Execution, forPeople bool) printer.Table {
 		t.Add(
 			x.ID, output.OrDash(api.ShortItem(x.Item)), x.State, x.StartedAt, tookCell(x),
 			output.OrDash(x.NodeName), x.Attempt, output.OrDash(why), cpuCell(x.Cost), memoryCell(x.Cost),
+			output.OrDash(api.JoinValues(x.Values)),
 		)
 	}
-	return t.WithoutEmpty("ITEM", "WHY", "CPU", "MEMORY")
+	return t.WithoutEmpty("ITEM", "WHY", "CPU", "MEMORY", "VALUES")
 }
 
 // itemsCell returns the progress of an execution with items for a table: "9/12, 3 failed".

@@ -15,6 +15,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/internal/health"
+	"github.com/orrery-scheduler/orrery/internal/work"
 )
 
 // exitForced is reported for a terminated process that exited with 0, as it did not finish its
@@ -269,6 +270,9 @@ func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 	}
 	if e.Survived {
 		line += "; it is still running as another user, whose processes this member cannot kill"
+	}
+	if e.NotSent {
+		line = work.NotSentPhrase + line
 	}
 	return task.OneLine(p.out.Masks.Apply(line))
 }

@@ -84,6 +84,7 @@ type Exit struct {
 	Results    map[string]string // for the jobs after it; not masked
 	BadResults error             // why they cannot be read, which fails a task that has succeeded
 
+	NotSent   bool // it is an HTTP call, and has ended before it wrote its request
 	OutputCut bool // some of its output could not be read
 	Survived  bool // it continues, as it belongs to another user and may not be signalled
 }

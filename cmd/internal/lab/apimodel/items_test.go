@@ -90,11 +90,11 @@ func (l *list) request(name string, item int) bool {
 	return true
 }
 
-// String returns the state of the latest execution and, if it has started, that of each item.
+// String returns the state of the latest execution, with the items that it asks to run, or the state of each item.
 func (l *list) String() string {
 	switch {
 	case l.asked != nil:
-		return "queued []"
+		return fmt.Sprint("queued ", l.asked)
 	case l.rejected:
 		return "cancelled []"
 	case l.isOpen():
@@ -158,6 +158,7 @@ func TestItemsAndApprovalsAgreeWithTheirModel(t *testing.T) {
 func describeList(t *rapid.T, w *world, id string) string {
 	var whole []struct{ State string }
 	var parts []struct {
+		Item  string
 		Index int
 		State string `json:"item_state"`
 	}
@@ -168,8 +169,12 @@ func describeList(t *rapid.T, w *world, id string) string {
 		}
 	}
 	states := make([]string, len(parts))
-	for _, part := range parts {
-		states[part.Index] = part.State
+	for i, part := range parts {
+		if whole[0].State == "queued" {
+			states[i] = part.Item
+		} else {
+			states[part.Index] = part.State
+		}
 	}
 	return fmt.Sprint(whole[0].State, " ", states)
 }

@@ -2,7 +2,6 @@ package agenda
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -67,15 +66,4 @@ func firstMove(before, after *orrery.Schedule, now, end time.Time) (move api.Due
 		at = (orrery.DateOf(was, before.Zone()) + 1).Start(before.Zone()).Add(-1)
 	}
 	return move
-}
-
-// RepeatWarnings names the jobs whose latest run was moved forward from a day that is no longer excluded.
-func RepeatWarnings(moves []api.DueMove) (all []string) {
-	for _, m := range moves {
-		if !m.Ran.IsZero() {
-			all = append(all, fmt.Sprintf("job %s was due on %s in place of %s, and will now be due then too; if it must run once, run orrery job skip %[1]s after this change",
-				m.Job, m.Ran.Format(time.DateOnly), m.After.Format(time.DateOnly)))
-		}
-	}
-	return all
 }

@@ -104,6 +104,8 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text = "It is waiting for " + awaited(r) + "."
 	case wait == gate.ForOverlap, wait == gate.ForBackfill:
 		w.Text, decided = whyQueued(r, job)
+	case r.GetBlocker() != 0 && orrery.Reason(r.GetReason()) == orrery.ReasonUser:
+		w.Text = "It never started: its backfill stopped at the failure of " + formatExecution(r.GetBlocker()) + "."
 	case work.CancelledParent(r) != nil:
 		w.Text = fmt.Sprintf(
 			"It never started, because a user had cancelled %s, which finished before the cancel could reach it. "+
@@ -656,6 +658,10 @@ func describeFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
 	switch {
 	case orrery.Outcome(a.GetOutcome()) == orrery.OutcomeLost:
 		return "was lost" + because(a.GetReason(), a.GetMember()) + aboutUnseenEnd(a, job)
+	case work.CallNotSent(a):
+		return "failed on " + a.GetMember() + " before its call was sent"
+	case work.CallUnanswered(a):
+		return "failed on " + a.GetMember() + " without a response to its call"
 	case orrery.Reason(a.GetReason()) == orrery.ReasonExit:
 		return fmt.Sprintf("failed on %s with exit code %d", a.GetMember(), a.GetResult().GetExitCode())
 	case orrery.Reason(a.GetReason()) == orrery.ReasonTimeout:

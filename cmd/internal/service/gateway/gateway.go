@@ -101,6 +101,12 @@ type Request struct {
 	// that were added later, such as "rules" and "approval".
 	OldClient bool
 
+	// DropsLatestOnly is set for the command lines and Go clients of release 1.2 or earlier, which lack that job key.
+	DropsLatestOnly bool
+
+	// MayBeOfDkron is set unless the client shows that it was written for Orrery.
+	MayBeOfDkron bool
+
 	Key    string // writes with the same key take effect once; "": each call counts
 	Issued string // RFC 3339: when the write was first sent; equal in every retry. "": now
 
@@ -146,6 +152,12 @@ func (c *Client) Context() context.Context { return c.ctx }
 
 // IsOld returns [Request.OldClient].
 func (c *Client) IsOld() bool { return c.request.OldClient }
+
+// DropsLatestOnly returns [Request.DropsLatestOnly].
+func (c *Client) DropsLatestOnly() bool { return c.request.DropsLatestOnly }
+
+// MayBeOfDkron returns [Request.MayBeOfDkron].
+func (c *Client) MayBeOfDkron() bool { return c.request.MayBeOfDkron }
 
 // WithContext returns a client whose reads and writes end with ctx.
 func (c Client) WithContext(ctx context.Context) *Client {

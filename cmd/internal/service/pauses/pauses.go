@@ -135,6 +135,34 @@ func SkipNext(c *gateway.Client, job string) (api.NamedView, error) {
 	})
 }
 
+// SkipDueTime adds the next due time of a job to those that [SkipNext] has skipped. It does nothing if the job is gone,
+// or is not due at that time.
+func SkipDueTime(c *gateway.Client, job string, due time.Time) error {
+	_, err := skipDueTimes(c, "skip", job, func(s *orrery.Schedule, skipped time.Time) (from, until time.Time, err error) {
+		if !s.Prev(due).Equal(due) {
+			err = orrery.Errorf(orrery.NotFound, "job %q is not due at that time", job)
+		}
+		if skipped.After(due) {
+			return due, skipped, err
+		}
+		return due, due.Add(pause.SkipLength), err
+	})
+	if orrery.CodeOf(err) == orrery.NotFound {
+		return nil
+	}
+	return err
+}
+
+// SkipName returns the name of the pause that [SkipNext] and [SkipDueTime] would write for a job in a scope.
+func SkipName(c *gateway.Client, k gateway.Catalog, job, scope string) string {
+	if p := earlierPause(c, k, "skip", job, scope); p != nil {
+		return p.Name
+	}
+	usual := pauseName("skip", job)
+	name, _ := freeName(c, k, usual, scope) // the write reports the error
+	return cmp.Or(name, usual)
+}
+
 // skipDueTimes writes a pause that skips the due times of one job in a window. A pause that an earlier call with this
 // verb wrote keeps its beginning unless it has ended; window gets its end, or the zero time.
 func skipDueTimes(
@@ -187,7 +215,9 @@ func skipDueTimes(
 	if err != nil {
 		return none, err
 	}
-	p.From = cmp.Or(earlier.From, p.From)
+	if !earlier.From.IsZero() && earlier.From.Before(p.From) {
+		p.From = earlier.From
+	}
 	return write(c, &orrerypb.WriteNamed{Named: wire.FromPause(p)})
 }
 

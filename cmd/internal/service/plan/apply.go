@@ -56,6 +56,7 @@ func (l *List) apply() (iter.Seq[api.Change], error) {
 			return nil, err
 		}
 	}
+	defer l.repeats.skip()
 	written, err := l.writeNamed()
 	if err != nil {
 		return nil, err

@@ -24,6 +24,7 @@ type Job struct {
 	orrery.Job
 	tally  *orrerypb.Tally
 	source definition.Source
+	stored *storedJob
 }
 
 // ReadJob decodes and validates a job, and warns the caller of what is probably unintended. name is its name unless the
@@ -39,6 +40,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	members := rosterOf(c)
 	w := writer{client: c, catalog: k, members: members}
 	stored := peekJob(c, read.Job.Name)
+	j.stored = stored
 	if err := w.complete(&read.Job, stored); err != nil {
 		return j, err
 	}
@@ -116,7 +118,16 @@ func (j Job) Put(
 	case !k.Supports(features):
 		c.Await(features)
 	}
+	r := newRepeats(c, k)
+	r.onlyWarn = c.MayBeOfDkron() // it expects every due time to run, and cannot end a pause
+	if err := r.addEdit(j.stored.view(), j.Job, k.Config); err != nil {
+		return c.Unless(err).PutJob(put)
+	}
+	defer r.skip()
 	done, err := c.PutJob(put)
+	if err == nil {
+		c.Warn(j.Name, r.cautions[j.Name]...)
+	}
 	if orrery.CodeOf(err) == orrery.Invalid {
 		err = invalidJob(j.Name, err, check.FieldOfAnswer(err.Error()), []api.Mistake{j.source.Mistake(j.Name, err)})
 	}

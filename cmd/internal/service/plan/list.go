@@ -46,6 +46,7 @@ type List struct {
 	jobs     []*listedJob     // in the order of their changes
 	features gateway.Features // of the first job that the state cannot store yet; zero: there is none
 
+	repeats   *repeats
 	renamedTo map[string]string // the existing job that had the name of a new one
 
 	// While the list is read:
@@ -73,6 +74,7 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 		return nil, err
 	}
 	l := &List{client: c, members: rosterOf(c), catalog: k, now: time.Now(), next: o.Next, applies: o.applies}
+	l.repeats = newRepeats(c, k)
 	l.existing, err = existingJobs(c)
 	if err != nil { // at least as new as the catalog
 		return nil, err
@@ -101,7 +103,7 @@ func (p *Planner) ReadList(c *gateway.Client, t Text, o ListOptions) (*List, err
 	if err != nil {
 		return nil, err
 	}
-	l.named, err = p.compareNamed(c, k, l.catalog, l.definitions, l.covers)
+	l.named, err = p.compareNamed(l.repeats, l.catalog, l.definitions, l.covers)
 	if err != nil {
 		return nil, err
 	}
@@ -201,6 +203,10 @@ func (l *List) addJob(read *definition.Definition, position int) error {
 		j, err := l.wanted.add(job, position, read.Source.Compact())
 		if err != nil {
 			return err
+		}
+		l.readErr = l.repeats.addEdit(l.existing[job.Name].view(), job, l.catalog.Config)
+		if l.readErr != nil {
+			return l.readErr
 		}
 		l.waits = l.waits || j.waits > 0 || job.FinishBy != ""
 		if len(job.SecretNames()) > 0 {

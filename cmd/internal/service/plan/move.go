@@ -29,7 +29,8 @@ func Move(c *gateway.Client, request api.Moving, dryRun bool) (json.RawMessage, 
 	if err != nil {
 		return nil, err
 	}
-	moved, changes, err := newMover(views, k.Config).plan(request)
+	r := newRepeats(c, k)
+	moved, changes, err := newMover(views, r).plan(request)
 	switch {
 	case err != nil:
 		return nil, err
@@ -48,6 +49,7 @@ func Move(c *gateway.Client, request api.Moving, dryRun bool) (json.RawMessage, 
 	if err != nil {
 		return nil, err
 	}
+	defer r.skip()
 	return answer, writeMoves(c, k.Settings, changes, answer)
 }
 
@@ -103,13 +105,14 @@ func existing(c *gateway.Client, names []string) ([]*orrerypb.JobView, error) {
 
 // mover computes moves from the current jobs.
 type mover struct {
-	jobs map[string]*orrerypb.JobView
-	cfg  orrery.ClusterConfig
-	now  time.Time
+	jobs    map[string]*orrerypb.JobView
+	cfg     orrery.ClusterConfig
+	now     time.Time
+	repeats *repeats
 }
 
-func newMover(views []*orrerypb.JobView, cfg orrery.ClusterConfig) mover {
-	m := mover{jobs: make(map[string]*orrerypb.JobView, len(views)), cfg: cfg, now: time.Now()}
+func newMover(views []*orrerypb.JobView, r *repeats) mover {
+	m := mover{jobs: make(map[string]*orrerypb.JobView, len(views)), cfg: r.catalog.Config, now: r.now, repeats: r}
 	for _, v := range views {
 		m.jobs[v.GetState().GetName()] = v
 	}
@@ -225,7 +228,12 @@ func (m mover) check(request api.Move) (move api.Move, job orrery.Job, err error
 	if before != nil {
 		move.Was, move.Once = before.Next(m.now), oneTimeEffect(before, after, m.now)
 	}
-	return move, job, nil
+	err = m.repeats.addEdit(m.jobs[job.Name], job, m.cfg)
+	if due, isSkipped := m.repeats.skips[job.Name]; isSkipped {
+		move.Once = ""
+		move.Skipped = due
+	}
+	return move, job, err
 }
 
 // oneTimeEffect returns the one-time effect of replacing a schedule now: a run that is moved across the current time is

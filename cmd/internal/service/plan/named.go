@@ -20,7 +20,12 @@ import (
 type NamedChange struct {
 	api.Change
 	Named *orrerypb.Named // to write; nil: it is stored already
+
+	repeats *repeats
 }
+
+// SkipRepeats skips the due times with which an edited calendar would repeat work. Call it after the write.
+func (n NamedChange) SkipRepeats() { n.repeats.skip() }
 
 // ReadNamed reads the definition of a kind with a name, and compares it with the leader's. With forWrite, a retry is
 // not rejected for what has become invalid since its first try.
@@ -56,7 +61,7 @@ func (p *Planner) ReadNamed(
 		return NamedChange{Change: api.Change{Kind: kind, Name: name, Action: api.ActionNone}}, err
 	}
 	changes, err := p.compareNamed(
-		c, k, after, []*definition.Definition{read}, func(orrery.Pause) bool { return false },
+		newRepeats(c, k), after, []*definition.Definition{read}, func(orrery.Pause) bool { return false },
 	)
 	if err != nil {
 		return none, err
@@ -128,11 +133,12 @@ func definitionsOf(all []*definition.Definition) (named []api.Named) {
 	return named
 }
 
-// compareNamed compares valid definitions with the catalog, and returns their changes in the order of their kinds.
+// compareNamed compares valid definitions with r.catalog, and returns their changes in the order of their kinds.
 // after has their calendars. coversListed reports whether a pause covers one of the jobs that are written with them.
 func (p *Planner) compareNamed(
-	c *gateway.Client, k, after gateway.Catalog, all []*definition.Definition, coversListed func(orrery.Pause) bool,
+	r *repeats, after gateway.Catalog, all []*definition.Definition, coversListed func(orrery.Pause) bool,
 ) (changes []NamedChange, err error) {
+	c, k := r.client, r.catalog
 	var jobs []agenda.Job
 	for _, read := range all {
 		named := read.Named.ToWire(after.Config)
@@ -172,7 +178,11 @@ func (p *Planner) compareNamed(
 		case ch.Action == api.ActionNone:
 		case view.Kind == api.KindCalendar:
 			ch.Moves, ch.AllMoves = agenda.Moves(c.Context(), jobs, view.Name, after.Config.Calendars)
-			ch.Warnings = append(ch.Warnings, agenda.RepeatWarnings(ch.Moves)...)
+			ch.Cautions, err = r.addCalendar(jobs, view.Name, after.Config)
+			if err != nil {
+				return nil, err
+			}
+			ch.Warnings = append(ch.Warnings, ch.Cautions...)
 		case view.Window != nil:
 			pause := wire.ToPause(named)
 			coversMember := slices.ContainsFunc(c.Members(), func(m api.Member) bool {
@@ -190,7 +200,7 @@ func (p *Planner) compareNamed(
 				c.Context(), k, jobs, pause, view.Window.From, cmp.Or(view.Window.Until, time.Now()),
 			)
 		}
-		changes = append(changes, NamedChange{ch, named})
+		changes = append(changes, NamedChange{ch, named, r})
 	}
 	slices.SortStableFunc(changes, func(x, y NamedChange) int {
 		return slices.Index(api.NamedKinds, x.Kind) - slices.Index(api.NamedKinds, y.Kind)

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,10 +16,16 @@ import (
 // Rename gives a job another name, if it is at a version; 0: any. It returns the job, and warns of what a rename cannot
 // take along.
 func Rename(c *gateway.Client, from, to string, version uint64) (*orrerypb.JobView, gateway.Written, error) {
+	r, err := repeatsOfRename(c, from, to)
+	if err != nil {
+		return nil, gateway.Written{}, err
+	}
 	done, err := c.RenameJob(from, to, version)
 	if err != nil {
 		return nil, done, err
 	}
+	c.Warn(to, r.cautions[to]...)
+	r.skip()
 	view, err := c.JobAfter(done, orrery.Job{Name: to})
 	if err != nil {
 		return nil, done, err
@@ -33,6 +40,18 @@ func Rename(c *gateway.Client, from, to string, version uint64) (*orrerypb.JobVi
 		}
 	}
 	return view, done, nil
+}
+
+// repeatsOfRename examines a rename, which moves the due times of a job with ~ in its schedule.
+func repeatsOfRename(c *gateway.Client, from, to string) (*repeats, error) {
+	k, err := c.RecentCatalog()
+	if err != nil {
+		return nil, err
+	}
+	r, stored := newRepeats(c, k), peekJob(c, from)
+	renamed := gateway.DefinitionOf(stored.view())
+	renamed.Name = to
+	return r, cmp.Or(stored.err, r.addEdit(stored.view(), renamed, k.Config))
 }
 
 // renameWarnings lists what follows from the new name of a job, outside the cluster or in its due times.

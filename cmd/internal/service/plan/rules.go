@@ -40,11 +40,15 @@ func (w writer) complete(j *api.Job, stored *storedJob) error {
 		if w.client.IsOld() {
 			job = jobs.WithNewerKeys(job, gateway.DefinitionOf(stored.view()))
 		}
+		if w.client.DropsLatestOnly() && gateway.DefinitionOf(stored.view()).LatestOnly {
+			job.LatestOnly = true
+		}
 		if stored.passesOnLegacy && !job.Legacy {
 			job.Legacy = jobs.InheritsLegacy(job, gateway.DefinitionOf(stored.view()))
 		}
 		job.Rules = w.rulesOf(job, stored)
-		return job, w.client.IsOld() || job.Legacy != sent.Legacy || job.Rules != sent.Rules
+		inherits := job.Legacy != sent.Legacy || job.Rules != sent.Rules || job.LatestOnly != sent.LatestOnly
+		return job, w.client.IsOld() || inherits
 	})
 	return stored.err
 }

@@ -43,13 +43,12 @@ func skipWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery
 		if !end.from.After(now) || !schedule.IsDueTime(before, end.from) || schedule.IsDueTime(after, end.from) {
 			continue
 		}
-		const layout = "2006-01-02 15:04:05 MST"
 		fate := "is gone, and no other is skipped in its place; check orrery job next " + job.Name
 		if !end.to.Equal(end.from) && k.Has(feature.MovedSkips) {
 			fate = fmt.Sprintf("moves to %s, and stays skipped; orrery resume %s undoes that",
-				end.to.In(after.Zone()).Format(layout), skip.Name)
+				end.to.In(after.Zone()).Format(dueLayout), skip.Name)
 		}
-		warnings = append(warnings, "schedule: the skipped due time "+end.from.In(before.Zone()).Format(layout)+" "+fate)
+		warnings = append(warnings, "schedule: the skipped due time "+end.from.In(before.Zone()).Format(dueLayout)+" "+fate)
 	}
 	return warnings
 }

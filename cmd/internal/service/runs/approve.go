@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/gate"
 	"github.com/orrery-scheduler/orrery/internal/work"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -35,12 +36,8 @@ const maxCompared = 100
 // completeQuestion adds what an approver must see beyond the record of an execution that waits. values are its values.
 func completeQuestion(c *gateway.Client, record *orrerypb.ExecutionRecord, values []*orrerypb.Value, a *api.Approval) error {
 	addRefusals(c, record, a)
-	asked, err := c.AskedItems(record.Id)
-	if err != nil {
+	if err := addArguments(c, record, a); err != nil {
 		return err
-	}
-	for _, item := range asked {
-		a.ItemValues = append(a.ItemValues, api.ItemValues{Item: item.Text, Values: api.FromValues(item.Values)})
 	}
 	latest := &orrerypb.ListExecutionsRequest{Job: record.JobName}
 	others, _, err := c.Executions(latest, gateway.Range{End: maxCompared})
@@ -48,6 +45,24 @@ func completeQuestion(c *gateway.Client, record *orrerypb.ExecutionRecord, value
 		return nil
 	}
 	a.Cautions = cautionsAbout(c, record, values, others)
+	return err
+}
+
+// addArguments shows the arguments of the command to a caller who may approve an execution, but from whom the job's
+// definition hides them. Whatever looks like a secret stays hidden.
+func addArguments(c *gateway.Client, record *orrerypb.ExecutionRecord, a *api.Approval) error {
+	if a.CannotApprove != "" || c.SeesSecrets(record.Scope) {
+		return nil
+	}
+	view, err := c.JobWithFormer(record.JobName)
+	if orrery.CodeOf(err) == orrery.NotFound { // the job was renamed or deleted just now
+		return nil
+	}
+	for _, version := range append([]*orrerypb.JobRecord{view.GetRecord()}, view.GetFormer()...) {
+		if version.GetUid() == record.Uid && version.GetVersion() == record.JobVersion {
+			a.ExecutorConfig = api.FromDomain(wire.ToJob(version.GetJob()).Redacted()).ExecutorConfig
+		}
+	}
 	return err
 }
 
@@ -63,7 +78,8 @@ func cautionsAbout(
 	isEqual := func(other *orrerypb.ExecutionRecord) bool { return runsTheSame(c, x, values, other) }
 	// A job that has only defaults and a fixed list runs the same every time, which is no reason for a caution.
 	hasInput := slices.ContainsFunc(values, work.IsWritten) || x.Origin != 0 || x.PartOfList
-	if i := slices.IndexFunc(others, isEqual); i >= 0 && hasInput {
+	isRepeated := func(other *orrerypb.ExecutionRecord) bool { return hasInput && isEqual(other) }
+	if i := slices.IndexFunc(others, isRepeated); i >= 0 {
 		likeness := "has the same values"
 		if len(x.Parents) > 0 && x.Approval.ItemCount > 0 {
 			likeness = "is for the same date and items"
@@ -90,10 +106,12 @@ func runsTheSame(c *gateway.Client, x *orrerypb.ExecutionRecord, values []*orrer
 		return false
 	case asked.ItemCount > 0 && x.Date != other.Date:
 		return false
+	case slices.ContainsFunc(values, (*orrerypb.Value).GetSecret): // secret values cannot be compared
+		return false
 	}
 	others, err := c.Values(other.Id)
 	return err == nil && slices.EqualFunc(values, others, func(a, b *orrerypb.Value) bool {
-		return a.Name == b.Name && a.Value == b.Value && !a.Secret
+		return a.Name == b.Name && a.Value == b.Value
 	})
 }
 

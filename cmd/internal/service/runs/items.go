@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/gate"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -68,6 +69,13 @@ func Items(c *gateway.Client, id string, q ItemQuery) ([]api.Execution, error) {
 	list := api.Items(record)
 	if q.All || len(list) == 0 { // a follow-up for skipped items has none of its own
 		list = api.AllItems(record)
+	}
+	if gate.AwaitsApproval(record) {
+		asked, err := c.AskedItems(record.Id)
+		if err != nil {
+			return nil, err
+		}
+		list = api.AskedItems(record, asked)
 	}
 	all := slices.DeleteFunc(list, func(x api.Execution) bool {
 		return (len(states) > 0 && !isIn(x, states)) ||

@@ -122,7 +122,7 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return fmt.Sprintf("if the list from %s is wrong, dismiss this and run %[1]s again; or else retry", x.Parents[0].Job)
 	case losses.Deleted != "":
 		return "its member was deleted, and may have done the work or still run it; only if it has not, retry"
-	case callCautions[orrery.Reason(x.GetReason())] == "", len(x.GetSlots()) == 0:
+	case callCautions[orrery.Reason(x.GetReason())] == "", !work.MayHaveSentCall(x):
 		return ""
 	}
 	if k.Culprit != k.Job {

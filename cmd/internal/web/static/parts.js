@@ -117,12 +117,14 @@ const reasons = /** @type {Record<string, string>} */ ({
 
 /**
  * reasonText says why an execution ended as it did, or returns "".
- * @param {{reason?: string, waits_for?: string, exit_code?: number, progress?: {text: string} | null}} execution
+ * @param {{reason?: string, waits_for?: string, exit_code?: number, progress?: {text: string} | null,
+ *   failure?: string, blocker?: string}} execution
  */
-export function reasonText({reason, waits_for, exit_code, progress}) {
+export function reasonText({reason, waits_for, exit_code, progress, failure, blocker}) {
   if (progress) return progress.text;
   if (!reason) return "";
-  if (reason === "exit") return exit_code === undefined ? "an exit code" : `exit code ${exit_code}`;
+  if (reason === "user" && blocker) return "a failure stopped its backfill";
+  if (reason === "exit") return failure ?? (exit_code === undefined ? "an exit code" : `exit code ${exit_code}`);
   return reasons[reason] ?? waits_for ?? reason; // the reason of one that waits for a member is no code
 }
 

@@ -43,6 +43,8 @@ export function cautions(moves) {
   const all = [
     say((m) => m.once === "repeats", "has just been due, and will run again at its new time.",
       "have just been due, and will run again at their new times."),
+    say((m) => m.skipped, "has been due today, so a pause will skip its new time once.",
+      "have been due today, so pauses will skip their new times once."),
     say((m) => m.once === "skips", "will skip its next due time, because the new time has passed.",
       "will skip their next due times, because the new times have passed."),
     say((m) => m.scope, "is applied from files: change it there too, or the next apply moves it back.",

@@ -15,11 +15,14 @@ import {origin} from "./origin.js";
 /** @typedef {import("../dom.js").Child} Child */
 /** @typedef {import("../../api").Execution} Execution */
 /** @typedef {import("../../api").Version} Version */
-/** @typedef {{x: Execution, approval: NonNullable<Execution["approval"]>, version: Version}} Question */
+/**
+ * @typedef {{x: Execution, approval: NonNullable<Execution["approval"]>, version: Version, rows: Execution[]}}
+ * Question
+ */
 
 /**
- * questionOf adds the version of the job to an execution that waits for an approval. The current version would not
- * do: it may be newer than the digest.
+ * questionOf adds the items and the version of the job to an execution that waits for an approval. The current version
+ * would not do: it may be newer than the digest.
  * @param {Execution} x
  * @param {Question["approval"]} approval
  * @param {AbortSignal} signal
@@ -30,7 +33,8 @@ export async function questionOf(x, approval, signal) {
   const versions = await get(jobPath(x.job_name, "/versions"), null, signal);
   const version = versions.find((one) => one.version === x.job_version);
   if (!version) throw new Error(`Version ${x.job_version} of ${x.job_name}, which this would run, is no longer kept.`);
-  return { x, approval, version };
+  version.job.executor_config = approval.executor_config ?? version.job.executor_config;
+  return { x, approval, version, rows: await get(`v1/executions/${x.group}/items`, null, signal) };
 }
 
 /**
@@ -79,20 +83,21 @@ export function questionView(refresh) {
 }
 
 /** @param {Question} question */
-const comparable = ({ x, approval, version }) => ({
+const comparable = ({ x, approval, version, rows }) => ({
   ...(version.definition ?? version.job),
+  ...approval.executor_config,
   values: Object.fromEntries((x.values ?? []).map(({ name, text }) => [name, text])),
-  items: approval.item_values?.map(textOf).join(", ") ?? itemsOf(approval)
+  items: rows.map(textOf).join(", ") || itemsOf(approval, rows)
 });
 
-/** @param {import("../../api").ItemValues} row */
+/** @param {Execution} row */
 const textOf = ({ item, values = [] }) => [item, ...values.map(({ name, text }) => `${name}=${text}`)].join(" ");
 
-/** @param {Question["approval"]} approval */
-const itemsOf = ({ items = [], item_count: all = 0, item_values: rows }) => rows?.some(({ values }) => values)
+/** @param {Question["approval"]} approval @param {Execution[]} rows none if it runs on members */
+const itemsOf = ({ items = [], item_count: all = 0 }, rows) => rows.some(({ values }) => values)
   ? rows.map((row) => h("div", null, h("b", null, row.item), valuesOf(row)))
-  : rows?.map(({ item }) => item).join(", ")
-    ?? items.join(", ") + (all > items.length ? ` and ${digits(all - items.length)} more` : "");
+  : rows.map(({ item }) => item).join(", ")
+    || items.join(", ") + (all > items.length ? ` and ${digits(all - items.length)} more` : "");
 
 /**
  * command shows the whole command, and all other options of the executor.
@@ -114,7 +119,7 @@ const valuesOf = ({ values = [] }) =>
   values.map(({ name, text }) => h("div", null, h("code", null, `${name}=${text}`)));
 
 /** @param {Question} question */
-function facts({ x, approval, version }) {
+function facts({ x, approval, version, rows }) {
   const { targets, tags, member_of: parent } = version.job;
   const tagged = Object.entries(tags ?? {}).map(([name, value]) => `${name}=${value}`).join(", ");
   const members = targets === "all" ? "all members" : "a member";
@@ -123,7 +128,7 @@ function facts({ x, approval, version }) {
   const all = [
     ["Caution", approval.cautions && h("b", { class: "amber" }, approval.cautions.join(" "))],
     ["Values", x.values?.length && valuesOf(x)],
-    [plural(approval.item_count ?? 0, version.job.each ? "item" : "member"), itemsOf(approval)],
+    [plural(approval.item_count ?? 0, version.job.each ? "item" : "member"), itemsOf(approval, rows)],
     ["Runs on", [parent ? `the member of ${parent}` : members, tagged && ` with ${tagged}`]],
     ["Pace", describePace(version.job).join("; ")],
     ["Started", origin(x)],

@@ -129,7 +129,8 @@ function bars(x, now) {
     add(at, begun, i ? "backoff" : "queued", i ? "Waited to retry for" : "Waited for its turn or a member for");
     const state = x.state === "cancelled" && i === attempts.length - 1 ? "cancelled" : attempt.state;
     const reason = attempt.reason ? ` (${attempt.reason.replaceAll("_", " ")})` : "";
-    const ending = attempt.exit_code ? ` with exit code ${attempt.exit_code}` : reason;
+    const code = attempt.exit_code ? ` with exit code ${attempt.exit_code}` : reason;
+    const ending = x.failure && attempt.reason === "exit" ? "" : code; // a call without a response has no exit code
     const how = state === "running" ? "runs for" : `${state}${ending} after`;
     const cost = attempt.cost ? `; ${costText(attempt.cost)}` : "";
     all.push({

@@ -34,9 +34,10 @@ export function itemDetails(x, whole) {
   /** @param {string} label @param {() => unknown} act @param {string} [kind] */
   const button = (label, act, kind = "") => action({ label, role: "run", class: `small ${kind}`, act });
   return h("div", { class: "item-details", role: "group", "aria-label": x.item },
-    h("p", null, h("b", null, x.item), ` (${x.id}): `, itemState(x)[1],
+    h("p", null, h("b", null, x.item), ` (#${x.index}): `, itemState(x)[1],
       x.attempt > 0 && noun === "item" && ` on ${x.node_name}`, why && `; ${why}`,
-      x.earlier && [". ", h("a", { href: executionAddress(x.job_name, x.earlier) }, `See ${x.earlier}`)],
+      x.earlier &&
+        [". ", h("a", { href: executionAddress(x.job_name, x.earlier) }, `See execution ${parseInt(x.earlier)}`)],
       Object.entries(x.results ?? {}).map(([name, text]) => [" ", h("code", null, `${name}=${text}`)])),
     isOpen(x) && button(`Cancel this ${noun}`, () => cancel(x), "danger"),
     unsettled &&
