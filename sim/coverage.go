@@ -6,8 +6,10 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/raft"
+	"github.com/orrery-scheduler/orrery/store"
 )
 
 // The probes of the simulator itself.
@@ -42,6 +44,13 @@ const (
 	probeCopyAccepted   = "copy-accepted"
 	probeEditKeptDue    = "edit-kept-due-times"
 	probeTriggerGone    = "booking-without-trigger"
+	probeMisfit         = "chain-lacked-input"
+	probeFailedAgain    = "failed-beside-booking"
+	probeCompleted      = "left-out-caught-up"
+	probeBootQueued     = "boot-queued"
+	probeDropReported   = "drop-reported"
+	probeDateRead       = "read-date-undone"
+	probeBackfillUndone = "backfill-left-undone"
 )
 
 var ownProbes = orrery.Probes{
@@ -90,6 +99,13 @@ var ownProbes = orrery.Probes{
 	{Name: probeCopyAccepted, Component: "link", Marks: "a server accepted the copy of a remote worker"},
 	{Name: probeEditKeptDue, Component: "cluster", Marks: "an edit left the due times that a pause holds undecided"},
 	{Name: probeTriggerGone, Component: "cluster", Marks: "a member booked a file or a message for a job without a trigger"},
+	{Name: probeMisfit, Component: "cluster", Marks: "a run failed for a value or list of its parent, and stayed owed"},
+	{Name: probeFailedAgain, Component: "cluster", Marks: "a manual run with values failed beside a failed booking"},
+	{Name: probeCompleted, Component: "cluster", Marks: "a retry ran on the members that a success had left out"},
+	{Name: probeBootQueued, Component: "cluster", Marks: "the run for a boot succeeded after waiting for its turn"},
+	{Name: probeDropReported, Component: "cluster", Marks: "a run that overlap skipped was reported as missed"},
+	{Name: probeDateRead, Component: "cluster", Marks: "a date stayed owed because a command reads it"},
+	{Name: probeBackfillUndone, Component: "cluster", Marks: "a cancelled run of a backfill stayed owed"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
 
@@ -140,6 +156,43 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 		}
 		if command.GetBook() != nil && strings.Contains(c.Answers[i].GetText(), "no longer has a trigger") {
 			w.probe(probeTriggerGone)
+		}
+	}
+	for _, e := range c.Events {
+		isRoutine := orrery.Outcome(e.GetOutcome()) == orrery.OutcomeSucceeded &&
+			orrery.CauseKind(e.GetCause()) == orrery.CauseScheduled
+		switch {
+		case e.GetKind() == store.EventMissed && orrery.Reason(e.GetReason()) == orrery.ReasonOverlap:
+			w.probe(probeDropReported)
+		case e.GetKind() == store.EventExecutionClosed && !isRoutine:
+			get := &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: e.GetExecution()}}
+			for _, x := range w.replica.Answer(&orrerypb.Request{Body: get}).GetExecutions() {
+				w.checkWorkProbes(x)
+			}
+		}
+	}
+}
+
+// checkWorkProbes checks the probes that the record of an execution shows when it has just ended.
+func (w *World) checkWorkProbes(x *orrerypb.ExecutionRecord) {
+	outcome := orrery.Outcome(x.GetOutcome())
+	switch {
+	case outcome == orrery.OutcomeSucceeded && x.QueuedBoot:
+		w.probe(probeBootQueued)
+	case outcome == orrery.OutcomeSucceeded && x.Completes && !x.OfMembers && !x.Marked:
+		w.probe(probeCompleted)
+	case !x.GetUndone():
+	case orrery.Reason(x.Reason) == orrery.ReasonParameters && x.Origin != 0:
+		w.probe(probeMisfit)
+	case x.Yields:
+		w.probe(probeDateRead)
+	case outcome == orrery.OutcomeCancelled && x.Backfill != 0:
+		w.probe(probeBackfillUndone)
+	case outcome == orrery.OutcomeFailed && orrery.CauseKind(x.Cause) == orrery.CauseManual && x.Subject != 0:
+		failed := &orrerypb.ListBookingsRequest{Job: x.JobName, Failed: true}
+		answer := w.replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: failed}})
+		if len(answer.GetBookings()) > 0 {
+			w.probe(probeFailedAgain)
 		}
 	}
 }

@@ -22,8 +22,7 @@ func TestAMemberThatWasLeftOutGetsARunOfItsOwn(t *testing.T) {
 	if len(summary.Absent) != alerts.MaxNoticeAbsent || summary.AbsentCount != x.AbsentCount {
 		t.Errorf("a notification has %v", &summary)
 	}
-	p.attention("")
-	p.answers("retry 1", "orrery execution why 1")
+	p.attention("sweep missed: 1")
 	p.expect("run sweep items=m3", "sweep@m3")
 	if x := p.wholeExecution(2); x.AbsentCount != 0 {
 		t.Errorf("a run for one member has left out %v", x.Absent)
@@ -49,4 +48,35 @@ func TestARepairKeepsTheTotalOfARunWithALateMember(t *testing.T) {
 			t.Errorf("%s has position %d of %d", slot.Member, index, total)
 		}
 	}
+}
+
+func TestARetryRunsOnlyOnTheMembersThatHaveNotCaughtUp(t *testing.T) {
+	p := newPipeline(t, "put sweep everywhere", "put report needs=sweep", "run sweep")
+	p.expect("assign 1 on=m1 away=m2,m3", "sweep report")
+	p.expect("run sweep items=m2", "sweep@m2 report")
+	p.attention("sweep missed: 1")
+	p.expect("retry 1", "sweep@m3")
+	p.attention("")
+}
+
+func TestARepairStillLacksTheMembersThatWereLeftOut(t *testing.T) {
+	p := newPipeline(t, "put sweep everywhere", "run sweep")
+	p.failing = []string{"sweep"}
+	p.expect("assign 1 on=m1 away=m2", "sweep!")
+	p.failing = nil
+	p.expect("retry 1", "sweep")
+	p.attention("sweep missed: 2")
+	p.expect("run sweep items=m2", "sweep@m2")
+	p.attention("")
+	p.answers("retry 2", "nothing after it is left")
+}
+
+func TestAFailedCatchUpEndsWithTheRetryOfItsRun(t *testing.T) {
+	p := newPipeline(t, "put sweep everywhere", "run sweep")
+	p.expect("assign 1 on=m1 away=m2", "sweep")
+	p.failing = []string{"sweep"}
+	p.expect("run sweep items=m2", "sweep@m2!")
+	p.failing = nil
+	p.expect("retry 1", "sweep@m2")
+	p.attention("")
 }

@@ -216,6 +216,7 @@ type Execution struct {
 	Warnings        []string          `json:"warnings,omitzero"`
 	LeftOut         []string          `json:"left_out,omitzero"`          // with targets: all, the first 100 matching members that were not available when it started. A roll lists them as items instead
 	LeftOutCount    int               `json:"left_out_count,omitzero"`    // number of all such members
+	Lacking         []string          `json:"lacking,omitzero"`           // the first 100 members that were left out and have not caught up. Once the execution has succeeded, its retry runs on them
 	Failure         string            `json:"failure,omitzero"`           // with the reasons start_failed and restarted, and for an HTTP call without a response: the cause in the words of its member, if that has reported one
 	OutputHasReason bool              `json:"output_has_reason,omitzero"` // the first line of output says why it failed, and the job's own output follows
 	JobVersion      uint64            `json:"job_version,omitzero"`       // version of the job that it runs; it follows edits until it has members
@@ -247,7 +248,7 @@ type Execution struct {
 	ChosenItems     []string          `json:"chosen_items,omitzero"` // those items or members, unless it has started; may be absent in lists
 	PartOfList      bool              `json:"part_of_list,omitzero"` // its run, or the first of its chain, was started for chosen items
 	FollowUp        bool              `json:"follow_up,omitzero"`    // it is for items that have succeeded late in the job that it follows
-	Completes       bool              `json:"completes,omitzero"`    // it is for members that were away from a roll that has succeeded; no job runs after it
+	Completes       bool              `json:"completes,omitzero"`    // it is for members that were away from an execution that has succeeded; no job runs after it
 	Approval        *Approval         `json:"approval,omitzero"`     // absent unless it has asked for one
 	Cost            *Cost             `json:"cost,omitzero"`         // of all ended attempts, and of all items if it stands for them; absent if none was measured
 }

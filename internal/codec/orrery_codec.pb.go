@@ -6969,6 +6969,17 @@ func sizeExecutionRecord(m *orrerypb.ExecutionRecord) int {
 	if m.AbsentCount != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.AbsentCount))
 	}
+	if len(m.Lacking) > 0 {
+		for _, v := range m.Lacking {
+			n += 2 + protowire.SizeBytes(Size(v))
+		}
+	}
+	if m.QueuedBoot {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.QueuedBoot))
+	}
+	if m.Yields {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Yields))
+	}
 	return n
 }
 
@@ -6978,6 +6989,17 @@ func putExecutionRecord(w field.Writer, m *orrerypb.ExecutionRecord) field.Write
 	}
 	if b := *unknownExecutionRecord.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Yields {
+		w = w.Varint(3536, protowire.EncodeBool(m.Yields))
+	}
+	if m.QueuedBoot {
+		w = w.Varint(3528, protowire.EncodeBool(m.QueuedBoot))
+	}
+	if len(m.Lacking) > 0 {
+		for i := len(m.Lacking) - 1; i >= 0; i-- {
+			w = PutNested(w, m.Lacking[i]).Wrap(3522, w.Free())
+		}
 	}
 	if m.AbsentCount != 0 {
 		w = w.Varint(3368, uint64(m.AbsentCount))
@@ -7621,6 +7643,14 @@ func mergeExecutionRecord(m *orrerypb.ExecutionRecord, b []byte, depth int) bool
 			v := new(orrerypb.ItemRow)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
 			m.DoneElsewhere = append(m.DoneElsewhere, v)
+		case 3522:
+			v := new(orrerypb.Item)
+			r.Require(MergeNested(v, r.Bytes(), depth-1))
+			m.Lacking = append(m.Lacking, v)
+		case 3528:
+			m.QueuedBoot = r.Varint() != 0
+		case 3536:
+			m.Yields = r.Varint() != 0
 		default:
 			return false
 		}
@@ -7816,6 +7846,14 @@ func cloneExecutionRecord(m *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord
 		c.Absent = append(c.Absent, m.Absent...)
 	}
 	c.AbsentCount = m.AbsentCount
+	if len(m.Lacking) > 0 {
+		c.Lacking = make([]*orrerypb.Item, len(m.Lacking))
+		for i, v := range m.Lacking {
+			c.Lacking[i] = field.OrNew(Clone(v))
+		}
+	}
+	c.QueuedBoot = m.QueuedBoot
+	c.Yields = m.Yields
 	if b := *unknownExecutionRecord.In(m); len(b) > 0 {
 		*unknownExecutionRecord.In(c) = append([]byte{}, b...)
 	}

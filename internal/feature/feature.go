@@ -185,4 +185,8 @@ const (
 	PausedEdits     // an edit keeps the due times that the pause of the whole scheduler holds
 	RemovedTriggers // a file or a message starts no job that has lost its trigger
 	Approvers       // marking an unapproved run as done needs an approver; an edit of the description bars nobody
+	LackingMembers  // the members that a run on all members has left out are undone work, which a retry does
+	QueuedBoots     // a run for a boot waits for its turn instead of being skipped
+	ReadDates       // a date is owed if a command reads it
+	DroppedWork     // dropped work stays undone unless its reason lets it go; a drop by overlap is notified
 )

@@ -11326,6 +11326,9 @@ type ExecutionRecord struct {
 	Occurrence    int64             `protobuf:"varint,402,opt,name=occurrence,proto3" json:"occurrence,omitempty"`                                                                    // version 9, as are the following; see work.Key for this and the next
 	Origin        uint64            `protobuf:"varint,403,opt,name=origin,proto3" json:"origin,omitempty"`
 	DoneElsewhere []*ItemRow        `protobuf:"bytes,404,rep,name=done_elsewhere,json=doneElsewhere,proto3" json:"done_elsewhere,omitempty"` // the items that it left, and that a run in another chain has done since
+	Lacking       []*Item           `protobuf:"bytes,440,rep,name=lacking,proto3" json:"lacking,omitempty"`                                  // the absent members that have not caught up, by name in text; a repair inherits them
+	QueuedBoot    bool              `protobuf:"varint,441,opt,name=queued_boot,json=queuedBoot,proto3" json:"queued_boot,omitempty"`         // it is for a boot, and had to wait for its turn
+	Yields        bool              `protobuf:"varint,442,opt,name=yields,proto3" json:"yields,omitempty"`                                   // it is owed only because a command reads its date, so policies treat it like any other run
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12065,6 +12068,27 @@ func (x *ExecutionRecord) GetDoneElsewhere() []*ItemRow {
 		return x.DoneElsewhere
 	}
 	return nil
+}
+
+func (x *ExecutionRecord) GetLacking() []*Item {
+	if x != nil {
+		return x.Lacking
+	}
+	return nil
+}
+
+func (x *ExecutionRecord) GetQueuedBoot() bool {
+	if x != nil {
+		return x.QueuedBoot
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetYields() bool {
+	if x != nil {
+		return x.Yields
+	}
+	return false
 }
 
 // Waiver is what a person has released a run from. A pause or a disabled job leaves it when it ends.
@@ -13438,6 +13462,7 @@ type OutboxRow struct {
 	PartOfList    bool                   `protobuf:"varint,360,opt,name=part_of_list,json=partOfList,proto3" json:"part_of_list,omitempty"`
 	Occurrence    int64                  `protobuf:"varint,400,opt,name=occurrence,proto3" json:"occurrence,omitempty"` // version 9, as is the following: see work.Key
 	Origin        uint64                 `protobuf:"varint,401,opt,name=origin,proto3" json:"origin,omitempty"`
+	Yields        bool                   `protobuf:"varint,440,opt,name=yields,proto3" json:"yields,omitempty"` // version 9: as in ExecutionRecord
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13561,6 +13586,13 @@ func (x *OutboxRow) GetOrigin() uint64 {
 		return x.Origin
 	}
 	return 0
+}
+
+func (x *OutboxRow) GetYields() bool {
+	if x != nil {
+		return x.Yields
+	}
+	return false
 }
 
 // TreeRecord tracks the executions of one root that has dependents, so that a job with several
@@ -27243,7 +27275,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\rfailed_due_ns\x18\x90\x03 \x03(\x03R\vfailedDueNs\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xdc\x1b\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xc3\x1c\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -27360,7 +27392,11 @@ const file_orrery_proto_rawDesc = "" +
 	"occurrence\x18\x92\x03 \x01(\x03R\n" +
 	"occurrence\x12\x17\n" +
 	"\x06origin\x18\x93\x03 \x01(\x04R\x06origin\x12:\n" +
-	"\x0edone_elsewhere\x18\x94\x03 \x03(\v2\x12.orrery.v1.ItemRowR\rdoneElsewhere\x1aM\n" +
+	"\x0edone_elsewhere\x18\x94\x03 \x03(\v2\x12.orrery.v1.ItemRowR\rdoneElsewhere\x12*\n" +
+	"\alacking\x18\xb8\x03 \x03(\v2\x0f.orrery.v1.ItemR\alacking\x12 \n" +
+	"\vqueued_boot\x18\xb9\x03 \x01(\bR\n" +
+	"queuedBoot\x12\x17\n" +
+	"\x06yields\x18\xba\x03 \x01(\bR\x06yields\x1aM\n" +
 	"\fCarriedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12'\n" +
 	"\x05value\x18\x02 \x01(\v2\x11.orrery.v1.ValuesR\x05value:\x028\x01\x1a:\n" +
@@ -27524,7 +27560,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06result\x18\b \x01(\v2\x11.orrery.v1.ResultR\x06result\x12\x12\n" +
 	"\x04late\x18\t \x01(\bR\x04late\x12\x18\n" +
 	"\aresumed\x18P \x01(\bR\aresumed\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\x9d\x03\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xb6\x03\n" +
 	"\tOutboxRow\x12&\n" +
 	"\x03key\x18\x01 \x01(\v2\x14.orrery.v1.OutboxKeyR\x03key\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\x04R\x04root\x12+\n" +
@@ -27542,7 +27578,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"occurrence\x18\x90\x03 \x01(\x03R\n" +
 	"occurrence\x12\x17\n" +
-	"\x06origin\x18\x91\x03 \x01(\x04R\x06origin\"\xb0\x03\n" +
+	"\x06origin\x18\x91\x03 \x01(\x04R\x06origin\x12\x17\n" +
+	"\x06yields\x18\xb8\x03 \x01(\bR\x06yields\"\xb0\x03\n" +
 	"\n" +
 	"TreeRecord\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x12\n" +
@@ -29302,250 +29339,251 @@ var file_orrery_proto_depIdxs = []int32{
 	120, // 212: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
 	6,   // 213: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
 	118, // 214: orrery.v1.ExecutionRecord.done_elsewhere:type_name -> orrery.v1.ItemRow
-	118, // 215: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
-	6,   // 216: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
-	118, // 217: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
-	2,   // 218: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
-	29,  // 219: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
-	29,  // 220: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	22,  // 221: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
-	280, // 222: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	6,   // 223: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	119, // 224: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
-	125, // 225: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	24,  // 226: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	117, // 227: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	22,  // 228: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
-	21,  // 229: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	54,  // 230: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	123, // 231: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	6,   // 232: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	123, // 233: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	6,   // 234: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	115, // 235: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
-	128, // 236: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
-	29,  // 237: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
-	119, // 238: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
-	6,   // 239: orrery.v1.Correction.values:type_name -> orrery.v1.Values
-	101, // 240: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	12,  // 241: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	115, // 242: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	281, // 243: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	110, // 244: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	72,  // 245: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
-	29,  // 246: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	29,  // 247: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	282, // 248: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	6,   // 249: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	29,  // 250: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	135, // 251: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	14,  // 252: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	29,  // 253: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	136, // 254: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	18,  // 255: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	29,  // 256: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	25,  // 257: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	226, // 258: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	145, // 259: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	283, // 260: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	284, // 261: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	25,  // 262: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	150, // 263: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	5,   // 264: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	285, // 265: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	286, // 266: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	151, // 267: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	163, // 268: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	5,   // 269: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	287, // 270: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
-	25,  // 271: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	288, // 272: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	289, // 273: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	123, // 274: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	290, // 275: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	6,   // 276: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	163, // 277: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	23,  // 278: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	162, // 279: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	291, // 280: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	163, // 281: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	292, // 282: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	25,  // 283: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 284: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 285: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 286: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 287: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 288: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	172, // 289: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	216, // 290: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	29,  // 291: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	183, // 292: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	184, // 293: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	185, // 294: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	186, // 295: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	192, // 296: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	193, // 297: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	88,  // 298: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	194, // 299: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	197, // 300: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	207, // 301: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	215, // 302: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	188, // 303: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	195, // 304: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	187, // 305: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	196, // 306: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	93,  // 307: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	94,  // 308: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	208, // 309: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	96,  // 310: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	214, // 311: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	197, // 312: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	203, // 313: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	204, // 314: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	205, // 315: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	181, // 316: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	182, // 317: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	34,  // 318: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	209, // 319: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	186, // 320: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	189, // 321: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	47,  // 322: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	190, // 323: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	191, // 324: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	210, // 325: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	52,  // 326: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	212, // 327: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	213, // 328: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	48,  // 329: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	95,  // 330: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	173, // 331: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	174, // 332: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	175, // 333: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	177, // 334: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	179, // 335: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	211, // 336: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	184, // 337: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	82,  // 338: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	78,  // 339: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	65,  // 340: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	237, // 341: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	238, // 342: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	242, // 343: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	201, // 344: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	248, // 345: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	254, // 346: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	227, // 347: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	53,  // 348: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	71,  // 349: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	72,  // 350: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	73,  // 351: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	75,  // 352: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	83,  // 353: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	186, // 354: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	192, // 355: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	48,  // 356: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	67,  // 357: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
-	293, // 358: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 359: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	35,  // 360: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	31,  // 361: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 362: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	33,  // 363: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
-	294, // 364: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	183, // 365: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	184, // 366: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 367: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	36,  // 368: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 369: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 370: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	295, // 371: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	296, // 372: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	198, // 373: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	200, // 374: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	200, // 375: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	104, // 376: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	198, // 377: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 378: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	135, // 379: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	101, // 380: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	244, // 381: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	115, // 382: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 383: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	131, // 384: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	222, // 385: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	138, // 386: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	217, // 387: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	220, // 388: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	243, // 389: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	112, // 390: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	110, // 391: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	134, // 392: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	223, // 393: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 394: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	133, // 395: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 396: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	176, // 397: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	91,  // 398: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	79,  // 399: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	199, // 400: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	202, // 401: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	224, // 402: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	224, // 403: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	230, // 404: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	232, // 405: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	246, // 406: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	76,  // 407: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	235, // 408: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	68,  // 409: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
-	69,  // 410: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
-	219, // 411: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	218, // 412: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	221, // 413: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	29,  // 414: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	225, // 415: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	225, // 416: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	297, // 417: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	226, // 418: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	226, // 419: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	229, // 420: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	228, // 421: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	236, // 422: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	234, // 423: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	231, // 424: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	229, // 425: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	234, // 426: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	115, // 427: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	138, // 428: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	234, // 429: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	233, // 430: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	228, // 431: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	228, // 432: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	136, // 433: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	136, // 434: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	104, // 435: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	105, // 436: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	104, // 437: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	160, // 438: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 439: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	298, // 440: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	247, // 441: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	253, // 442: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	250, // 443: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	249, // 444: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	252, // 445: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	247, // 446: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	251, // 447: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 448: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 449: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 450: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 451: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 452: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 453: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	454, // [454:454] is the sub-list for method output_type
-	454, // [454:454] is the sub-list for method input_type
-	454, // [454:454] is the sub-list for extension type_name
-	454, // [454:454] is the sub-list for extension extendee
-	0,   // [0:454] is the sub-list for field type_name
+	117, // 215: orrery.v1.ExecutionRecord.lacking:type_name -> orrery.v1.Item
+	118, // 216: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
+	6,   // 217: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
+	118, // 218: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
+	2,   // 219: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
+	29,  // 220: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
+	29,  // 221: orrery.v1.Approval.by:type_name -> orrery.v1.Author
+	22,  // 222: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
+	280, // 223: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	6,   // 224: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	119, // 225: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
+	125, // 226: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	24,  // 227: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	117, // 228: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	22,  // 229: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
+	21,  // 230: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	54,  // 231: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	123, // 232: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	6,   // 233: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	123, // 234: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	6,   // 235: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	115, // 236: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	128, // 237: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	29,  // 238: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
+	119, // 239: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
+	6,   // 240: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	101, // 241: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	12,  // 242: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	115, // 243: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	281, // 244: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	110, // 245: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	72,  // 246: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	29,  // 247: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	29,  // 248: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	282, // 249: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	6,   // 250: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	29,  // 251: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	135, // 252: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	14,  // 253: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	29,  // 254: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	136, // 255: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	18,  // 256: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	29,  // 257: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	25,  // 258: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	226, // 259: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	145, // 260: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	283, // 261: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	284, // 262: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	25,  // 263: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	150, // 264: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	5,   // 265: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	285, // 266: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	286, // 267: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	151, // 268: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	163, // 269: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	5,   // 270: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	287, // 271: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
+	25,  // 272: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	288, // 273: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	289, // 274: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	123, // 275: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	290, // 276: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 277: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	163, // 278: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	23,  // 279: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	162, // 280: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	291, // 281: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	163, // 282: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	292, // 283: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	25,  // 284: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 285: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 286: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 287: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 288: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 289: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	172, // 290: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	216, // 291: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	29,  // 292: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	183, // 293: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	184, // 294: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	185, // 295: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	186, // 296: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	192, // 297: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	193, // 298: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	88,  // 299: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	194, // 300: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	197, // 301: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	207, // 302: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	215, // 303: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	188, // 304: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	195, // 305: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	187, // 306: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	196, // 307: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	93,  // 308: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	94,  // 309: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	208, // 310: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	96,  // 311: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	214, // 312: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	197, // 313: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	203, // 314: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	204, // 315: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	205, // 316: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	181, // 317: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	182, // 318: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	34,  // 319: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	209, // 320: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	186, // 321: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	189, // 322: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	47,  // 323: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	190, // 324: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	191, // 325: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	210, // 326: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	52,  // 327: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	212, // 328: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	213, // 329: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	48,  // 330: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	95,  // 331: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	173, // 332: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	174, // 333: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	175, // 334: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	177, // 335: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	179, // 336: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	211, // 337: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	184, // 338: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	82,  // 339: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	78,  // 340: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	65,  // 341: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	237, // 342: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	238, // 343: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	242, // 344: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	201, // 345: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	248, // 346: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	254, // 347: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	227, // 348: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	53,  // 349: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	71,  // 350: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	72,  // 351: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	73,  // 352: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	75,  // 353: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	83,  // 354: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	186, // 355: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	192, // 356: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	48,  // 357: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	67,  // 358: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
+	293, // 359: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 360: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	35,  // 361: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	31,  // 362: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 363: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	33,  // 364: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
+	294, // 365: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	183, // 366: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	184, // 367: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 368: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	36,  // 369: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 370: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 371: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	295, // 372: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	296, // 373: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	198, // 374: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	200, // 375: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	200, // 376: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	104, // 377: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	198, // 378: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 379: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	135, // 380: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	101, // 381: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	244, // 382: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	115, // 383: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 384: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	131, // 385: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	222, // 386: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	138, // 387: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	217, // 388: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	220, // 389: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	243, // 390: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	112, // 391: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	110, // 392: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	134, // 393: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	223, // 394: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 395: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	133, // 396: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 397: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	176, // 398: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	91,  // 399: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	79,  // 400: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	199, // 401: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	202, // 402: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	224, // 403: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	224, // 404: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	230, // 405: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	232, // 406: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	246, // 407: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	76,  // 408: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	235, // 409: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	68,  // 410: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
+	69,  // 411: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
+	219, // 412: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	218, // 413: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	221, // 414: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 415: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	225, // 416: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	225, // 417: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	297, // 418: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	226, // 419: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	226, // 420: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	229, // 421: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	228, // 422: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	236, // 423: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	234, // 424: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	231, // 425: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	229, // 426: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	234, // 427: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	115, // 428: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	138, // 429: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	234, // 430: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	233, // 431: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	228, // 432: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	228, // 433: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	136, // 434: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	136, // 435: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	104, // 436: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	105, // 437: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	104, // 438: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	160, // 439: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 440: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	298, // 441: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	247, // 442: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	253, // 443: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	250, // 444: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	249, // 445: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	252, // 446: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	247, // 447: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	251, // 448: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 449: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 450: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 451: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 452: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 453: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 454: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	455, // [455:455] is the sub-list for method output_type
+	455, // [455:455] is the sub-list for method input_type
+	455, // [455:455] is the sub-list for extension type_name
+	455, // [455:455] is the sub-list for extension extendee
+	0,   // [0:455] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }

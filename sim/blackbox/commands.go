@@ -373,7 +373,7 @@ func (e *effects) waitsAgain(id uint64) bool {
 
 // start takes the first attempts of a run.
 func (j *judge) start(r *reference.Run, e *effects) {
-	var members, away, expected []string
+	var members, away, expected, absent []string
 	var attempts []*orrerypb.AttemptRef
 	for !r.FansOut() || len(attempts) < r.StartsWith(len(members)) {
 		event := e.take("attempt_assigned", func(e *orrerypb.Event) bool {
@@ -388,7 +388,7 @@ func (j *judge) start(r *reference.Run, e *effects) {
 		} else {
 			members = append(members, event.GetMember())
 			if r.Def.Everywhere {
-				expected = e.commit.ExpectedOf(event)
+				expected, absent = e.commit.ExpectedOf(event), e.commit.AwayOf(event)
 			}
 		}
 	}
@@ -404,6 +404,7 @@ func (j *judge) start(r *reference.Run, e *effects) {
 	j.check(j.ref.Assign(r, members), "%s was given to %v", j.startOf(r), members)
 	j.check(j.ref.NoteAway(r, away), "%s has listed %v as away", j.name(r), away)
 	j.check(j.ref.Expect(r, expected), "%s has expected %v back", j.name(r), expected)
+	j.ref.NoteLacking(r, absent)
 	for i := 0; i < len(attempts) && j.going(); i++ {
 		if slot := int(attempts[i].GetSlot()); slot < len(r.Parts) && r.Parts[slot].State == reference.Assigned {
 			j.expectProcess(r.Parts[slot], attempts[i].GetFence(), prompt(members[i]))

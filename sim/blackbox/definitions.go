@@ -2,6 +2,7 @@ package blackbox
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -84,6 +85,7 @@ func (ns *numberedScheduler) jobOf(w *orrerypb.Job) scenario.Job {
 		Retries:       int(retry.GetMax()),
 		PauseAfter:    int(w.GetPauseAfter()),
 		LatestOnly:    w.GetLatestOnly(),
+		ReadsDate:     strings.Contains(fmt.Sprint(w.GetExecutorConfig()), "ORRERY_DATE"),
 		ResourceQueue: int(w.GetResourceQueue()),
 		Rules:         cmp.Or(int(w.GetRules()), min(ns.version, latestRules)),
 		RetryOn:       word(retry.GetNode(), "", scenario.RetryOnSame, scenario.RetryOnDifferent),

@@ -82,7 +82,7 @@ func memberOf(m promise.Member) *reference.Member {
 		member.Has[name] = int(n)
 	}
 	if m.Remote != nil {
-		member.Token = &reference.Token{Scope: m.Remote.Scope, Tags: m.Remote.Tags}
+		member.Token = &reference.Token{Scope: m.Remote.Scope, Tags: m.Remote.Tags, Forgets: m.Remote.ForgetAfter > 0}
 	}
 	if m.Slots > 0 {
 		member.Has["slots"] = m.Slots

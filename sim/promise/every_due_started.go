@@ -276,3 +276,9 @@ func (t *checker) askedAtBoot(j *job, m Member, from, to time.Duration) bool {
 			slices.ContainsFunc(c.Events, asks)
 	})
 }
+
+// yieldsToBoot reports whether the run for a boot has ended without an attempt when one for a later boot was created.
+func (x *execution) yieldsToBoot() bool {
+	isNext := func(y *execution) bool { return y.cause == x.cause && y.id > x.id && y.created.at == x.closed.at }
+	return x.cause == orrery.CauseBoot && len(x.attempts) == 0 && slices.ContainsFunc(x.job.executions, isNext)
+}

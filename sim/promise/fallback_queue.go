@@ -28,6 +28,7 @@ func (t *checker) checkQueue(x *execution) {
 	passed := 0 // younger ones that came to the queue while x was held, or waited for other jobs
 	for _, y := range t.ledger().executions {
 		serial := y.cause == orrery.CauseCatchUp || y.cause == orrery.CauseBackfill ||
+			(y.cause == orrery.CauseBoot && !y.holdEnded().happened()) ||
 			y.cause == orrery.CauseRepair || y.backfill != nil || y.waitsAt(x.closed) || y.heldAt(x.closed) ||
 			(y.cause == orrery.CauseScheduled && y.missed.happened() && y.missed.before(x.closed))
 		if y == x || y.job != x.job || serial || !y.created.before(x.closed) ||

@@ -20,7 +20,7 @@ func repairsOnlyFailures(t *checker) {
 		fault, end := "", old.asOf(x.created)
 		switch {
 		case (repaired[old] != nil && !repaired[old].gaveWay()) || !end.closed.before(x.created) ||
-			(end.outcome == orrery.OutcomeSucceeded && !old.lacksMembers()):
+			(end.outcome == orrery.OutcomeSucceeded && !old.lacksMembers() && len(old.lacking) == 0):
 			fault = "which was open, had succeeded or was repaired before"
 		case x.job != old.job || x.root != old.root || x.due != old.due:
 			fault = "but has another job, root or due time"

@@ -247,7 +247,9 @@ type execution struct {
 	named        []string // the items or members that a person has started it for; nil: all
 	handsOnItems bool     // it has fanned out, and ended under a version in which items go on
 	followsUp    bool     // it is a repair that nobody has asked for
-	completes    bool     // it repairs a roll that has succeeded, so it is outside its tree
+	lacking      []string // the members that it has left out without being a roll, until they catch up
+	silentDrop   bool     // the overlap policy has left its work to nobody, and no miss was reported
+	completes    bool     // it repairs a run that has succeeded, so it is outside its tree
 
 	author   string   // who has asked for it; "": nobody known
 	asked    point    // when it last asked for an approval
@@ -373,10 +375,11 @@ func readLog(h *History) *ledger {
 		},
 	}
 	r := reader{
-		ledger: l,
-		after:  map[chainKey]work{},
-		config: orrery.ClusterConfig{}.WithDefaults(),
-		wrote:  make(map[uint64]*Logged, len(h.Logged)),
+		ledger:  l,
+		members: h.Members,
+		after:   map[chainKey]work{},
+		config:  orrery.ClusterConfig{}.WithDefaults(),
+		wrote:   make(map[uint64]*Logged, len(h.Logged)),
 	}
 	for i := range h.Logged {
 		r.wrote[h.Logged[i].Index] = &h.Logged[i] // the latest variant is the one that is committed

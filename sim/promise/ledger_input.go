@@ -59,22 +59,22 @@ func (c *Commit) backfillsOthersOn(job string, date orrery.Date) bool {
 }
 
 // takesInput reports whether a new chained execution gets items from a parent, or a value from one that has succeeded.
-// It does not if it lacks a value.
+// After a success, a value or a list that is missing or does not fit counts too.
 func (r *reader) takesInput(x *execution) (takes bool) {
 	def, parents := x.version.def, r.latestParents(x)
 	follows := slices.ContainsFunc(parents, func(p *execution) bool {
 		return followsItems(def, p.job.name) && p.handsOnItems && (p.hasRun() || (p.outcome == orrery.OutcomeSucceeded && p.marked == nil))
 	})
+	followsSuccess := slices.ContainsFunc(parents, func(p *execution) bool { return p.outcome == orrery.OutcomeSucceeded })
 	root := r.byID[x.root]
 	for name, param := range def.Params {
 		parent, _ := resultAmong(parents, cmp.Or(param.From, name))
 		isInherited := root != nil && root.version != nil && slices.Contains(root.version.def.Params.Names(), name)
-		isEmptyList := len(parents) == 1 && parents[0].hasItems() && !parents[0].hasRun() && parents[0].marked == nil
-		if parent == nil && param.Default == nil && !isInherited && !follows && !isEmptyList {
-			return false
+		if parent == nil && param.Default == nil && !isInherited && !follows {
+			return followsSuccess
 		}
 		if parent != nil && parent.overflows(name) {
-			return false
+			return followsSuccess
 		}
 		takes = takes || (parent != nil && parent.outcome == orrery.OutcomeSucceeded) ||
 			(parent == nil && param.Default == nil && !isInherited)
@@ -84,6 +84,7 @@ func (r *reader) takesInput(x *execution) (takes bool) {
 		if parent, text := resultAmong(parents, def.Each.From); parent != nil && !parent.onSeveral() {
 			_ = json.Unmarshal([]byte(text), &list) // anything else is no list
 		}
+		takes = takes || (followsSuccess && (list == nil || len(list) > orrery.MaxItems))
 	}
 	return takes || follows || (len(list) > 0 && len(list) <= orrery.MaxItems)
 }

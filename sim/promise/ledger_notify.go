@@ -2,6 +2,7 @@ package promise
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -120,7 +121,8 @@ func (r *reader) recovers(x *execution) bool {
 	if x.job.slow != 0 || (x.ofBackfill() && r.raised >= version7 && !x.settled) {
 		return false
 	}
-	return r.raised < owedFrom || (len(x.job.backlog.undone) == 0 && x.job.backlog.late == 0)
+	hasUndone := slices.ContainsFunc(x.job.backlog.undone, func(u *undone) bool { return !u.leftOut })
+	return r.raised < owedFrom || (!hasUndone && x.job.backlog.late == 0)
 }
 
 // trouble adds a problem of a job. Problems from before version 5 count only as failures.

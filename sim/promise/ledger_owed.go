@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -22,10 +23,14 @@ const fineWorkFrom = 9
 type work struct {
 	task
 	owed      bool // no run for other work makes it needless
+	firm      bool // it is owed, and not only because a command reads its date
 	ownDate   bool // a person or a backfill chose its date
 	someItems bool // a person chose the items of its root
 	unknown   bool // it continues something from before the history, so the other fields may be wrong
 }
+
+// isOwn reports whether work has values, items or a date that the next due time will not have.
+func (w work) isOwn() bool { return w.subject != "" || w.chain != 0 || w.ownDate }
 
 // task identifies a piece of work among those of a job.
 type task struct {
@@ -62,6 +67,7 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 	case origin != nil:
 		w = origin.work
 		w.owed = w.owed || x.owed // an edit may have made the run before it owed
+		w.firm = w.firm || x.firm
 		w.chain = cmp.Or(w.chain, x.chain)
 	case x.cause == orrery.CauseChain, x.cause == orrery.CauseRepair, x.version == nil:
 		w.unknown = true
@@ -81,7 +87,8 @@ func (r *reader) workOf(x *execution, birth *orrerypb.Event) (w work) {
 	}
 	if r.raised >= owedFrom {
 		w.ownDate = w.ownDate || birth.GetBackfill() != 0
-		w.owed = w.owed || w.ownDate || w.subject != "" || w.chain != 0 || (w.day != 0 && r.isDated(x.job)) || r.inPipeline(x.job)
+		w.firm = w.firm || w.isOwn() || (w.day != 0 && r.isDated(x.job)) || r.inPipeline(x.job)
+		w.owed = w.owed || w.firm || r.owesReadDate(x.job, w.day)
 	}
 	return w
 }
@@ -113,24 +120,45 @@ func (r *reader) isForAnotherDay(x *execution) bool {
 // isDated reports whether each date of a job counts: it, or a job after it, has for_date, finish_by or a waiter.
 func (r *reader) isDated(j *job) bool {
 	if r.dated == nil {
-		r.dated = r.datedJobs()
+		r.dated = r.jobsUpTo(datedBy)
+		r.dateRead = r.jobsUpTo(dateReadBy)
 	}
 	return j.current() != nil && r.dated[j.current().def.Name]
 }
 
-// datedJobs returns the names of the jobs whose dates count now.
-func (r *reader) datedJobs() map[string]bool {
+// owesReadDate reports whether a job owes a date only because it, or a job after it, reads its date. One success is
+// enough for that.
+func (r *reader) owesReadDate(j *job, date orrery.Date) bool {
+	done := max(j.backlog.done, orrery.Date(j.initial.GetDoneDate()))
+	return r.raised >= fineWorkFrom && date != 0 && date != done &&
+		j.current() != nil && !r.isDated(j) && r.dateRead[j.current().def.Name]
+}
+
+// datedBy returns the jobs whose dates count because of a definition.
+func datedBy(def orrery.Job) []orrery.Need {
+	if def.ForDate != 0 || def.FinishBy != "" {
+		return append([]orrery.Need{{Job: def.Name}}, def.WaitFor...)
+	}
+	return def.WaitFor
+}
+
+// dateReadBy returns the job of a definition whose options name the date, or else nothing.
+func dateReadBy(def orrery.Job) []orrery.Need {
+	options := fmt.Sprint(def.ExecutorConfig)
+	if strings.Contains(options, "ORRERY_DATE") || strings.Contains(options, `param "date"`) {
+		return []orrery.Need{{Job: def.Name}}
+	}
+	return nil
+}
+
+// jobsUpTo returns the names of the jobs that any current definition selects, and of those before them in chains.
+func (r *reader) jobsUpTo(selects func(orrery.Job) []orrery.Need) map[string]bool {
 	needs := map[string][]orrery.Need{}
 	var found []orrery.Need
 	for _, j := range r.jobs {
-		v := j.current()
-		if v == nil {
-			continue
-		}
-		needs[v.def.Name] = v.def.Needs
-		found = append(found, v.def.WaitFor...)
-		if v.def.ForDate != 0 || v.def.FinishBy != "" {
-			found = append(found, orrery.Need{Job: v.def.Name})
+		if v := j.current(); v != nil {
+			needs[v.def.Name] = v.def.Needs
+			found = append(found, selects(v.def)...)
 		}
 	}
 	dated := map[string]bool{}

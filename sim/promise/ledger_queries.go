@@ -31,7 +31,7 @@ func (x *execution) holdEnded() (end point) {
 
 // keepsTurn reports whether an execution is chained and owed, so that it only gives way to one for the same work.
 func (x *execution) keepsTurn() bool {
-	return x.owed && x.cause == orrery.CauseChain && x.backfill == nil
+	return x.firm && x.cause == orrery.CauseChain && x.backfill == nil
 }
 
 // rivals reports whether one of two executions of a job may be dropped in favour of the other.

@@ -24,10 +24,13 @@ type reader struct {
 	alive    int    // jobs, so far
 	latest   int64  // of all stamps since the cluster's time was set
 
-	dated map[string]bool   // see datedJobs; nil: a job has changed since
-	piped map[*job]bool     // see inPipeline; likewise
-	ended work              // of the execution that ended last
-	after map[chainKey]work // for each decision, that of the end that it followed
+	dated    map[string]bool   // see isDated; nil: a job has changed since
+	dateRead map[string]bool   // see owesReadDate; it is renewed with dated
+	piped    map[*job]bool     // see inPipeline; likewise
+	ended    work              // of the execution that ended last
+	after    map[chainKey]work // for each decision, that of the end that it followed
+
+	members []Member
 
 	deletedPause orrery.Pause // the latest
 
@@ -319,6 +322,7 @@ func (r *reader) event(e *orrerypb.Event) {
 		x.cause = orrery.CauseChain
 		key := chainKey{orrery.ExecutionID(e.GetParent()), x.job.uid}
 		x.owed = r.after[key].owed
+		x.firm = r.after[key].firm
 		x.chain = r.after[key].chain
 		x.work = r.workOf(x, e) // one that is refused is never created
 		if !r.predatesHistory(x) {
@@ -586,6 +590,7 @@ func (r *reader) created(e *orrerypb.Event) {
 			r.followUps = append(r.followUps, x)
 		}
 		x.completes = x.repairs != nil && (x.repairs.completes || x.repairs.outcome == orrery.OutcomeSucceeded)
+		r.takeLacking(x)
 		if command.GetRepair().GetDone() {
 			x.marked = command.GetRepair()
 		}
@@ -681,6 +686,7 @@ func (r *reader) closed(e *orrerypb.Event) {
 		x.dueOfRoot = 0 // any other due time makes up for it
 	}
 	r.ended = x.work
+	r.noteSilentDrop(x)
 	r.trackWork(x, e)
 	r.requireEnd(x)
 	if !r.predatesHistory(x) {
@@ -697,6 +703,7 @@ func (r *reader) attempted(e *orrerypb.Event) {
 			x.chosen = r.commit.MembersOf(e)
 			x.away = r.commit.AwayOf(e)
 		}
+		r.noteLacking(x, e)
 		r.assigned(&attempt{id: id, fence: fence, member: e.GetMember(), x: x, assigned: r.point})
 		return
 	}

@@ -61,6 +61,8 @@ type undone struct {
 	owed   bool
 	missed bool // no run has failed at it
 	former bool // from before owedFrom
+
+	leftOut bool // only the members that x lacks are undone, which delays no recovery
 }
 
 // shares reports whether a job keeps only one of two.
@@ -113,6 +115,7 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 	}
 	if r.raised >= fineWorkFrom {
 		b.forgetUncertain(x, r.isAskedFor(x))
+		r.settleMembers(x)
 	}
 	i := slices.IndexFunc(b.undone, func(u *undone) bool { return u.continuedBy(x) })
 	x.settled = false
@@ -125,7 +128,8 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 		b.remove(func(u *undone) bool { return !u.owed || u.day == orrery.Date(end.GetDate()) })
 	case x.outcome == orrery.OutcomeSucceeded:
 		x.settled = !left.former && b.settle(x, orrery.CauseKind(end.GetCause()))
-		if x.lacksMembers() {
+		left.leftOut = slices.ContainsFunc(x.lacking, r.isMissed)
+		if x.lacksMembers() || left.leftOut {
 			b.leave(left)
 		}
 	case i >= 0:
@@ -195,22 +199,59 @@ func (r *reader) wasDropped(x *execution) bool {
 	if !x.owed || (x.task == task{day: x.day} && !x.ownDate && x.job.succeededOn(x.day)) {
 		return false
 	}
+	return !r.isLetGo(x)
+}
+
+// isLetGo reports whether the reason for an early end says that nobody wants the work. No unknown reason does.
+func (r *reader) isLetGo(x *execution) bool {
+	isFormer := r.raised < fineWorkFrom
 	switch x.reason {
-	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp, orrery.ReasonUnmet,
-		orrery.ReasonUnapproved:
+	case orrery.ReasonRejected, orrery.ReasonPaused, orrery.ReasonDeleted:
 		return true
 	case orrery.ReasonUser:
 		withParent := x.cause == orrery.CauseChain && x.closed.stamp == x.created.stamp // no user is that quick
+		begun := len(x.attempts) > 0 || withParent
 		if x.ofBackfill() {
-			return x.backfill.owesRest
+			return isFormer || !(begun || x.backfill.owesRest || x.isCutFromChain())
 		}
-		return len(x.attempts) > 0 || withParent
+		return !begun
+	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced:
+		return !x.firm && !x.missed.happened() && len(x.attempts) == 0
 	case orrery.ReasonDisabled:
-		return x.subject != "" || r.isDated(x.job)
+		return x.subject == "" && (!x.ownDate || isFormer) && !r.isDated(x.job)
 	case orrery.ReasonEarly, orrery.ReasonOver:
-		return x.subject != "" && !x.job.current().def.Ephemeral
+		return x.subject == "" || x.job.current().def.Ephemeral
 	}
-	return false
+	return isFormer &&
+		!slices.Contains([]orrery.Reason{orrery.ReasonPiledUp, orrery.ReasonUnmet, orrery.ReasonUnapproved}, x.reason)
+}
+
+// isCutFromChain reports whether an execution follows another job in a backfill that was cancelled.
+func (x *execution) isCutFromChain() bool {
+	return x.backfill.cancelled.happened() && x.original().cause == orrery.CauseChain
+}
+
+// noteSilentDrop notes whether the overlap policy has just skipped an execution without reporting a miss, although no
+// other execution does its work. The run for a boot must not be skipped at all.
+func (r *reader) noteSilentDrop(x *execution) {
+	byPolicy := x.reason == orrery.ReasonOverlap || x.reason == orrery.ReasonQueueFull ||
+		(x.reason == orrery.ReasonReplaced && !x.waiting.happened() && x.laterWaits == nil && !x.yieldsToBoot())
+	if r.raised < fineWorkFrom || !byPolicy || x.skippedBy == nil || x.missed.happened() || x.unknown {
+		return
+	}
+	standsIn := func(y *execution) bool {
+		apart := time.Duration(cmp.Or(x.due, x.created.stamp) - cmp.Or(y.due, y.created.stamp)).Abs()
+		isFrequent := !x.isOwn() && !y.isOwn() && apart < 12*time.Hour
+		return y != x && !y.closed.happened() && (y.unknown || y.sameWork(x) || isFrequent)
+	}
+	switch {
+	case x.cause == orrery.CauseBoot:
+		x.silentDrop = x.reason == orrery.ReasonOverlap
+	case !x.owed, x.skippedBy.def.LatestOnly, len(r.formerOpen) > 0:
+	case !x.isOwn() && (x.job.succeededOn(x.day) || r.sharesDate(x)):
+	default:
+		x.silentDrop = !slices.ContainsFunc(x.job.executions, standsIn)
+	}
 }
 
 // trackGap notes what a span of skipped due times leaves undone: a miss if it was reported, and each of its dates if
@@ -221,7 +262,10 @@ func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
 		j.backlog.leave(&undone{x: gap, at: r.at, missed: true, former: r.raised < owedFrom})
 	}
 	inPause := skip.GetName() != ""
-	if r.raised < owedFrom || inPause || !r.isDated(j) || j.current().def.Elsewhere() {
+	if r.raised < owedFrom || inPause || j.current() == nil || j.current().def.Elsewhere() {
+		return
+	}
+	if !r.isDated(j) && !r.dateRead[j.current().def.Name] {
 		return
 	}
 	o, err := r.timetableOf(j.current())
@@ -230,7 +274,7 @@ func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
 		return
 	}
 	for _, date := range o.datesOf(skip.GetDueNs(), skip.GetSkippedToNs()) {
-		if !j.succeededOn(date) && !j.backlog.owes(date) {
+		if (r.isDated(j) || r.owesReadDate(j, date)) && !j.succeededOn(date) && !j.backlog.owes(date) {
 			j.backlog.leave(&undone{task: task{day: date}, x: gap, at: r.at, owed: true, missed: true})
 		}
 	}

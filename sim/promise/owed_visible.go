@@ -18,6 +18,7 @@ type listing struct {
 	work     []listed
 	stranded []orrery.Date // its chain has left it behind with the regular work for these
 	bookings int           // that have failed; they share one entry
+	unplaced bool          // it has found no member, which stands for its other misses
 	cut      bool          // older work is only counted
 }
 
@@ -54,7 +55,7 @@ func (l listed) String() string {
 	return text + " that is not owed"
 }
 
-// watchedJob is a job that has had an end other than a success.
+// watchedJob is a job that has had an end other than a success, or has left members out.
 type watchedJob struct {
 	name string
 	rest int // how many of its changes pass before attention is asked again
@@ -69,6 +70,7 @@ func (h *History) askAttention(replica *store.State, c *Commit) (all []listing) 
 		h.watched = map[orrery.UID]*watchedJob{}
 	}
 	var changed []orrery.UID
+	leavesOut := c.leavesMembersOut()
 	for _, e := range c.Events {
 		uid := orrery.UID(e.GetUid())
 		switch e.GetKind() {
@@ -76,6 +78,11 @@ func (h *History) askAttention(replica *store.State, c *Commit) (all []listing) 
 			if h.watched[uid] == nil && orrery.Outcome(e.GetOutcome()) != orrery.OutcomeSucceeded {
 				h.watched[uid] = &watchedJob{name: e.GetJob()}
 			}
+		case store.EventAttemptAssigned:
+			if h.watched[uid] == nil && leavesOut && len(c.AwayOf(e)) > 0 {
+				h.watched[uid] = &watchedJob{name: e.GetJob()}
+			}
+			continue
 		case store.EventAcknowledged, store.EventHistoryCleared, store.EventJobPut, store.EventJobDisabled:
 		default:
 			continue
@@ -93,6 +100,19 @@ func (h *History) askAttention(replica *store.State, c *Commit) (all []listing) 
 		}
 	}
 	return all
+}
+
+// leavesMembersOut reports whether a commit names any member as away.
+func (c *Commit) leavesMembersOut() (does bool) {
+	for _, command := range c.Entry.GetCommands() {
+		for _, item := range command.GetFire().GetItems() {
+			does = does || (len(item.GetMembers()) > 0 && len(item.Members[0].GetAway()) > 0)
+		}
+		for _, item := range command.GetAssign().GetItems() {
+			does = does || (len(item.GetSlots()) > 0 && len(item.Slots[0].GetPlace().GetAway()) > 0)
+		}
+	}
+	return does
 }
 
 // askAllAttention returns what the replica lists about all watched jobs at the end.
@@ -123,6 +143,7 @@ func (h *History) appendListing(all []listing, replica *store.State, uid orrery.
 
 func (l *listing) add(c *orrerypb.Concern) {
 	l.bookings += int(c.GetBookings())
+	l.unplaced = l.unplaced || c.GetKind() == "unplaced"
 	l.cut = l.cut || c.GetDropped() > 0
 	switch u, kind := c.GetUndone(), c.GetKind(); {
 	case u == nil, u.GetFormer():
@@ -157,6 +178,12 @@ func (r *reader) inspect(all []listing) {
 // owedVisible compares what attention has listed with the work that the log leaves undone. It reports only the first
 // differences of each job.
 func owedVisible(t *checker) {
+	for _, x := range t.ledger().executions {
+		if x.silentDrop && t.covers(x.job.name) {
+			t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, and its work was lost silently",
+				x.id, x.job.name, moment(x.closed.at), x.reason)
+		}
+	}
 	differs := map[orrery.UID]bool{}
 	for _, in := range t.ledger().inspections {
 		if t.covers(in.name) && !differs[in.uid] {
@@ -194,6 +221,9 @@ func (in inspection) mayOmit(u *undone) bool {
 	switch {
 	case in.cut, u.former, u.x.openAt(in.point):
 		return true
+	case !u.owed && u.leftOut:
+		isOpen := func(x *execution) bool { return x.openAt(in.point) }
+		return in.version.def.Disabled || in.partial || in.unplaced || slices.ContainsFunc(u.x.job.executions, isOpen)
 	case !u.owed:
 		return u.missed || in.version.def.Disabled || in.partial
 	case !u.missed:

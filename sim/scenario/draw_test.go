@@ -202,6 +202,7 @@ func drawJob(t *rapid.T) Job {
 		Listens:       drawText(t, "orders"),
 		ResourceQueue: count("resource queue"),
 		LatestOnly:    rapid.Bool().Draw(t, "latest only"),
+		ReadsDate:     rapid.Bool().Draw(t, "reads date"),
 		Rules:         count("rules"),
 		Settles:       drawOptional(t),
 		Broker:        drawText(t, "typo:9092"),

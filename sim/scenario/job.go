@@ -73,6 +73,7 @@ type Job struct {
 	Rules         int // 0: the current ones
 	PauseAfter    int
 	LatestOnly    bool
+	ReadsDate     bool          // its options name $ORRERY_DATE
 	Watches       string        // a pattern of files; not validated here
 	Listens       string        // a topic
 	Settles       time.Duration // of its files; 0: [Settle]

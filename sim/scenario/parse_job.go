@@ -271,6 +271,7 @@ var jobOptions = []option[Job]{
 	number("resource-queue", "a number of due times", func(j *Job) *int { return &j.ResourceQueue }),
 	number("rules", "the number of a release's rules", func(j *Job) *int { return &j.Rules }),
 	bare("latest-only", func(j *Job) *bool { return &j.LatestOnly }),
+	bare("reads-date", func(j *Job) *bool { return &j.ReadsDate }),
 	number("pause-after", "a number of failures", func(j *Job) *int { return &j.PauseAfter }),
 	plain("watches", "a pattern (such as /in/*.csv)", func(j *Job) *string { return &j.Watches }),
 	plain("listens", "a topic", func(j *Job) *string { return &j.Listens }),

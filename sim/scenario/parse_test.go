@@ -109,6 +109,7 @@ func TestParseJobOptions(t *testing.T) {
 		"approval within 1m":             {Approval: Approval{Required: true, Within: time.Minute}},
 		"lists ids 0..5 malformed 1%":    {Lists: List{Name: "ids", Most: 5, Malformed: 10_000}},
 		"latest-only":                    {LatestOnly: true},
+		"reads-date":                     {ReadsDate: true},
 		"resource-queue 3":               {ResourceQueue: 3},
 		"rules 6":                        {Rules: 6},
 		"pause-after 3":                  {PauseAfter: 3},

@@ -129,6 +129,9 @@ func Definition(name string, j scenario.Job, start time.Time) orrery.Job {
 			Required: j.Approval.Required, SecondPerson: j.Approval.SecondPerson, Within: j.Approval.Within,
 		},
 	}
+	if j.ReadsDate {
+		w.ExecutorConfig["command"] += " $ORRERY_DATE"
+	}
 	for _, batch := range j.Canary {
 		w.Canary = append(w.Canary, orrery.Parallel(batch))
 	}

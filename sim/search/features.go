@@ -156,7 +156,7 @@ var features = []*topic{
 			{"child", nil},
 		},
 		lines:   []string{"pause hold " + pauseOptions, "{||pause other " + pauseOptions + "}"},
-		options: []template{{40, failingJob, "pause-after {1|2|3 latest-only}"}},
+		options: []template{{40, failingJob, "pause-after {1|2 reads-date|3 latest-only}"}},
 		steps: []template{
 			{45, anyJob, "at <now> resume pause hold {|missed skip|missed once|missed all}"},
 			{35, anyJob, "at <now> put pause hold " + pauseOptions},

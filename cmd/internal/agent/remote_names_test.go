@@ -114,7 +114,7 @@ func TestAWorkerThatWasLeftOutIsNamedAndCatchesUp(t *testing.T) {
 	s.putRemote("tills", "true", manually+`, "targets": "all"`)
 	s.succeeds("tills")
 	s.gets("/v1/jobs/tills/executions", `"left_out":["w1"],"left_out_count":1`)
-	s.gets("/v1/executions/1/why", "orrery job run tills --item w1 --date ")
+	s.gets("/v1/executions/1/why", "orrery execution retry 1")
 
 	code, text := s.ask("POST", "/v1/jobs/tills/items:run", api.ItemRun{Items: []string{"w2"}})
 	if code/100 != 4 || !strings.Contains(text, "n1 and w1") {

@@ -51,6 +51,7 @@ type Execution struct {
 
 	LeftOut      []string `json:"left_out,omitempty" doc:"with targets: all, the first 100 matching members that were not available when it started. A roll lists them as items instead"`
 	LeftOutCount int      `json:"left_out_count,omitempty" doc:"number of all such members"`
+	Lacking      []string `json:"lacking,omitempty" doc:"the first 100 members that were left out and have not caught up. Once the execution has succeeded, its retry runs on them"`
 
 	Failure string `json:"failure,omitempty" doc:"with the reasons start_failed and restarted, and for an HTTP call without a response: the cause in the words of its member, if that has reported one"`
 
@@ -88,7 +89,7 @@ type Execution struct {
 	ChosenItems []string  `json:"chosen_items,omitempty" doc:"those items or members, unless it has started; may be absent in lists"`
 	PartOfList  bool      `json:"part_of_list,omitempty" doc:"its run, or the first of its chain, was started for chosen items"`
 	FollowUp    bool      `json:"follow_up,omitempty" doc:"it is for items that have succeeded late in the job that it follows"`
-	Completes   bool      `json:"completes,omitempty" doc:"it is for members that were away from a roll that has succeeded; no job runs after it"`
+	Completes   bool      `json:"completes,omitempty" doc:"it is for members that were away from an execution that has succeeded; no job runs after it"`
 	Approval    *Approval `json:"approval,omitempty" doc:"absent unless it has asked for one"`
 
 	Cost *Cost `json:"cost,omitempty" doc:"of all ended attempts, and of all items if it stands for them; absent if none was measured"`

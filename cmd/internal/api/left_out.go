@@ -5,8 +5,12 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
+
+// maxLacking bounds [Execution.Lacking] like the list of those left out, because each member's row repeats it.
+const maxLacking = 100
 
 // ListLeftOut names the first of count members that a run has left out, such as "a, b and 7 more".
 func ListLeftOut(names []string, count int) string {
@@ -35,6 +39,10 @@ func DescribeLeftOut(r *orrerypb.ExecutionRecord) string {
 func (x *Execution) setLeftOut(r *orrerypb.ExecutionRecord) {
 	x.LeftOut = r.GetAbsent()
 	x.LeftOutCount = int(r.GetAbsentCount())
+	if r.GetRepairedBy() == 0 {
+		lacking := items.Lacking(r)
+		x.Lacking = lacking[:min(len(lacking), maxLacking)]
+	}
 	if x.LeftOutCount > 0 {
 		x.Warnings = append(x.Warnings, "this execution "+DescribeLeftOut(r))
 	}

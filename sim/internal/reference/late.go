@@ -39,6 +39,7 @@ func (r *Run) NextToJoin() *Part { return r.Parts[r.firstAwaited()] }
 
 // Join gives the member of p the part next, whose own member then waits in p.
 func (p *Part) Join(next *Part) {
+	p.Run.lacking = where(p.Run.lacking, func(o *Part) bool { return o.Member != p.Member })
 	p.Member, next.Member = next.Member, p.Member
 	p.former, next.former = next.former, p.former
 }

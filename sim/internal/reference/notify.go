@@ -63,7 +63,7 @@ func (s *Scheduler) notifyEnd(r *Run, settled bool) {
 	t, v := &r.Job.trouble, r.Def
 	latest := !s.outdated(r)
 	recovery := latest && r.Outcome == Succeeded && (r.backfill == nil || settled) &&
-		t.any && len(t.undone) == 0 && t.late == "" &&
+		t.any && !slices.ContainsFunc(t.undone, func(u undone) bool { return !u.leftOut }) && t.late == "" &&
 		!slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.slow && o.former == Open })
 	t.any = (t.any && !recovery) || (latest && r.failed())
 	if recovery {

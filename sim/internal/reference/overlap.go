@@ -19,7 +19,7 @@ func (j *Job) room() int {
 }
 
 // serial reports whether a run waits for others of its kind, whatever the policy, and is never skipped by it.
-func (r *Run) serial() bool { return r.Cause == CatchUp || r.Cause == Repaired }
+func (r *Run) serial() bool { return r.Cause == CatchUp || r.Cause == Repaired || r.queuedBoot }
 
 // ignoresOverlap reports whether a run starts whatever the policy, as Dkron's runs by hand do.
 func (r *Run) ignoresOverlap() bool { return r.Cause == Manual && r.Job.Compat == scenario.CompatDkron }
@@ -62,7 +62,7 @@ func (s *Scheduler) enqueue(r *Run) {
 		queue = where(queue, isRival)
 	}
 	switch {
-	case r.hasRoom(), r.ignoresOverlap(), r.Cause == Booted:
+	case r.hasRoom(), r.ignoresOverlap(), r.Cause == Booted && !r.queuedBoot:
 		s.makeReady(r)
 	case r.hasDueTime() && j.Overlap != scenario.OverlapReplace && j.onlyLacksMembers():
 		s.applyMisfire(r)
@@ -71,30 +71,34 @@ func (s *Scheduler) enqueue(r *Run) {
 	case j.Overlap == scenario.OverlapSkip && len(others) == 0: // it is behind a backfill
 	case j.Overlap == scenario.OverlapSkip && r.irreplaceable():
 	case j.Overlap == scenario.OverlapSkip:
+		s.reportLostWork(r, r)
 		s.close(r, Skipped, "overlap")
 	case j.Overlap == scenario.OverlapReplace:
 		for _, o := range queue {
+			s.reportLostWork(o, r)
 			s.close(o, Skipped, "replaced")
 		}
 		for _, o := range where(where(others, isRival), (*Run).fills) {
+			s.reportLostWork(o, r)
 			s.stop(o, "replaced")
 		}
 	case len(queue) < j.QueueLimit:
 	case j.QueueKeep == scenario.KeepLatest:
 		for _, o := range queue[:len(queue)+1-j.QueueLimit] {
 			if r.number < o.number {
-				s.skipForQueue(r)
+				s.skipForQueue(r, r)
 				break
 			}
-			s.skipForQueue(o)
+			s.skipForQueue(o, r)
 		}
 	default:
-		s.skipForQueue(r)
+		s.skipForQueue(r, r)
 	}
 	s.promote(j)
 }
 
-func (s *Scheduler) skipForQueue(r *Run) {
+func (s *Scheduler) skipForQueue(r, newcomer *Run) {
+	s.reportLostWork(r, newcomer)
 	if r.irreplaceable() {
 		s.reportMissed(r)
 	}
@@ -102,7 +106,7 @@ func (s *Scheduler) skipForQueue(r *Run) {
 }
 
 // keepsTurn reports whether a run is chained and owed, so that it waits as a booking does.
-func (r *Run) keepsTurn() bool { return r.owed && r.Cause == Chained && r.backfill == nil }
+func (r *Run) keepsTurn() bool { return r.firm && r.Cause == Chained && r.backfill == nil }
 
 // rivals reports whether one of two runs of a job may be dropped in favour of the other.
 func rivals(a, b *Run) bool { return sameWork(a, b) || (!a.keepsTurn() && !b.keepsTurn()) }

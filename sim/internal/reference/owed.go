@@ -14,12 +14,16 @@ import (
 // work is what a run is for, besides its date.
 type work struct {
 	owed    bool   // no other run makes it needless
+	firm    bool   // it is owed, and not only because a command reads its date
 	subject string // what it has of its own: its booking, or the values that were given; "": nothing
 	ownDate bool   // a person or a backfill chose its date
 
 	due   time.Duration // of its chain's first run, if each due time of the date counts; else 0
 	chain *tree         // its own, if it or a run before it has got results or items from a parent; else nil
 }
+
+// isOwn reports whether work has values, items or a date that the next due time will not have.
+func (w work) isOwn() bool { return w.subject != "" || w.chain != nil || w.ownDate }
 
 // sameWork reports whether two runs of a job are for the same work.
 func sameWork(a, b *Run) bool { return a.does(b) && b.does(a) }
@@ -53,17 +57,29 @@ func (s *Scheduler) dueOfItsOwn(r *Run) time.Duration {
 }
 
 // noteInput makes a new chained run owed if a parent has handed it items or, after a success, a value.
+// After a success, so does a value or a list that is missing or does not fit.
 func (s *Scheduler) noteInput(r *Run) {
-	values, err := r.Values()
-	if s.CoarseWork || err != nil {
-		return
-	}
-	_, listIsParam := values[r.Def.Each.From]
-	list, _ := readList(r.handed(r.Def.Each.From))
-	if r.followed() != nil || (r.hasItems() && !listIsParam && len(list) > 0) || r.takesResult() {
+	if !s.CoarseWork && r.takesInput() {
 		r.chain = r.tree
 		r.owed = true
+		r.firm = true
 	}
+}
+
+func (r *Run) takesInput() bool {
+	followsSuccess := slices.ContainsFunc(r.parents, func(p *Run) bool { return p.Outcome == Succeeded })
+	values, err := r.Values()
+	if err != nil {
+		return followsSuccess
+	}
+	if r.followed() != nil || r.takesResult() {
+		return true
+	}
+	if _, listIsParam := values[r.Def.Each.From]; listIsParam || r.Def.Each.From == "" {
+		return false
+	}
+	list, err := readList(r.handed(r.Def.Each.From))
+	return len(list) > 0 || (err != nil && followsSuccess)
 }
 
 // takesResult reports whether a value of a run comes from a parent that has succeeded.
@@ -106,6 +122,7 @@ func (s *Scheduler) workOf(r *Run) work {
 		w = r.tree.root.work
 		if n := len(r.parents); n > 0 {
 			w.owed = w.owed || r.parents[n-1].owed // by an edit since the root
+			w.firm = w.firm || r.parents[n-1].firm
 			w.chain = r.parents[n-1].chain
 		}
 	default:
@@ -113,7 +130,8 @@ func (s *Scheduler) workOf(r *Run) work {
 	}
 	otherDay := r.Cause == Manual && r.Date != s.dateAt(r.Job, s.Now)
 	w.ownDate = w.ownDate || r.backfill != nil || otherDay
-	w.owed = w.owed || w.subject != "" || w.ownDate || (r.Date != "" && s.isDated(r.Job)) || s.inPipeline(r.Job)
+	w.firm = w.firm || w.subject != "" || w.ownDate || (r.Date != "" && s.isDated(r.Job)) || s.inPipeline(r.Job)
+	w.owed = w.owed || w.firm || s.owesReadDate(r.Job, r.Date)
 	return w
 }
 
@@ -151,4 +169,12 @@ func (s *Scheduler) isDated(j *Job) bool {
 		}
 	}
 	return false
+}
+
+// owesReadDate reports whether a job, or one that runs after it, reads its date, and the job still lacks a success for
+// a date.
+func (s *Scheduler) owesReadDate(j *Job, date string) bool {
+	readsLater := func(other *Job) bool { return other.ReadsDate && s.runsAfter(other, j) }
+	return !s.CoarseWork && date != "" && date != j.trouble.done &&
+		(j.ReadsDate || slices.ContainsFunc(s.dependents, readsLater))
 }

@@ -26,6 +26,8 @@ type Member struct {
 type Token struct {
 	Scope string // "": any
 	Tags  map[string]string
+
+	Forgets bool // it has forget_after, so its workers may be away
 }
 
 // meantFor reports whether a run goes to the workers of a token on purpose: it has the token's scope, and its job or

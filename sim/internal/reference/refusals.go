@@ -240,7 +240,7 @@ func (s *Scheduler) CheckRepair(r *Run, how Repair) error {
 // checkRepairAfter answers the repair of a success, which is for the runs after it, or for members that were away.
 func (s *Scheduler) checkRepairAfter(r *Run, how Repair) error {
 	switch broken := s.brokenAfter(r); {
-	case r.lacksMembers() && !r.Job.Each.Given() && (how.Done || broken == nil):
+	case (r.lacksMembers() || len(r.lacking) > 0) && !r.Job.Each.Given() && (how.Done || broken == nil):
 		return nil
 	case how.Done, how.Values != nil:
 		return errors.New("it has succeeded")

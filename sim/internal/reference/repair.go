@@ -103,6 +103,7 @@ func (s *Scheduler) replace(old *Run, how Repair) *Run {
 	case len(old.Parts) != 1 || old.pinned != nil || r.byMember() || old.hasItems():
 		r.takeRows(old.currentRows())
 	}
+	s.takeLacking(r, old)
 	return r
 }
 

@@ -19,10 +19,15 @@ func (s *Scheduler) RunByHand(j *Job, date string, values map[string]string, ite
 }
 
 // Boot runs an @reboot job on a member whose machine has started. What is left there of an earlier start ends. The
-// run never queues.
+// run waits for its turn, whatever the overlap policy.
 func (s *Scheduler) Boot(j *Job, member string) {
 	defer s.settle(j)
 	r := s.create(j, Run{Cause: Booted, Date: s.dateAt(j, s.Now), pinned: []string{member}})
+	for _, earlier := range where(j.open, func(o *Run) bool { return o.queuedBoot && o.Phase == Queued }) {
+		if slices.Equal(earlier.pinned, r.pinned) {
+			s.close(earlier, Skipped, "replaced")
+		}
+	}
 	for _, earlier := range slices.Clone(j.open) {
 		if earlier != r && earlier.Cause == Booted && slices.Equal(earlier.pinned, r.pinned) {
 			earlier.superseded = true
@@ -37,10 +42,15 @@ func (s *Scheduler) Boot(j *Job, member string) {
 		return
 	}
 	s.makeWay(r)
-	if r.hasRoom() {
+	switch {
+	case r.hasRoom():
 		s.makeReady(r)
-	} else {
+	case s.CoarseWork:
 		s.close(r, Skipped, "overlap")
+	default:
+		r.queuedBoot = true
+		r.Phase = Queued
+		r.began = s.Now
 	}
 }
 

@@ -180,8 +180,10 @@ type Run struct {
 	question   question
 	only       []string // the items or members that a person has started it for; none: all
 	aside      []*Part  // the rows that it does not run, and that have not succeeded
+	lacking    []*Part  // the members that it has left out without being a roll, until they catch up
+	queuedBoot bool     // it is for a boot, and had to wait for its turn
 	repair     Repair   // that has created it
-	completes  bool     // it repairs a roll that has succeeded, for members that were away; nothing follows it
+	completes  bool     // it repairs a run that has succeeded, for members that were away; nothing follows it
 	halted     bool     // stop_after or a canary lets no more parts start
 	source     *Part    // only in the copy that finds the values of a part: see there
 

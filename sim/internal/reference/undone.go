@@ -14,6 +14,8 @@ type undone struct {
 	owed   bool
 	missed bool   // no run has failed at it
 	input  string // of the run, when it ended
+
+	leftOut bool // only the members that the run lacks are undone, which delays no recovery
 }
 
 // shares reports whether a job keeps only one of two.
@@ -58,8 +60,12 @@ func (u undone) doneBy(r *Run) bool {
 func (s *Scheduler) trackWork(r *Run) (settled bool) {
 	t := &r.Job.trouble
 	left := undone{run: r, date: r.Date, owed: r.owed, missed: !r.failed(), input: r.input()}
+	if r.isForSomeMembers() {
+		left.input = "" // equal values do not make it the work of all members
+	}
 	if !s.CoarseWork && !r.withdrawn() {
 		settled = s.settleItems(r) && r.Outcome == Succeeded
+		s.settleMembers(r)
 	}
 	i := slices.IndexFunc(t.undone, func(u undone) bool { return u.continuedBy(r) })
 	switch {
@@ -68,7 +74,8 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 	case r.withdrawn():
 	case r.Outcome == Succeeded:
 		settled = s.settleWork(r) || settled
-		if r.lacksMembers() {
+		left.leftOut = len(s.missedMembers(r)) > 0
+		if r.lacksMembers() || left.leftOut {
 			t.leave(left)
 		}
 	case i >= 0 && r.Through == 0:
@@ -85,21 +92,48 @@ func (s *Scheduler) trackWork(r *Run) (settled bool) {
 
 // wasDropped reports whether a run has ended early, and its work is still owed.
 func (s *Scheduler) wasDropped(r *Run) bool {
-	switch {
-	case !r.owed, r.work == work{owed: true} && r.Job.hasDone(r.Date):
-		return false
-	case r.Reason == "user":
-		started := slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
-		if r.backfill != nil {
-			return r.backfill.owesRest
+	isDone := !r.isOwn() && r.due == 0 && r.Job.hasDone(r.Date)
+	return r.owed && !isDone && !s.isLetGo(r)
+}
+
+// isLetGo reports whether the reason for a run's early end says that nobody wants its work. No unknown reason does.
+func (s *Scheduler) isLetGo(r *Run) bool {
+	switch r.Reason {
+	case "rejected", "paused", "deleted":
+		return true
+	case "user":
+		begun := r.withParent || r.hadAttempt()
+		if b := r.backfill; b != nil {
+			return s.CoarseWork || !(begun || b.owesRest || (b.cancelled && r.parents != nil))
 		}
-		return started || r.withParent
-	case r.Reason == "disabled":
-		return r.subject != "" || s.isDated(r.Job)
-	case r.Reason == "early", r.Reason == "over":
-		return r.subject != "" && !r.Job.Ephemeral
+		return !begun
+	case "overlap", "queue_full", "replaced":
+		return !r.firm && !r.missed && !r.hadAttempt()
+	case "disabled":
+		return r.subject == "" && (!r.ownDate || s.CoarseWork) && !s.isDated(r.Job)
+	case "early", "over":
+		return r.subject == "" || r.Job.Ephemeral
 	}
-	return slices.Contains([]string{"overlap", "queue_full", "replaced", "piled_up", "unmet", "unapproved"}, r.Reason)
+	return s.CoarseWork && !slices.Contains([]string{"piled_up", "unmet", "unapproved"}, r.Reason)
+}
+
+func (r *Run) hadAttempt() bool {
+	return slices.ContainsFunc(r.Parts, func(p *Part) bool { return p.N > 0 })
+}
+
+// reportLostWork reports an owed run that the overlap policy drops at the arrival of a newcomer, which may be the same
+// run. It stays quiet if another run does the work, or if the work is regular and the job runs several times a day.
+func (s *Scheduler) reportLostWork(r, newcomer *Run) {
+	standsIn := func(o *Run) bool {
+		apart := (cmp.Or(r.Due, r.Created) - cmp.Or(o.Due, o.Created)).Abs()
+		return o != r && o.stopping == "" && (sameWork(r, o) || (!r.isOwn() && !o.isOwn() && apart < 12*time.Hour))
+	}
+	switch {
+	case s.CoarseWork, !r.owed, r.hadAttempt(), r.stopping != "", r.Job.LatestOnly && newcomer.number > r.number:
+	case !r.isOwn() && (r.due != 0 || r.Job.hasDone(r.Date)):
+	case !slices.ContainsFunc(r.Job.open, standsIn):
+		s.reportMissed(r)
+	}
 }
 
 // hasDone reports whether a job has succeeded on a date, and not only by runs with values of their own.
@@ -112,11 +146,13 @@ func (j *Job) succeededOn(date string) bool {
 // leaveDates notes that the dates of some skipped due times are undone, if the dates of their job count.
 func (s *Scheduler) leaveDates(gap *Run, dues []time.Duration) {
 	j := gap.Job
-	if j.Elsewhere || !s.isDated(j) {
+	if j.Elsewhere {
 		return
 	}
+	isDated := s.isDated(j)
 	for _, due := range dues {
-		if date := s.dateAt(j, due); !j.hasDone(date) && !j.trouble.owes(date) {
+		date := s.dateAt(j, due)
+		if (isDated || s.owesReadDate(j, date)) && !j.hasDone(date) && !j.trouble.owes(date) {
 			j.trouble.leave(undone{run: gap, date: date, owed: true, missed: true})
 		}
 	}

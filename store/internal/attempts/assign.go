@@ -37,6 +37,7 @@ func CreateSlots(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
 			beginAttempt(tx, x, i, place)
 		}
 		recordAbsent(tx, x, addLateSlots(tx, x, places[0]))
+		recordLacking(tx, x, places)
 	}
 	x.Refusals = 0
 	markStarted(tx, x)
@@ -86,6 +87,7 @@ func AssignNext(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment) 
 				continue
 			}
 			i = moveLateSlotForward(x, i)
+			x.Lacking = slices.DeleteFunc(x.Lacking, func(m *orrerypb.Item) bool { return m.Text == s.Place.Member })
 		}
 		beginAttempt(tx, x, i, s.Place)
 		changed = true
@@ -174,10 +176,24 @@ func markStarted(tx *txn.Tx, x *txn.Execution) {
 }
 
 // recordAbsent records the members that match a job for all members, but were absent and got no slot. The execution can
-// succeed without them. A roll differs: it keeps a row for each absent member, so that a repair can run there later.
+// succeed without them. A roll keeps a row for each absent member instead.
 func recordAbsent(tx *txn.Tx, x *txn.Execution, away []string) {
 	if tx.Has(feature.LeftOut) {
 		x.Absent = slices.Clone(away[:min(len(away), MaxAbsent)])
 		x.AbsentCount = uint32(len(away))
+	}
+}
+
+// recordLacking records on which members a run for all members still has to be done: those that were away at its start,
+// unless the job does without them (see [takesLateMembers]). Their positions follow those of all slots, and the total
+// does not count them, as for a member that joins late.
+func recordLacking(tx *txn.Tx, x *txn.Execution, places []*orrerypb.Place) {
+	x.Lacking = nil
+	if len(places[0].Away) == 0 || !tx.Has(feature.LackingMembers) || !takesLateMembers(tx, &x.Def.Job) {
+		return
+	}
+	for i, member := range places[0].Away {
+		item := &orrerypb.Item{Text: member, Index: uint32(len(x.Slots) + i), Total: uint32(len(places))}
+		x.Lacking = append(x.Lacking, item)
 	}
 }

@@ -20,6 +20,7 @@
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	Absent AbsentCount ByIndex HandOver OfMembers Others Progress Ready ReadyNs
-//	Reason Refusals Rerun Revision Slots StartNotified StartedNs Total Watch
+//	Absent AbsentCount ByIndex HandOver Lacking OfMembers Others Progress Ready
+//	ReadyNs Reason Refusals Rerun Revision Slots StartNotified StartedNs Total
+//	Watch
 package attempts

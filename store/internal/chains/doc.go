@@ -27,6 +27,7 @@
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
 //	Author ByIndex ByMember Carried Completes Date DueNs Given HandOver
-//	Inherited LeftOut Members OfMembers Others Outputs Parent Parents Partial
-//	Prefers RepairedBy Repairs RequestId Rerun Root SeenBy SharedGiven Total
+//	Inherited Lacking LeftOut Members OfMembers Others Outputs Parent Parents
+//	Partial Prefers RepairedBy Repairs RequestId Rerun Root SeenBy SharedGiven
+//	Total
 package chains

@@ -67,6 +67,7 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	if ((pinned && len(old.Slots) > 0) || len(old.Others) > 0) && !tx.Knob("repair-reruns-all") {
 		rerunFailed(tx, x, old.ExecutionRecord)
 	}
+	takeLacking(tx, x, old)
 	bookings.FollowRepair(tx, old, x)
 	old.RepairedBy = x.Id
 	if !old.Gone {

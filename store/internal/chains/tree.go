@@ -201,6 +201,7 @@ func queueChild(
 		Date:       last.Date,
 		Backfill:   last.Backfill,
 		Owed:       last.Owed,
+		Yields:     last.Yields,
 		Subject:    last.Subject,
 		Occurrence: last.Occurrence,
 		Origin:     last.Origin,

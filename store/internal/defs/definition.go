@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -30,6 +31,7 @@ type Definition struct {
 
 	Compat orrery.Compat // the cluster's compatibility mode when the defaults of Job were filled in
 
+	readsDate bool
 	elsewhere bool     // the job runs outside the cluster, and the state supports pings
 	calendars []string // the names of the calendars that the job refers to
 	refs      []string // the refs of the job's calendars and resources
@@ -51,6 +53,7 @@ func Decode(record *orrerypb.JobRecord, compat orrery.Compat) *Definition {
 		Record:    record,
 		Job:       job,
 		Compat:    compat,
+		readsDate: jobs.ReadsDate(&job),
 		elsewhere: job.Elsewhere(),
 		calendars: CalendarsOf(record.Job.GetDays()),
 	}
@@ -128,3 +131,6 @@ func OverlapOf(def *Definition, hasJobEnds bool) orrery.Overlap {
 	}
 	return def.Job.Overlap
 }
+
+// ReadsDate is [jobs.ReadsDate], computed once for each definition.
+func ReadsDate(def *Definition) bool { return def.readsDate }

@@ -31,7 +31,7 @@ func LaneOf(x *orrerypb.ExecutionRecord) string {
 		return LaneHeld
 	case x.Backfill != 0:
 		return LaneBackfill
-	case cause == orrery.CauseCatchUp, cause == orrery.CauseRepair, cause == orrery.CauseBackfill:
+	case cause == orrery.CauseCatchUp, cause == orrery.CauseRepair, cause == orrery.CauseBackfill, x.QueuedBoot:
 		return LaneSerial
 	}
 	return LaneCurrent

@@ -10,17 +10,19 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 // RunOnBoot creates the execution of an @reboot job for the member that has booted, with the given date. If the overlap
-// policy does not let the execution start at once, it is skipped: from a queue it might run long after the boot. It can
-// still wait for an approval or for resources.
+// policy does not let the execution start at once, it waits for its turn, because no run on another member does its
+// work. It can also wait for an approval or for resources.
 func RunOnBoot(tx *txn.Tx, j *txn.Job, place *orrerypb.Place, date int32) {
 	x := tx.NewExecution(j, orrery.CauseBoot)
 	x.Date = date
 	owed.Mark(tx, j, x)
 	tx.EmitCreated(x)
+	replaceQueuedBoot(tx, j, x, place.Member)
 	endEarlierBoot(tx, j, place.Member)
 	if ApprovalRule(tx, j, x) != nil {
 		awaitApprovalOnBoot(tx, j, x, place.Member)
@@ -34,7 +36,24 @@ func RunOnBoot(tx *txn.Tx, j *txn.Job, place *orrerypb.Place, date int32) {
 		start(tx, x, []*orrerypb.Place{place})
 		return
 	}
-	Skip(tx, x, orrery.ReasonOverlap, oldestOpen(tx, j))
+	if !tx.Has(feature.QueuedBoots) {
+		Skip(tx, x, orrery.ReasonOverlap, oldestOpen(tx, j))
+		return
+	}
+	x.Members = []string{place.Member}
+	x.QueuedBoot = true
+	tx.SaveExecution(x)
+}
+
+// replaceQueuedBoot skips the execution that still waits for its turn since an earlier boot of a member, in favour of
+// x. So at most one execution waits for each member.
+func replaceQueuedBoot(tx *txn.Tx, j *txn.Job, x *txn.Execution, member string) {
+	for _, id := range records.AllIDs(tx.KV, records.Queued.Of(j.Uid, index.LaneSerial)) {
+		if other := tx.Execution(id); other.QueuedBoot && slices.Contains(other.Members, member) {
+			Skip(tx, other, orrery.ReasonReplaced, x.Id)
+			return
+		}
+	}
 }
 
 // awaitApprovalOnBoot binds an @reboot execution to its member and makes it wait for an approval. An execution that is

@@ -39,7 +39,7 @@
 //	Approval Author Blocker Booking ByIndex ByMember Cancelling Carried Cause
 //	ClosedIndex ClosedNs Date DueNs FollowUp Forced Given Held HeldBy
 //	Inherited JobVersion Members OfMembers Others Outcome Parent Parents Pause
-//	Problem Rank Ready ReadyNs Reason Refusals ReleasedNs ReleasedTerm Replacing
-//	RequestId Rerun Revision Scope Slots Source StartedNs TookNs Total
-//	UnderQuota WaitsFor Waiver WasHeld
+//	Problem QueuedBoot Rank Ready ReadyNs Reason Refusals ReleasedNs ReleasedTerm
+//	Replacing RequestId Rerun Revision Scope Slots Source StartedNs TookNs
+//	Total UnderQuota WaitsFor Waiver WasHeld
 package life

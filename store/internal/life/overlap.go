@@ -6,6 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/attempts"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -54,6 +55,7 @@ func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.
 			tx.SaveExecution(x)
 		}
 	case policy == orrery.OverlapSkip:
+		reportLostWork(tx, x, x, orrery.ReasonOverlap)
 		Skip(tx, x, orrery.ReasonOverlap, oldestOpen(tx, j))
 	case policy == orrery.OverlapReplace:
 		return replaceRivals(tx, j, x, members)
@@ -61,6 +63,14 @@ func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.
 		enqueue(tx, j, x)
 	}
 	return false
+}
+
+// reportLostWork reports x as missed if the overlap policy is about to drop it before its start, and no other
+// execution does its owed work. newcomer is the execution that the policy is applied to, which may be x.
+func reportLostWork(tx *txn.Tx, x, newcomer *txn.Execution, reason orrery.Reason) {
+	if j := tx.Job(x.Uid); !facts.HasStarted(x.ExecutionRecord) && owed.LosesWork(tx, j, x, newcomer) {
+		alerts.ReportMissed(tx, j, x, reason)
+	}
 }
 
 // mayStartAnother reports whether the overlap policy of a job lets one more execution from the given lane start now.
@@ -97,6 +107,7 @@ func makeWay(tx *txn.Tx, j *txn.Job, lane string) {
 // whether x has started on members.
 func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
 	for _, id := range owed.RivalsIn(tx, records.Queued.Of(j.Uid, index.LaneCurrent), x) {
+		reportLostWork(tx, tx.Execution(id), x, orrery.ReasonReplaced)
 		Skip(tx, tx.Execution(id), orrery.ReasonReplaced, x.Id)
 	}
 	// Block the job, or each rival that closes would start a queued execution, which this loop would cancel too.
@@ -104,6 +115,7 @@ func replaceRivals(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb
 	for _, id := range load.OpenIDs(tx.KV, j.Uid) {
 		other := tx.Execution(id)
 		if !facts.WaitsInLane(other.ExecutionRecord) && other.Backfill == 0 && owed.AreRivals(tx, x, other) {
+			reportLostWork(tx, other, x, orrery.ReasonReplaced)
 			StopAttempts(tx, other, orrery.ReasonReplaced)
 		}
 	}

@@ -64,10 +64,13 @@ func enqueue(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		// x can be older than the whole queue if it was held, or has waited for other jobs.
 		isOldest := x.Id < oldest && tx.Has(feature.Rechecks)
 		if j.Def.Job.QueueKeep == orrery.QueueKeepFirst || isOldest {
+			reportLostWork(tx, x, x, orrery.ReasonQueueFull)
 			skipForQueue(tx, j, x, oldestOpen(tx, j))
 			return
 		}
-		if other := tx.Execution(oldest); owed.AreRivals(tx, x, other) {
+		other := tx.Execution(oldest)
+		reportLostWork(tx, other, x, orrery.ReasonQueueFull)
+		if owed.AreRivals(tx, x, other) {
 			Skip(tx, other, orrery.ReasonQueueFull, x.Id)
 		} else {
 			skipForQueue(tx, j, other, x.Id)

@@ -23,5 +23,6 @@
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	Carried DoneElsewhere Occurrence Origin Owed OwnDate PartOfList Subject Undone
+//	Carried DoneElsewhere Lacking Occurrence Origin Owed OwnDate PartOfList Subject
+//	Undone Yields
 package owed

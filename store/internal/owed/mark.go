@@ -6,6 +6,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -27,8 +29,19 @@ func Mark(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		x.Origin = x.Root
 	}
 	x.OwnDate = x.OwnDate || x.Backfill != 0
-	hasOwnKey := x.Subject != 0 || x.Origin != 0
-	x.Owed = x.Owed || x.OwnDate || hasOwnKey || (x.Date != 0 && IsDated(tx, j)) || passesItems(tx, j)
+	isFirm := (x.Owed && !x.Yields) || hasOwnWork(x) || (x.Date != 0 && IsDated(tx, j)) || passesItems(tx, j)
+	x.Owed = x.Owed || isFirm || owesReadDate(tx, j, x.Date)
+	x.Yields = x.Owed && !isFirm
+}
+
+// owesReadDate reports whether a job owes a date because it, or a job after it in a chain, reads the date. One success
+// is enough for the date, so a job that runs every minute owes nothing for a failure at 23:59.
+func owesReadDate(tx *txn.Tx, j *txn.Job, date int32) bool {
+	if date == 0 || date == j.DoneDate || j.Deleted || !tx.Has(feature.ReadDates) {
+		return false
+	}
+	reads := func(uid uint64) bool { return defs.ReadsDate(tx.Job(uid).Def) }
+	return slices.ContainsFunc(tx.Descendants(j, load.EdgeNeeds), reads)
 }
 
 // MarkDueTime makes a new execution stand for its own due time, and not for its whole date. Call it before [Mark], if
@@ -49,15 +62,19 @@ func YieldDueTime(x *txn.Execution) {
 }
 
 // takesInput reports whether a chained execution gets its items from a parent, or a value from a parent that has
-// succeeded. It is false if the values or the list do not fit, because no retry could then do the work.
+// succeeded. That includes values and lists that are missing or do not fit: the parent has done its part, and a retry
+// with -p, or after an edit, can do the rest.
 func takesInput(x *txn.Execution) bool {
 	if x.Def == nil { // its job was deleted while it waited in the outbox
 		return false
 	}
 	job := &x.Def.Job
+	followsSuccess := slices.ContainsFunc(x.Parents, func(p *orrerypb.Parent) bool {
+		return p.Outcome == uint32(orrery.OutcomeSucceeded)
+	})
 	resolved, err := values.Of(job, x.ExecutionRecord)
 	if err != nil {
-		return false
+		return followsSuccess
 	}
 	if takesResult(x) || values.FollowedParent(job, x.Parents) != nil {
 		return true
@@ -66,7 +83,10 @@ func takesInput(x *txn.Execution) bool {
 		return false
 	}
 	list, err := job.Each.Items(resolved, values.NeededParents(job, x.ExecutionRecord))
-	return err == nil && len(list) > 0
+	if err != nil {
+		return followsSuccess
+	}
+	return len(list) > 0
 }
 
 // takesResult reports whether a value of an execution comes from a parent that has succeeded.
@@ -85,6 +105,7 @@ func takesResult(x *txn.Execution) bool {
 // outbox that starts a dependent job.
 type WorkSource interface {
 	GetOwed() bool
+	GetYields() bool
 	GetSubject() uint64
 	GetOccurrence() int64
 	GetOrigin() uint64
@@ -96,6 +117,7 @@ type WorkSource interface {
 // they continue the work of another run. The caller copies the date.
 func InheritWork(x *txn.Execution, from WorkSource) {
 	x.Owed = from.GetOwed()
+	x.Yields = from.GetYields()
 	x.Subject = from.GetSubject()
 	x.Occurrence = from.GetOccurrence()
 	x.Origin = from.GetOrigin()

@@ -19,9 +19,11 @@ import (
 // dropped.
 
 // KeepsTurn reports whether an execution must wait rather than be dropped in favour of a run for other work. That
-// holds for owed runs that a parent job has started, except in backfills, which have their own rules.
+// holds for owed runs that a parent job has started, except in backfills, which have their own rules. It does not
+// hold for a run that is owed only because a command reads its date.
 func KeepsTurn(tx *txn.Tx, x *txn.Execution) bool {
-	return x.Owed && SourceOf(x.ExecutionRecord) == gate.Chain && tx.Has(feature.OwedWaits) && !tx.Knob("drop-owed")
+	return x.Owed && !x.Yields && SourceOf(x.ExecutionRecord) == gate.Chain &&
+		tx.Has(feature.OwedWaits) && !tx.Knob("drop-owed")
 }
 
 // AreRivals reports whether one of two executions of a job may be dropped in favour of the other: either both are for

@@ -116,7 +116,7 @@ func (l lookup) stateOf(old *txn.Execution) (work.State, uint64) {
 	doesIt := func(other *orrerypb.ExecutionRecord) bool { return l.wouldDo(l.withDefinition(other), asRecord) }
 	isAtIt := func(open *orrerypb.ExecutionRecord) bool {
 		isForIt := x.Owed || open.Repairs != 0 || isStartedByHand(open) // the next due time is no retry of regular work
-		return isForIt && (doesIt(open) || l.runsLeftItem(open, old, asRecord))
+		return isForIt && (doesIt(open) || l.runsLeftItem(open, old, asRecord) || l.runsLackingMember(open, old))
 	}
 	if open := l.firstOpen(isAtIt); open != nil {
 		return work.UnderWay, open.Id

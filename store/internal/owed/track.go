@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	"github.com/orrery-scheduler/orrery/internal/items"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -33,9 +32,11 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 		return settled
 	}
 	settleItems(tx, j, x, &settled)
+	since := leftOutSince(tx, j, x)
+	settleMembers(tx, j, x)
 	if x.Outcome == uint32(orrery.OutcomeSucceeded) {
 		trackSuccess(tx, j, x, &settled)
-		trackAwayMembers(tx, j, x)
+		trackAwayMembers(tx, j, x, since)
 		return settled
 	}
 	switch former := continuedRecord(tx, j, x); {
@@ -52,11 +53,17 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 	return settled
 }
 
-// TrackSkippedDates adds an undone record for each date in a range of skipped due times, if the job [IsDated]. gap is
+// TrackSkippedDates adds an undone record for each date in a range of skipped due times, if its dates count. gap is
 // the single execution that stands for the whole range. After an outage of three days, a daily job thus owes three
 // dates. Dates that have succeeded or are already owed are left out, and so are jobs that run elsewhere.
 func TrackSkippedDates(tx *txn.Tx, j *txn.Job, gap *txn.Execution, dates []int32) {
-	if len(dates) == 0 || gap.Elsewhere || !tx.Has(feature.Owed) || !IsDated(tx, j) {
+	if len(dates) == 0 || gap.Elsewhere || !tx.Has(feature.Owed) {
+		return
+	}
+	if !IsDated(tx, j) {
+		dates = slices.DeleteFunc(slices.Clone(dates), func(date int32) bool { return !owesReadDate(tx, j, date) })
+	}
+	if len(dates) == 0 {
 		return
 	}
 	for _, date := range dates {
@@ -70,55 +77,10 @@ func TrackSkippedDates(tx *txn.Tx, j *txn.Job, gap *txn.Execution, dates []int32
 	history.Trim(tx, j)
 }
 
-// isDropped reports whether an owed run was skipped or cancelled although its work is still wanted.
-func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	isRegular := work.KeyOf(x) == work.Key{Date: x.Date} && !x.OwnDate
-	if !x.Owed || (isRegular && hasSucceededOn(j.JobState, x.Date)) {
-		return false
-	}
-	switch orrery.Reason(x.Reason) {
-	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp:
-		return true
-	case orrery.ReasonUnmet, orrery.ReasonUnapproved: // needed for backfills, whose runs are never marked as missed
-		return true
-	case orrery.ReasonUser:
-		// A user who cancels a started run may only want to end a hang. A user who cancels a waiting run, or a
-		// backfill, gives the work up. A run that the late cancel of its parent has stopped at once stands in for that
-		// parent, which had started.
-		if x.Backfill != 0 {
-			return load.Backfill(tx.KV, x.Backfill).GetStopped() // a failure has cancelled it, not a user
-		}
-		return facts.HasStarted(x.ExecutionRecord) || work.CancelledParent(x.ExecutionRecord) != nil
-	case orrery.ReasonDisabled:
-		// Disabling a side branch of a chain leaves no dates owed, unless the branch itself needs every date.
-		return x.Subject != 0 || IsDated(tx, j)
-	case orrery.ReasonEarly, orrery.ReasonOver:
-		// A job owes no dates before its start or after its expiry, and an ephemeral job owes no second success.
-		return x.Subject != 0 && !j.Def.Job.Ephemeral
-	case orrery.ReasonRestored: // the work of a booking stays visible as a held booking instead
-		return facts.BookingKeyOf(x.ExecutionRecord) == ""
-	}
-	return false
-}
-
 // hasSucceededOn reports whether a job's regular work for a date is known to be done: the date's latest outcome is a
 // success, and a run without a subject has succeeded for that date or a later one. Jobs remember only recent dates.
 func hasSucceededOn(j *orrerypb.JobState, date int32) bool {
 	return date <= j.DoneDate && facts.EndOn(j.Ends, orrery.Date(date)) == orrery.OutcomeSucceeded
-}
-
-// MissesMembers reports whether a closed execution that rolled through members has left some out, because they were
-// away when it started, and has not run on them since.
-func MissesMembers(x *orrerypb.ExecutionRecord) bool { return items.Count(x.Others, items.Away.Is) > 0 }
-
-// trackAwayMembers records a miss for a successful execution that has left out members which were away, so that the
-// work on those members is not forgotten.
-func trackAwayMembers(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
-	if MissesMembers(x.ExecutionRecord) && !x.Gone {
-		u := newRecord(tx, j, x)
-		u.Reason = items.ReasonAway
-		mergeRecord(tx, j, u)
-	}
 }
 
 // newRecord builds the undone record for the work of an execution, without storing it. For work with a subject, the
@@ -143,7 +105,7 @@ func newRecord(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
 	if u.Missed {
 		u.SinceNs = min(cmp.Or(x.DueNs, x.CreatedNs), tx.At)
 	}
-	if tx.Has(feature.Work) {
+	if tx.Has(feature.Work) && !isForSomeMembers(x) { // equal values do not make that the work of all members
 		u.Input = inputOf(x)
 	}
 	if x.Subject == 0 {

@@ -188,7 +188,7 @@ func selectTargets(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*t
 			"execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
 	case len(broken) == 0:
 		return nil, apply.Refuse(orrery.Conflict,
-			"execution %d has succeeded, and nothing after it is left to repair%s", x.Id, runs.AdviseOnAbsent(x))
+			"execution %d has succeeded, and nothing after it is left to repair", x.Id)
 	}
 	return broken, nil
 }

@@ -15,16 +15,16 @@ import (
 func RefuseWithoutItems(x *txn.Execution) *orrerypb.Answer {
 	return apply.Refuse(orrery.Conflict,
 		"execution %d has no items: it has not started, or its job has none of each, parallel and stop_after%s",
-		x.Id, AdviseOnAbsent(x))
+		x.Id, adviseOnAbsent(x))
 }
 
-// AdviseOnAbsent returns advice to append to a refusal if an execution has left out absent members, because the user
-// may be trying to run the job on one of them. The advice begins with a semicolon. It is "" if no member was absent.
-func AdviseOnAbsent(x *txn.Execution) string {
-	if len(x.Absent) == 0 {
+// adviseOnAbsent returns advice to append to a refusal if an execution has left out absent members, because the user
+// may be trying to run the job on one of them. The advice begins with a semicolon. It is "" if no member is lacking.
+func adviseOnAbsent(x *txn.Execution) string {
+	if len(x.Lacking) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; orrery execution why %d says how to run it on a member that it has left out", x.Id)
+	return "; once it has succeeded, its retry without --item runs on the members that it has left out"
 }
 
 // DescribeItems lists chosen items for the audit log, as in "item a, item b". It names at most ten and counts the rest,

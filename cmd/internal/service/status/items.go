@@ -7,16 +7,20 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// leftMembersOut reports whether a concern is about the members that were away at the start of a roll.
-func (k *concern) leftMembersOut() bool { return k.GetUndone().GetReason() == items.ReasonAway }
+// leftMembersOut reports whether a concern is about the members that were away at the start of an execution.
+func (k *concern) leftMembersOut() bool {
+	return k.GetUndone().GetReason() == items.ReasonAway || k.GetUndone().GetReason() == items.ReasonLeftOut
+}
 
 // whyItemsAreLeft returns the cause of undone items or members that have not failed in x, or "" for any other concern.
 // x may be nil.
 func whyItemsAreLeft(k *concern, x *orrerypb.ExecutionRecord) string {
 	p := x.GetProgress()
 	switch {
+	case k.leftMembersOut() && len(x.GetLacking()) > 0:
+		return "it has left out members that were away: " + api.ListNames(items.Lacking(x))
 	case k.leftMembersOut() && p.GetAway() == 0:
-		return "its roll has left out members that were away"
+		return "it has left out members that were away"
 	case k.leftMembersOut():
 		return "its roll has left out members that were away: " + nameItems(x, items.Away.Is)
 	case p == nil && len(x.GetOthers()) > 0 && x.Problem == "" && x.Outcome != 0:

@@ -126,7 +126,7 @@ func cureWithoutRepair(k *concern) api.Cure {
 	switch {
 	case work == nil:
 		cure.Advice = "find them with orrery execution list, and retry them and the listed ones; then dismiss the rest"
-	case canRunAgain(work):
+	case canRunAgain(work) && !k.leftMembersOut(): // a new run would repeat the work of the other members
 		cure = api.Cure{Action: api.CureRun, Job: k.Job, Date: date, Params: shownParams(work.Values)}
 		if !work.Missed {
 			cure.Advice = "it can only start over, also with the parts that have succeeded"

@@ -36,10 +36,9 @@ async function repeated(id) {
  * askToRun asks first, since a started command cannot be undone, then starts or books a run.
  * @param {string} name
  * @param {string | import("../api").Cure} [again] an execution, an item or a cure, whose date and values are filled in
- * @param {string[]} [members] are filled in as the only ones to run on
  * @returns {Promise<string>} the execution; "" if none was started, or the answer does not name it
  */
-export async function askToRun(name, again, members) {
+export async function askToRun(name, again) {
   /** @type {[Job, {command?: string, running: number}, Awaited<ReturnType<typeof repeated>>, Attention[]]} */
   const [job, { command, running }, { former, item }, attention] = await Promise.all([
     get(jobPath(name)), get(jobPath(name), { fields: "command,running" }),
@@ -51,7 +50,7 @@ export async function askToRun(name, again, members) {
   const cure = typeof again === "object" ? again : undefined;
   const params =
     paramFields(job, former?.values ?? Object.entries(cure?.params ?? {}).map(([name, text]) => ({ name, text })));
-  const items = itemField(job, members ?? (item ? [item] : await formerItems(job, former)));
+  const items = itemField(job, item ? [item] : await formerItems(job, former));
   const date = h("input", { type: "date", value: (former ?? cure)?.date ?? "" });
   const at = h("input", { type: "datetime-local" });
   const key = h("input", { autocomplete: "off", spellcheck: "false" });

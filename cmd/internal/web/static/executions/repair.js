@@ -43,7 +43,8 @@ export async function repair(job, path, body, stay) {
  * @param {number} left how many of them did not succeed
  */
 function retried(parts, left) {
-  const p = parts[0].progress;
+  const { progress: p, lacking } = parts[0];
+  if (left === 0 && lacking) return `Unless a job after it needs a retry, it runs only on ${lacking.join(", ")}`;
   if (left === 0 && p?.away) {
     return `Unless a job after it needs a retry, it runs on the ${plural(p.away, "absent member")}`;
   }
@@ -67,7 +68,7 @@ export function retry(parts, o = {}) {
   return ask(`Retry execution ${x.group} of ${x.job_name}?`,
     [
       h("p", null, `${retried(parts, left)}, with the same parameters and date, and today’s definition.`,
-        (left > 0 || !x.progress?.away) && " Jobs that wait for a success then follow."),
+        (left > 0 || !(x.progress?.away || x.lacking)) && " Jobs that wait for a success then follow."),
       awaited > 0 && h("p", null, `${plural(awaited, "awaited item")} will follow the repair of the job before it.`),
       changed && changed.node
     ],

@@ -292,7 +292,7 @@ function actions({ part, parts }, id) {
   const open = parts.some(isOpen);
   const failed = parts.some((x) => x.state !== "succeeded");
   const repairable = !open && !part.repaired_by && !part.skipped_to;
-  const away = Boolean(part.progress?.away);
+  const away = Boolean(part.progress?.away || part.lacking);
   const repairs = () => import("../executions/repair.js");
   return h("div", { class: "actions" }, releasable.includes(part.wait ?? "") && action({
     label: "Start anyway",
@@ -314,23 +314,16 @@ function actions({ part, parts }, id) {
       act: () => cancel(job, id, Boolean(part.attempts?.length || part.progress)),
     }),
     repairable && (failed || away || Boolean(part.children?.length)) && action({
-      label: failed ? "Retry"
-        : away      ? "Complete the roll"
-                    : "Retry what failed after it",
+      label: failed    ? "Retry"
+        : part.lacking ? "Run on those left out"
+        : away         ? "Complete the roll"
+                       : "Retry what failed after it",
       role: "run",
       class: failed && !part.progress?.awaited ? "primary" : "",
       act: async () => (await repairs()).retry(parts)
     }),
     repairable && failed
       && action({ label: "Mark as done", role: "run", act: async () => (await repairs()).markDone(part) }),
-    part.left_out && action({
-      label: "Run on those left out",
-      role: "run",
-      act: async () => {
-        const next = await (await import("../run.js")).askToRun(job, id, part.left_out);
-        if (next) go(executionAddress(job, next));
-      }
-    }),
     action({
       label: open ? "Run another" : "Run again",
       role: "run",

@@ -1,0 +1,85 @@
+package promise
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// This file derives which members a run on all members lacks, if it is no roll.
+
+// noteLacking updates the members that x lacks, for an event that assigns an attempt.
+func (r *reader) noteLacking(x *execution, e *orrerypb.Event) {
+	if r.raised < fineWorkFrom || x.version == nil || x.fansOut() {
+		return
+	}
+	if x.chosen == nil && !x.pinned && !x.version.def.Ephemeral {
+		x.lacking = slices.Clone(r.commit.AwayOf(e))
+	}
+	x.lacking = slices.DeleteFunc(x.lacking, func(name string) bool { return name == e.GetMember() })
+}
+
+// isMissed reports whether the absence of a member needs attention. That of a worker with forget_after does not.
+func (r *reader) isMissed(name string) bool {
+	return !slices.ContainsFunc(r.members, func(m Member) bool {
+		return m.Name == name && m.Remote != nil && m.Remote.ForgetAfter > 0
+	})
+}
+
+// takeLacking lets a new repair lack the members that its original lacks, except those that it is for.
+func (r *reader) takeLacking(x *execution) {
+	switch old := x.repairs; {
+	case old == nil, x.hasItems():
+	case old.outcome != orrery.OutcomeSucceeded:
+		x.lacking = slices.Clone(old.lacking)
+	case slices.ContainsFunc(old.lacking, r.isMissed):
+		x.lacking = slices.DeleteFunc(slices.Clone(old.lacking), r.isMissed)
+	}
+}
+
+// settleMembers notes on which members an execution that has just ended has caught up with undone work.
+func (r *reader) settleMembers(x *execution) {
+	b := &x.job.backlog
+	hasCaughtUp := func(name string) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(x.lastAttempts())), func(a *attempt) bool {
+			return a.member == name && a.outcome == orrery.OutcomeSucceeded
+		})
+	}
+	b.remove(func(u *undone) bool {
+		old := u.x
+		isRepair := func(y *execution) bool { return y.repairs == old && !y.gaveWay() }
+		chosen := old.original().named
+		isChosen := old.subject != x.subject && slices.ContainsFunc(chosen, hasCaughtUp) && !old.fansOut()
+		switch {
+		case u.day != x.day, old.id >= x.id, x.fansOut():
+			return false
+		case !isChosen && !slices.ContainsFunc(old.lacking, hasCaughtUp):
+			return false
+		case u.dueOfRoot != 0 && u.dueOfRoot != x.dueOfRoot, slices.ContainsFunc(x.job.executions, isRepair):
+			return false
+		case x.hasOtherValuesThan(old):
+			return false
+		case isChosen && (x.completes || r.isAskedFor(x)):
+			b.partial = b.partial || len(chosen) > 1 || len(x.version.def.Params) > 0 // as below
+			return true
+		case x.covers(u.task):
+		case !r.isAskedFor(x) && x.subject != u.subject:
+			return false
+		case x.cause == orrery.CauseChain, len(x.version.def.Params)+len(old.version.def.Params) > 0:
+			b.partial = true // the log does not show all values, so the reference scheduler judges this
+			return u.leftOut
+		}
+		old.lacking = slices.DeleteFunc(old.lacking, hasCaughtUp)
+		return u.leftOut && !slices.ContainsFunc(old.lacking, r.isMissed)
+	})
+}
+
+// hasOtherValuesThan reports whether two manual executions of one version were given different values.
+func (x *execution) hasOtherValuesThan(y *execution) bool {
+	ofX, _, _ := strings.Cut(x.subject, " the item ")
+	ofY, _, _ := strings.Cut(y.subject, " the item ")
+	return x.cause == orrery.CauseManual && y.cause == x.cause && x.version == y.version && ofX != ofY
+}

@@ -1,0 +1,100 @@
+package owed
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// formerDrops has the only reasons that leave work undone in a state without [feature.DroppedWork]. It never grows.
+var formerDrops = []orrery.Reason{
+	orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced, orrery.ReasonPiledUp, orrery.ReasonUnmet,
+	orrery.ReasonUnapproved, orrery.ReasonUser, orrery.ReasonDisabled, orrery.ReasonEarly, orrery.ReasonOver,
+	orrery.ReasonRestored,
+}
+
+// isDropped reports whether an owed run was skipped or cancelled although its work is still wanted.
+func isDropped(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+	isRegular := work.KeyOf(x) == work.Key{Date: x.Date} && !x.OwnDate
+	if !x.Owed || (isRegular && hasSucceededOn(j.JobState, x.Date)) {
+		return false
+	}
+	if !tx.Has(feature.DroppedWork) && !slices.Contains(formerDrops, orrery.Reason(x.Reason)) {
+		return false
+	}
+	return !isLetGo(tx, j, x)
+}
+
+// isLetGo reports whether the reason for which an owed run was skipped or cancelled says that nobody wants its work.
+// Any reason that is not named here leaves the work undone.
+func isLetGo(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
+	switch orrery.Reason(x.Reason) {
+	case orrery.ReasonRejected, orrery.ReasonPaused, orrery.ReasonDeleted: // a person has decided so
+		return true
+	case orrery.ReasonUser:
+		return isGivenUp(tx, x)
+	case orrery.ReasonOverlap, orrery.ReasonQueueFull, orrery.ReasonReplaced:
+		// Unless the drop was reported (see LosesWork), another run takes care of the date.
+		return x.Yields && !x.Missed && !facts.HasStarted(x.ExecutionRecord)
+	case orrery.ReasonDisabled:
+		// Disabling a side branch of a chain leaves no scheduled dates owed, unless the branch needs every date.
+		wasAskedFor := x.Subject != 0 || (x.OwnDate && tx.Has(feature.DroppedWork))
+		return !wasAskedFor && !IsDated(tx, j)
+	case orrery.ReasonEarly, orrery.ReasonOver:
+		// A job owes no dates before its start or after its expiry, and an ephemeral job owes no second success.
+		return x.Subject == 0 || j.Def.Job.Ephemeral
+	case orrery.ReasonRestored: // the work of a booking stays visible as a held booking instead
+		return facts.BookingKeyOf(x.ExecutionRecord) != ""
+	}
+	return false
+}
+
+// isGivenUp reports whether the user who has cancelled x no longer wants its work. That holds for work that has not
+// begun. A user who cancels a started run may only want to end a hang, and the work may be half done.
+func isGivenUp(tx *txn.Tx, x *txn.Execution) bool {
+	// A run that the late cancel of its parent has stopped at once stands in for that parent, which had started.
+	hasBegun := facts.HasStarted(x.ExecutionRecord) || work.CancelledParent(x.ExecutionRecord) != nil
+	if x.Backfill == 0 {
+		return !hasBegun
+	}
+	if !tx.Has(feature.DroppedWork) {
+		return true
+	}
+	b := load.Backfill(tx.KV, x.Backfill)
+	cutsChain := b.GetCancelled() != nil && len(x.Parents) > 0
+	return !hasBegun && !cutsChain && !b.GetStopped() // a failure stops a backfill, and a user cancels it
+}
+
+// frequentWithin is how close two regular runs must be for their job to count as due several times a day. Half a day
+// separates those jobs from daily ones without a look at time zones, which only the leader knows.
+const frequentWithin = 12 * time.Hour
+
+// LosesWork reports whether owed work is left to nobody if the overlap policy drops the open execution x. newcomer is
+// the execution that the policy is applied to, which may be x.
+//
+// A frequent job loses no regular work: if the run of 23:59 blocks that of 00:00, the run of 00:01 does the new date.
+func LosesWork(tx *txn.Tx, j *txn.Job, x, newcomer *txn.Execution) bool {
+	if !x.Owed || x.Cancelling != "" || !tx.Has(feature.DroppedWork) || (j.Def.Job.LatestOnly && newcomer.Id > x.Id) {
+		return false
+	}
+	if !hasOwnWork(x) && (x.Occurrence != 0 || hasSucceededOn(j.JobState, x.Date)) {
+		return false
+	}
+	standsIn := func(other *txn.Execution) bool {
+		apart := time.Duration(cmp.Or(x.DueNs, x.CreatedNs) - cmp.Or(other.DueNs, other.CreatedNs)).Abs()
+		isFrequent := !hasOwnWork(x) && !hasOwnWork(other) && apart < frequentWithin
+		return other != x && other.Cancelling == "" && (isFrequent || work.KeyOf(other) == work.KeyOf(x))
+	}
+	return !standsIn(newcomer) &&
+		!slices.ContainsFunc(load.OpenIDs(tx.KV, j.Uid), func(id uint64) bool { return standsIn(tx.Execution(id)) })
+}
+
+// hasOwnWork reports whether an execution has values, items or a date that the job's next due time will not have.
+func hasOwnWork(x *txn.Execution) bool { return x.Subject != 0 || x.Origin != 0 || x.OwnDate }
