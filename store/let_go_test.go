@@ -14,7 +14,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// leavesWorkUndone reports whether the end of an execution with values of its own leaves a record. end sets the outcome.
+// leavesWorkUndone reports whether the end of an execution with values of its own leaves a record.
+// end sets the outcome.
 func leavesWorkUndone(t *testing.T, end func(*txn.Tx, *txn.Execution)) (does bool) {
 	p := newPipeline(t, "put invoice", "run invoice")
 	p.state.data.KV.Update(func(view *kv.Tx) {

@@ -735,6 +735,8 @@ export interface Execution {
   left_out?: Array<string>;
   /** number of all such members */
   left_out_count?: number;
+  /** the first 100 members that were left out and have not caught up. Once the execution has succeeded, its retry runs on them */
+  lacking?: Array<string>;
   /** with the reasons start_failed and restarted, and for an HTTP call without a response: the cause in the words of its member, if that has reported one */
   failure?: string;
   /** the first line of output says why it failed, and the job's own output follows */
@@ -796,7 +798,7 @@ export interface Execution {
   part_of_list?: boolean;
   /** it is for items that have succeeded late in the job that it follows */
   follow_up?: boolean;
-  /** it is for members that were away from a roll that has succeeded; no job runs after it */
+  /** it is for members that were away from an execution that has succeeded; no job runs after it */
   completes?: boolean;
   /** absent unless it has asked for one */
   approval?: Approval | null;

@@ -128,7 +128,8 @@ func losesChoice(x *txn.Execution, next *defs.Definition) bool {
 	if x.FollowUp {
 		return jobs.Followed(now) == ""
 	}
-	if (x.Chosen || (x.Completes && !x.OfMembers)) && !was.FansOut() { // the choice is a list of members, which only each would override
+	isPinned := x.Chosen || (x.Completes && !x.OfMembers)
+	if isPinned && !was.FansOut() { // the choice is a list of members, which only each would override
 		return !now.Each.IsZero()
 	}
 	return (x.Chosen || x.Completes) && !jobs.FansOutOver(now, was.Each.IsZero())
