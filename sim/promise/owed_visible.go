@@ -197,7 +197,16 @@ func owedVisible(t *checker) {
 func (t *checker) checkListing(in inspection) {
 	t.checks++
 	extra, bookings := slices.Clone(in.work), in.bookings
+	// Misses of one date look alike, so work that needs no entry must not use up the entry of work that does.
+	var needed, optional []*undone
 	for _, u := range in.undone {
+		if in.mayOmit(u) {
+			optional = append(optional, u)
+		} else {
+			needed = append(needed, u)
+		}
+	}
+	for _, u := range append(needed, optional...) {
 		want := listed{u.x.id, u.day, u.owed, u.missed}.identity(u.subject != "")
 		switch i := slices.Index(extra, want); {
 		case i >= 0:
