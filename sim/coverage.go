@@ -51,6 +51,12 @@ const (
 	probeDropReported   = "drop-reported"
 	probeDateRead       = "read-date-undone"
 	probeBackfillUndone = "backfill-left-undone"
+	probeRepairYielded  = "repair-taken-over"
+	probeTakenOver      = "retry-taken-over"
+	probeRepeatStopped  = "late-success-spared"
+	probeAdopted        = "mark-after-other-run"
+	probeOutdated       = "success-outdated"
+	probeRedone         = "success-redone"
 )
 
 var ownProbes = orrery.Probes{
@@ -106,6 +112,12 @@ var ownProbes = orrery.Probes{
 	{Name: probeDropReported, Component: "cluster", Marks: "a run that overlap skipped was reported as missed"},
 	{Name: probeDateRead, Component: "cluster", Marks: "a date stayed owed because a command reads it"},
 	{Name: probeBackfillUndone, Component: "cluster", Marks: "a cancelled run of a backfill stayed owed"},
+	{Name: probeTakenOver, Component: "cluster", Marks: "a manual run took over from an automatic retry"},
+	{Name: probeRepairYielded, Component: "cluster", Marks: "a manual run took over from a waiting repair"},
+	{Name: probeRepeatStopped, Component: "cluster", Marks: "a repair that had begun left out what had succeeded late"},
+	{Name: probeAdopted, Component: "cluster", Marks: "work that another chain had done was marked as done"},
+	{Name: probeOutdated, Component: "cluster", Marks: "a repair left the success of a later job listed as undone"},
+	{Name: probeRedone, Component: "cluster", Marks: "a success ran again in its chain"},
 	{Name: probeNamesake, Component: "agent", Marks: "an agent used the name of another member"},
 }
 
@@ -154,6 +166,9 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 		if command.GetPutJob().GetKeepsDue() {
 			w.probe(probeEditKeptDue)
 		}
+		if len(c.Doers[command.GetRepair().GetExecution()].Kept) > 1 && c.Answers[i].GetChanged() {
+			w.probe(probeAdopted)
+		}
 		if command.GetBook() != nil && strings.Contains(c.Answers[i].GetText(), "no longer has a trigger") {
 			w.probe(probeTriggerGone)
 		}
@@ -164,10 +179,12 @@ func (w *World) checkCommandProbes(c *promise.Commit) {
 		switch {
 		case e.GetKind() == store.EventMissed && orrery.Reason(e.GetReason()) == orrery.ReasonOverlap:
 			w.probe(probeDropReported)
-		case e.GetKind() == store.EventExecutionClosed && !isRoutine:
+		case e.GetKind() == store.EventExecutionClosed && !isRoutine,
+			e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonReplaced:
 			get := &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: e.GetExecution()}}
 			for _, x := range w.replica.Answer(&orrerypb.Request{Body: get}).GetExecutions() {
 				w.checkWorkProbes(x)
+				w.checkRepeatProbes(x)
 			}
 		}
 	}
@@ -193,6 +210,33 @@ func (w *World) checkWorkProbes(x *orrerypb.ExecutionRecord) {
 		answer := w.replica.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: failed}})
 		if len(answer.GetBookings()) > 0 {
 			w.probe(probeFailedAgain)
+		}
+	}
+}
+
+// checkRepeatProbes is like checkWorkProbes, for work that runs again or is kept from that.
+func (w *World) checkRepeatProbes(x *orrerypb.ExecutionRecord) {
+	for _, slot := range x.Slots {
+		switch {
+		case slot.TakenOverBy > x.Id:
+			w.probe(probeTakenOver)
+		case slot.TakenOverBy != 0:
+			w.probe(probeRepeatStopped)
+		}
+	}
+	if x.TakenOverBy != 0 {
+		w.probe(probeRepairYielded)
+	}
+	if x.Repairs == 0 || orrery.Outcome(x.Outcome) != orrery.OutcomeSucceeded {
+		return
+	}
+	if x.Redoes {
+		w.probe(probeRedone)
+	}
+	latest := &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Looks: 10, Limit: 10}}
+	for _, y := range w.replica.Answer(&orrerypb.Request{Body: latest}).GetExecutions() {
+		if y.Parent == x.Repairs && y.Outcome == x.Outcome && y.Undone {
+			w.probe(probeOutdated)
 		}
 	}
 }

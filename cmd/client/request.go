@@ -271,6 +271,6 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// userAgent names the latest release that has added a key to [Job]. When this client writes a job, a newer server keeps
-// the job's keys of later releases.
+// userAgent names the latest release that has added a key to [Job], so a server can tell which keys this client knows.
+// For example, when a 1.3 client writes a job, a newer server keeps the job's keys that were added after 1.3.
 const userAgent = "orrery-go/1.3"

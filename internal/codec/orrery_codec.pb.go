@@ -6958,6 +6958,15 @@ func sizeExecutionRecord(m *orrerypb.ExecutionRecord) int {
 			n += 2 + protowire.SizeBytes(Size(v))
 		}
 	}
+	if m.DoneBy != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.DoneBy))
+	}
+	if m.Redoes {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Redoes))
+	}
+	if m.TakenOverBy != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.TakenOverBy))
+	}
 	if m.FirstCreatedNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.FirstCreatedNs))
 	}
@@ -7011,6 +7020,15 @@ func putExecutionRecord(w field.Writer, m *orrerypb.ExecutionRecord) field.Write
 	}
 	if m.FirstCreatedNs != 0 {
 		w = w.Varint(3264, uint64(m.FirstCreatedNs))
+	}
+	if m.TakenOverBy != 0 {
+		w = w.Varint(3256, uint64(m.TakenOverBy))
+	}
+	if m.Redoes {
+		w = w.Varint(3248, protowire.EncodeBool(m.Redoes))
+	}
+	if m.DoneBy != 0 {
+		w = w.Varint(3240, uint64(m.DoneBy))
 	}
 	if len(m.DoneElsewhere) > 0 {
 		for i := len(m.DoneElsewhere) - 1; i >= 0; i-- {
@@ -7643,6 +7661,12 @@ func mergeExecutionRecord(m *orrerypb.ExecutionRecord, b []byte, depth int) bool
 			v := new(orrerypb.ItemRow)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
 			m.DoneElsewhere = append(m.DoneElsewhere, v)
+		case 3240:
+			m.DoneBy = uint64(r.Varint())
+		case 3248:
+			m.Redoes = r.Varint() != 0
+		case 3256:
+			m.TakenOverBy = uint64(r.Varint())
 		case 3522:
 			v := new(orrerypb.Item)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
@@ -7841,6 +7865,9 @@ func cloneExecutionRecord(m *orrerypb.ExecutionRecord) *orrerypb.ExecutionRecord
 			c.DoneElsewhere[i] = field.OrNew(Clone(v))
 		}
 	}
+	c.DoneBy = m.DoneBy
+	c.Redoes = m.Redoes
+	c.TakenOverBy = m.TakenOverBy
 	c.FirstCreatedNs = m.FirstCreatedNs
 	if len(m.Absent) > 0 {
 		c.Absent = append(c.Absent, m.Absent...)
@@ -7940,6 +7967,9 @@ func sizeSlotRecord(m *orrerypb.SlotRecord) int {
 	if m.PassedTurn {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.PassedTurn))
 	}
+	if m.TakenOverBy != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.TakenOverBy))
+	}
 	if m.Cost != nil {
 		n += 2 + protowire.SizeBytes(sizeCost(m.Cost))
 	}
@@ -7955,6 +7985,9 @@ func putSlotRecord(w field.Writer, m *orrerypb.SlotRecord) field.Writer {
 	}
 	if m.Cost != nil {
 		w = putCost(w, m.Cost).Wrap(3442, w.Free())
+	}
+	if m.TakenOverBy != 0 {
+		w = w.Varint(3224, uint64(m.TakenOverBy))
 	}
 	if m.PassedTurn {
 		w = w.Varint(3216, protowire.EncodeBool(m.PassedTurn))
@@ -8074,6 +8107,8 @@ func mergeSlotRecord(m *orrerypb.SlotRecord, b []byte, depth int) bool {
 			m.Late = r.Varint() != 0
 		case 3216:
 			m.PassedTurn = r.Varint() != 0
+		case 3224:
+			m.TakenOverBy = uint64(r.Varint())
 		default:
 			return false
 		}
@@ -8114,6 +8149,7 @@ func cloneSlotRecord(m *orrerypb.SlotRecord) *orrerypb.SlotRecord {
 	c.Refusals = m.Refusals
 	c.Late = m.Late
 	c.PassedTurn = m.PassedTurn
+	c.TakenOverBy = m.TakenOverBy
 	if m.Cost != nil {
 		c.Cost = field.OrNew(cloneCost(m.Cost))
 	}

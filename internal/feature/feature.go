@@ -182,6 +182,8 @@ const (
 	LateCancel      // the jobs after an execution are cancelled if it has succeeded although a user had cancelled it
 	TakenResults    // an attempt learns whether the jobs after it may take values from its results
 	Work            // work is told apart by due time and by chain; items are settled one by one; a retry has an intent
+	TakenRetries    // a run that a person starts takes over from the automatic retries of the same work
+	Redo            // a success can run again in its chain; a job that ran before a repair is listed as outdated
 	PausedEdits     // an edit keeps the due times that the pause of the whole scheduler holds
 	RemovedTriggers // a file or a message starts no job that has lost its trigger
 	Approvers       // marking an unapproved run as done needs an approver; an edit of the description bars nobody

@@ -61,12 +61,6 @@ func IsRoll(x *orrerypb.ExecutionRecord) bool {
 	return x.GetOfMembers() || (x.GetProgress() != nil && !x.Progress.Items)
 }
 
-// IsOvertaken reports whether the job of a closed roll has succeeded since, so that a repair may undo that run's work.
-// Either may be nil.
-func IsOvertaken(x *orrerypb.ExecutionRecord, job *orrerypb.JobState) bool {
-	return IsRoll(x) && x.ClosedNs != 0 && job.GetLastSuccessNs() > x.ClosedNs
-}
-
 // Rows returns a new row for every item of an execution's run, by index and without results. The record must be whole,
 // unlike those in lists. A repair under release 1.1.0 knows only its own items.
 func Rows(x *orrerypb.ExecutionRecord) (rows []*orrerypb.ItemRow) {

@@ -24,6 +24,9 @@ const (
 // StateOf returns the state in a standing, which may be nil.
 func StateOf(s *orrerypb.Standing) State { return State(s.GetState()) }
 
+// IsSettled reports whether nobody needs to take the work up: it is done, dismissed or under way.
+func (s State) IsSettled() bool { return s == Done || s == LetGo || s == UnderWay }
+
 // Intent says what a request wants. The values are stored in the log.
 type Intent uint32
 
@@ -99,7 +102,8 @@ func Decide(s *orrerypb.Standing, r Request) error {
 }
 
 // ChangesValues reports whether a new execution would do other work than the one that it makes up for: a default has
-// been edited, or has taken the place of a written value. A parameter that is simply gone does not count.
+// been edited, or has taken the place of a written value, here or in a later job. A parameter that is simply gone does
+// not count.
 func ChangesValues(s *orrerypb.Standing) bool {
-	return len(s.GetEdited()) > 0 || (len(s.GetDropped()) > 0 && len(s.GetDefaulted()) > 0)
+	return len(s.GetEdited())+len(s.GetLater()) > 0 || (len(s.GetDropped()) > 0 && len(s.GetDefaulted()) > 0)
 }

@@ -18,6 +18,9 @@ const (
 	BeforeRestore Doubt = "before_restore" // a restore has ended it
 	CallSent      Doubt = "call_sent"      // it is a call with an effect, may have been sent, and got no response
 	SameValues    Doubt = "same_values"    // a retry would change its values to those with which another run has succeeded
+	Twin          Doubt = "twin"           // a person has booked or started another run that may be meant as the same work
+	RedoFailed    Doubt = "redo_failed"    // its input was wrong, and the redo of an earlier job has not succeeded yet
+	LaterJobRan   Doubt = "later_job_ran"  // a job that would follow has been run by hand for the same date
 	Overtaken     Doubt = "overtaken"      // it is a roll or has latest_only, and a later run has succeeded
 )
 

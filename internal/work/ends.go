@@ -30,3 +30,23 @@ func EndedUnseen(s *orrerypb.SlotRecord, reason execution.Reason) bool {
 	last := attempts[len(attempts)-1]
 	return execution.Reason(last.GetReason()) == reason && last.GetResult() == nil
 }
+
+// ReasonOutdated is the reason of undone work whose execution has succeeded, but ran before a repair of its parent. An
+// example is a report with "on: always", which lacks the items that were repaired afterwards.
+const ReasonOutdated = "outdated"
+
+// TakerOf returns the execution that has taken over from the closed execution x, before its start or in the place of
+// its automatic retries. It returns 0 if there is none, and if x has run items, which are taken over one by one.
+func TakerOf(x *orrerypb.ExecutionRecord) uint64 {
+	id := x.GetTakenOverBy()
+	for _, slot := range x.GetSlots() {
+		switch {
+		case execution.Outcome(slot.Outcome) == execution.OutcomeSucceeded:
+		case slot.TakenOverBy == 0, slot.N == 0, x.Progress != nil:
+			return 0
+		default:
+			id = slot.TakenOverBy
+		}
+	}
+	return id
+}

@@ -59,3 +59,21 @@ func CountMatches(values []*orrerypb.Value, changed map[string]string) (n int) {
 	}
 	return n
 }
+
+// FormerValues returns the values, by parameter, with which a retry does the same work as before an edit, or nil. They
+// are the former defaults, and the values of parameters that seem renamed: a job has lost one, and gained one.
+func FormerValues(s *orrerypb.Standing) map[string]string {
+	former := map[string]string{}
+	for _, e := range s.GetEdited() {
+		former[e.Name] = e.Before
+	}
+	for _, job := range append([]*orrerypb.Standing{s}, s.GetLater()...) {
+		if len(job.GetDropped()) == 1 && len(job.Defaulted) == 1 && !job.Dropped[0].Secret {
+			former[job.Defaulted[0]] = job.Dropped[0].Value
+		}
+	}
+	if len(former) == 0 {
+		return nil
+	}
+	return former
+}

@@ -1,6 +1,7 @@
 package work
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,10 +21,15 @@ func repeats(s *orrerypb.Standing) []string {
 	var clause string
 	old, by := s.GetExecution(), s.GetBy()
 	switch state := StateOf(s); {
+	case state == UnderWay && s.TakesOver:
+		clause = fmt.Sprintf("execution %d is doing the same work; a new run ends its retries, "+
+			"and does not continue its chain", by)
 	case state == UnderWay:
-		clause = fmt.Sprintf("execution %d is doing the same work, and has not ended", by)
+		clause = fmt.Sprintf("execution %d is doing the same work, and has not ended, so both would run", by)
 	case state == Continued:
 		clause = fmt.Sprintf("execution %d has continued the work of execution %d, so retry %[1]d instead", by, old)
+	case state == Done && old == 0:
+		clause = fmt.Sprintf("execution %d has succeeded for the same date and values", by)
 	case state == Done && by != 0:
 		clause = fmt.Sprintf("execution %d has done the work of execution %d", by, old)
 	case state == Done:
@@ -57,11 +63,19 @@ func doubts(s *orrerypb.Standing) []string {
 	if StateOf(s) != InDoubt {
 		return nil
 	}
-	if Doubt(s.Doubt) == SameValues {
-		return []string{fmt.Sprintf("execution %d has succeeded with the values that this retry would have; "+
-			"if that was the work of execution %d, use orrery execution done %[2]d", s.By, s.Execution)}
+	clause := fmt.Sprintf("execution %d %s", cmp.Or(s.By, s.Execution), doubtClauses[Doubt(s.Doubt)])
+	switch Doubt(s.Doubt) {
+	case SameValues:
+		clause = fmt.Sprintf("execution %d has succeeded with the values that this retry would have; "+
+			"if that was the work of execution %d, use orrery execution done %[2]d", s.By, s.Execution)
+	case Twin:
+		clause = fmt.Sprintf("execution %d was booked or started by hand for the same date; "+
+			"if that is the work of execution %d, dismiss %[2]d instead", s.By, s.Execution)
+	case LaterJobRan:
+		clause = fmt.Sprintf("a later job of the chain was run by hand for this date, as execution %d, "+
+			"and would run again unless you disable it meanwhile, or first mark its item as done", s.By)
 	}
-	return []string{fmt.Sprintf("execution %d %s", s.Execution, doubtClauses[Doubt(s.Doubt)])}
+	return []string{clause}
 }
 
 var doubtClauses = map[Doubt]string{
@@ -69,6 +83,7 @@ var doubtClauses = map[Doubt]string{
 	LateSuccess:   "has an attempt that succeeded after it was given up as lost",
 	BeforeRestore: "may have run before the restore",
 	CallSent:      "got no response, but its call may have taken effect",
+	RedoFailed:    "has failed to redo an earlier job, so this input is outdated; retry that execution instead",
 	Overtaken:     "is older than a run that has succeeded, and a retry may undo that run",
 }
 
@@ -87,6 +102,11 @@ func changes(s *orrerypb.Standing, isRetry bool) (clauses []string) {
 		clauses = append(clauses, fmt.Sprintf(
 			"execution %d had %s=%s, but the default is now %s, so give the value that you mean with -p",
 			s.Execution, e.Name, check.Shorten(e.Before), check.Shorten(e.After)))
+	}
+	for _, later := range s.GetLater() {
+		clauses = append(clauses, fmt.Sprintf(
+			"the chain has %s, which the later job %s no longer takes since an edit, so give %s with -p",
+			nameValues(later.Dropped), later.Job, strings.Join(later.Defaulted, ", ")))
 	}
 	if len(s.GetDropped()) == 0 {
 		return clauses

@@ -5095,8 +5095,10 @@ type Repair struct {
 	Sealed        map[string][]byte      `protobuf:"bytes,93,rep,name=sealed,proto3" json:"sealed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`  // with done; see Handed
 	Items         []string               `protobuf:"bytes,360,rep,name=items,proto3" json:"items,omitempty"`                                                                             // version 8, as is the following: only these items or members; none: all
 	Skip          bool                   `protobuf:"varint,361,opt,name=skip,proto3" json:"skip,omitempty"`                                                                              // with done and items: they are let go, and no job follows them
-	Intent        uint32                 `protobuf:"varint,400,opt,name=intent,proto3" json:"intent,omitempty"`                                                                          // version 9, as is the following: a work.Intent
+	Intent        uint32                 `protobuf:"varint,400,opt,name=intent,proto3" json:"intent,omitempty"`                                                                          // version 9, as are the following: a work.Intent
 	Confirmed     bool                   `protobuf:"varint,401,opt,name=confirmed,proto3" json:"confirmed,omitempty"`                                                                    // a person accepts the doubts and the changed values
+	Redo          bool                   `protobuf:"varint,402,opt,name=redo,proto3" json:"redo,omitempty"`                                                                              // the execution has succeeded, and runs again with the jobs after it
+	Later         map[string]string      `protobuf:"bytes,403,rep,name=later,proto3" json:"later,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`   // values for the later jobs of the chain that have parameters of these names
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5206,6 +5208,20 @@ func (x *Repair) GetConfirmed() bool {
 		return x.Confirmed
 	}
 	return false
+}
+
+func (x *Repair) GetRedo() bool {
+	if x != nil {
+		return x.Redo
+	}
+	return false
+}
+
+func (x *Repair) GetLater() map[string]string {
+	if x != nil {
+		return x.Later
+	}
+	return nil
 }
 
 // CheckFinish is the leader's verdict on a job's finish_by. It applies only while the job's check
@@ -6423,6 +6439,8 @@ type WorkRequest struct {
 	Run           *Manual                `protobuf:"bytes,2,opt,name=run,proto3" json:"run,omitempty"`     // with its date
 	Consistent    bool                   `protobuf:"varint,3,opt,name=consistent,proto3" json:"consistent,omitempty"`
 	Changed       map[string]string      `protobuf:"bytes,4,rep,name=changed,proto3" json:"changed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with retry: the values that a person has given now; they may select other work
+	Backfill      uint64                 `protobuf:"varint,5,opt,name=backfill,proto3" json:"backfill,omitempty"`                                                                        // instead of retry and run: asks about the failed dates of the job uid in this backfill
+	Uid           uint64                 `protobuf:"varint,6,opt,name=uid,proto3" json:"uid,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6485,6 +6503,20 @@ func (x *WorkRequest) GetChanged() map[string]string {
 	return nil
 }
 
+func (x *WorkRequest) GetBackfill() uint64 {
+	if x != nil {
+		return x.Backfill
+	}
+	return 0
+}
+
+func (x *WorkRequest) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
 // Standing says where a piece of work stands, and how a new execution for it would differ. See package work.
 type Standing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6497,8 +6529,12 @@ type Standing struct {
 	Dropped       []*Value               `protobuf:"bytes,7,rep,name=dropped,proto3" json:"dropped,omitempty"`                                   // values that were written for the work, and that the new execution would lack
 	Defaulted     []string               `protobuf:"bytes,8,rep,name=defaulted,proto3" json:"defaulted,omitempty"`                               // the parameters that would take their defaults, and did not before
 	Edited        []*EditedDefault       `protobuf:"bytes,9,rep,name=edited,proto3" json:"edited,omitempty"`
-	NewerSuccess  uint64                 `protobuf:"varint,10,opt,name=newer_success,json=newerSuccess,proto3" json:"newer_success,omitempty"` // the job's latest success, if it is later than execution; 0: none is known
-	Overwritten   []*Value               `protobuf:"bytes,11,rep,name=overwritten,proto3" json:"overwritten,omitempty"`                        // values of the work that the changed ones replace, if other work may be meant
+	NewerSuccess  uint64                 `protobuf:"varint,10,opt,name=newer_success,json=newerSuccess,proto3" json:"newer_success,omitempty"`        // the job's latest success, if it is later than execution; 0: none is known
+	Overwritten   []*Value               `protobuf:"bytes,11,rep,name=overwritten,proto3" json:"overwritten,omitempty"`                               // values of the work that the changed ones replace, if other work may be meant
+	Later         []*Standing            `protobuf:"bytes,12,rep,name=later,proto3" json:"later,omitempty"`                                           // for each later job of the chain that would lose a value: job, dropped and defaulted
+	Job           string                 `protobuf:"bytes,13,opt,name=job,proto3" json:"job,omitempty"`                                               // only in later
+	TakesOver     bool                   `protobuf:"varint,15,opt,name=takes_over,json=takesOver,proto3" json:"takes_over,omitempty"`                 // of a new run: the execution by has retries that would give way to it
+	SettledDates  []int32                `protobuf:"varint,14,rep,packed,name=settled_dates,json=settledDates,proto3" json:"settled_dates,omitempty"` // only for a backfill: the failed dates that are done, dismissed or under way
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6606,6 +6642,34 @@ func (x *Standing) GetNewerSuccess() uint64 {
 func (x *Standing) GetOverwritten() []*Value {
 	if x != nil {
 		return x.Overwritten
+	}
+	return nil
+}
+
+func (x *Standing) GetLater() []*Standing {
+	if x != nil {
+		return x.Later
+	}
+	return nil
+}
+
+func (x *Standing) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Standing) GetTakesOver() bool {
+	if x != nil {
+		return x.TakesOver
+	}
+	return false
+}
+
+func (x *Standing) GetSettledDates() []int32 {
+	if x != nil {
+		return x.SettledDates
 	}
 	return nil
 }
@@ -11326,6 +11390,9 @@ type ExecutionRecord struct {
 	Occurrence    int64             `protobuf:"varint,402,opt,name=occurrence,proto3" json:"occurrence,omitempty"`                                                                    // version 9, as are the following; see work.Key for this and the next
 	Origin        uint64            `protobuf:"varint,403,opt,name=origin,proto3" json:"origin,omitempty"`
 	DoneElsewhere []*ItemRow        `protobuf:"bytes,404,rep,name=done_elsewhere,json=doneElsewhere,proto3" json:"done_elsewhere,omitempty"` // the items that it left, and that a run in another chain has done since
+	DoneBy        uint64            `protobuf:"varint,405,opt,name=done_by,json=doneBy,proto3" json:"done_by,omitempty"`                     // the execution of another chain that has done the work which it left; 0: none is recorded
+	Redoes        bool              `protobuf:"varint,406,opt,name=redoes,proto3" json:"redoes,omitempty"`                                   // a repair of a success; once it has run, the jobs after it run again
+	TakenOverBy   uint64            `protobuf:"varint,407,opt,name=taken_over_by,json=takenOverBy,proto3" json:"taken_over_by,omitempty"`    // of a repair that was skipped before it started: the execution that does its work
 	Lacking       []*Item           `protobuf:"bytes,440,rep,name=lacking,proto3" json:"lacking,omitempty"`                                  // the absent members that have not caught up, by name in text; a repair inherits them
 	QueuedBoot    bool              `protobuf:"varint,441,opt,name=queued_boot,json=queuedBoot,proto3" json:"queued_boot,omitempty"`         // it is for a boot, and had to wait for its turn
 	Yields        bool              `protobuf:"varint,442,opt,name=yields,proto3" json:"yields,omitempty"`                                   // it is owed only because a command reads its date, so policies treat it like any other run
@@ -12068,6 +12135,27 @@ func (x *ExecutionRecord) GetDoneElsewhere() []*ItemRow {
 		return x.DoneElsewhere
 	}
 	return nil
+}
+
+func (x *ExecutionRecord) GetDoneBy() uint64 {
+	if x != nil {
+		return x.DoneBy
+	}
+	return 0
+}
+
+func (x *ExecutionRecord) GetRedoes() bool {
+	if x != nil {
+		return x.Redoes
+	}
+	return false
+}
+
+func (x *ExecutionRecord) GetTakenOverBy() uint64 {
+	if x != nil {
+		return x.TakenOverBy
+	}
+	return 0
 }
 
 func (x *ExecutionRecord) GetLacking() []*Item {
@@ -13142,12 +13230,13 @@ type SlotRecord struct {
 	// in StateBackoff it is due, and in StateClosed the outcome is skipped (stop_after), lost (its member was absent),
 	// cancelled or failed (the deadline).
 	Item          *Item  `protobuf:"bytes,220,opt,name=item,proto3" json:"item,omitempty"`
-	ResultsCut    bool   `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"` // version 7: its results were dropped, as those of all slots together are too long
-	Cancelling    bool   `protobuf:"varint,360,opt,name=cancelling,proto3" json:"cancelling,omitempty"`                   // version 8: a person has cancelled this slot alone
-	Cost          *Cost  `protobuf:"bytes,430,opt,name=cost,proto3" json:"cost,omitempty"`                                // version 8: of all its attempts; absent: none was measured
-	Refusals      uint32 `protobuf:"varint,400,opt,name=refusals,proto3" json:"refusals,omitempty"`                       // version 9: how often machines have refused to start its current attempt
-	Late          bool   `protobuf:"varint,401,opt,name=late,proto3" json:"late,omitempty"`                               // version 9: its member was out of touch at the start, and the slot is removed if that lasts
-	PassedTurn    bool   `protobuf:"varint,402,opt,name=passed_turn,json=passedTurn,proto3" json:"passed_turn,omitempty"` // version 9: it has given up its turn while a retry waited for its member
+	ResultsCut    bool   `protobuf:"varint,221,opt,name=results_cut,json=resultsCut,proto3" json:"results_cut,omitempty"`      // version 7: its results were dropped, as those of all slots together are too long
+	Cancelling    bool   `protobuf:"varint,360,opt,name=cancelling,proto3" json:"cancelling,omitempty"`                        // version 8: a person has cancelled this slot alone
+	Cost          *Cost  `protobuf:"bytes,430,opt,name=cost,proto3" json:"cost,omitempty"`                                     // version 8: of all its attempts; absent: none was measured
+	Refusals      uint32 `protobuf:"varint,400,opt,name=refusals,proto3" json:"refusals,omitempty"`                            // version 9: how often machines have refused to start its current attempt
+	Late          bool   `protobuf:"varint,401,opt,name=late,proto3" json:"late,omitempty"`                                    // version 9: its member was out of touch at the start, and the slot is removed if that lasts
+	PassedTurn    bool   `protobuf:"varint,402,opt,name=passed_turn,json=passedTurn,proto3" json:"passed_turn,omitempty"`      // version 9: it has given up its turn while a retry waited for its member
+	TakenOverBy   uint64 `protobuf:"varint,403,opt,name=taken_over_by,json=takenOverBy,proto3" json:"taken_over_by,omitempty"` // version 9: that execution does the same work, so the slot gets no further attempt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13320,6 +13409,13 @@ func (x *SlotRecord) GetPassedTurn() bool {
 		return x.PassedTurn
 	}
 	return false
+}
+
+func (x *SlotRecord) GetTakenOverBy() uint64 {
+	if x != nil {
+		return x.TakenOverBy
+	}
+	return 0
 }
 
 type AttemptRecord struct {
@@ -13610,6 +13706,7 @@ type TreeRecord struct {
 	Corrections   []*Correction          `protobuf:"bytes,341,rep,name=corrections,proto3" json:"corrections,omitempty"` // in the order of their ends
 	Starters      []*Author              `protobuf:"bytes,360,rep,name=starters,proto3" json:"starters,omitempty"`       // who has started, retried or marked its executions that have ended
 	Tables        []*ItemTable           `protobuf:"bytes,361,rep,name=tables,proto3" json:"tables,omitempty"`           // of the ends that have fanned out
+	Given         []*Correction          `protobuf:"bytes,400,rep,name=given,proto3" json:"given,omitempty"`             // version 9: the values that a person has given to jobs which have not run yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13717,6 +13814,13 @@ func (x *TreeRecord) GetStarters() []*Author {
 func (x *TreeRecord) GetTables() []*ItemTable {
 	if x != nil {
 		return x.Tables
+	}
+	return nil
+}
+
+func (x *TreeRecord) GetGiven() []*Correction {
+	if x != nil {
+		return x.Given
 	}
 	return nil
 }
@@ -26681,7 +26785,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0eCancelBackfill\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\bR\arunning\x12\x14\n" +
-	"\x05reach\x18d \x03(\tR\x05reach\"\xdd\x03\n" +
+	"\x05reach\x18d \x03(\tR\x05reach\"\xe1\x04\n" +
 	"\x06Repair\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\bR\x04done\x128\n" +
@@ -26693,13 +26797,19 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05items\x18\xe8\x02 \x03(\tR\x05items\x12\x13\n" +
 	"\x04skip\x18\xe9\x02 \x01(\bR\x04skip\x12\x17\n" +
 	"\x06intent\x18\x90\x03 \x01(\rR\x06intent\x12\x1d\n" +
-	"\tconfirmed\x18\x91\x03 \x01(\bR\tconfirmed\x1a:\n" +
+	"\tconfirmed\x18\x91\x03 \x01(\bR\tconfirmed\x12\x13\n" +
+	"\x04redo\x18\x92\x03 \x01(\bR\x04redo\x123\n" +
+	"\x05later\x18\x93\x03 \x03(\v2\x1c.orrery.v1.Repair.LaterEntryR\x05later\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
 	"\vSealedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x82\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\x1a8\n" +
+	"\n" +
+	"LaterEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x82\x01\n" +
 	"\vCheckFinish\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\f\n" +
 	"\x01n\x18\x02 \x01(\x04R\x01n\x12'\n" +
@@ -26794,17 +26904,19 @@ const file_orrery_proto_rawDesc = "" +
 	"occurrence\x18\x90\x03 \x01(\x03R\n" +
 	"occurrence\x12\x17\n" +
 	"\x06origin\x18\x91\x03 \x01(\x04R\x06origin\x12\x15\n" +
-	"\x05input\x18\x92\x03 \x01(\x06R\x05input\"\xf6\x01\n" +
+	"\x05input\x18\x92\x03 \x01(\x06R\x05input\"\xa4\x02\n" +
 	"\vWorkRequest\x12'\n" +
 	"\x05retry\x18\x01 \x01(\v2\x11.orrery.v1.RepairR\x05retry\x12#\n" +
 	"\x03run\x18\x02 \x01(\v2\x11.orrery.v1.ManualR\x03run\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x03 \x01(\bR\n" +
 	"consistent\x12=\n" +
-	"\achanged\x18\x04 \x03(\v2#.orrery.v1.WorkRequest.ChangedEntryR\achanged\x1a:\n" +
+	"\achanged\x18\x04 \x03(\v2#.orrery.v1.WorkRequest.ChangedEntryR\achanged\x12\x1a\n" +
+	"\bbackfill\x18\x05 \x01(\x04R\bbackfill\x12\x10\n" +
+	"\x03uid\x18\x06 \x01(\x04R\x03uid\x1a:\n" +
 	"\fChangedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x87\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x88\x04\n" +
 	"\bStanding\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x0e\n" +
@@ -26817,7 +26929,12 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06edited\x18\t \x03(\v2\x18.orrery.v1.EditedDefaultR\x06edited\x12#\n" +
 	"\rnewer_success\x18\n" +
 	" \x01(\x04R\fnewerSuccess\x122\n" +
-	"\voverwritten\x18\v \x03(\v2\x10.orrery.v1.ValueR\voverwritten\"J\n" +
+	"\voverwritten\x18\v \x03(\v2\x10.orrery.v1.ValueR\voverwritten\x12)\n" +
+	"\x05later\x18\f \x03(\v2\x13.orrery.v1.StandingR\x05later\x12\x10\n" +
+	"\x03job\x18\r \x01(\tR\x03job\x12\x1d\n" +
+	"\n" +
+	"takes_over\x18\x0f \x01(\bR\ttakesOver\x12#\n" +
+	"\rsettled_dates\x18\x0e \x03(\x05R\fsettledDates\"J\n" +
 	"\n" +
 	"ItemValues\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12(\n" +
@@ -27275,7 +27392,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\rfailed_due_ns\x18\x90\x03 \x03(\x03R\vfailedDueNs\"5\n" +
 	"\x05Spans\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
-	"\x06counts\x18\x02 \x01(\fR\x06counts\"\xc3\x1c\n" +
+	"\x06counts\x18\x02 \x01(\fR\x06counts\"\x9b\x1d\n" +
 	"\x0fExecutionRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1f\n" +
@@ -27392,7 +27509,10 @@ const file_orrery_proto_rawDesc = "" +
 	"occurrence\x18\x92\x03 \x01(\x03R\n" +
 	"occurrence\x12\x17\n" +
 	"\x06origin\x18\x93\x03 \x01(\x04R\x06origin\x12:\n" +
-	"\x0edone_elsewhere\x18\x94\x03 \x03(\v2\x12.orrery.v1.ItemRowR\rdoneElsewhere\x12*\n" +
+	"\x0edone_elsewhere\x18\x94\x03 \x03(\v2\x12.orrery.v1.ItemRowR\rdoneElsewhere\x12\x18\n" +
+	"\adone_by\x18\x95\x03 \x01(\x04R\x06doneBy\x12\x17\n" +
+	"\x06redoes\x18\x96\x03 \x01(\bR\x06redoes\x12#\n" +
+	"\rtaken_over_by\x18\x97\x03 \x01(\x04R\vtakenOverBy\x12*\n" +
 	"\alacking\x18\xb8\x03 \x03(\v2\x0f.orrery.v1.ItemR\alacking\x12 \n" +
 	"\vqueued_boot\x18\xb9\x03 \x01(\bR\n" +
 	"queuedBoot\x12\x17\n" +
@@ -27520,7 +27640,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0ecancelled_late\x18\xf5\x03 \x01(\bR\rcancelledLate\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xff\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa4\x05\n" +
 	"\n" +
 	"SlotRecord\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x18\n" +
@@ -27547,7 +27667,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\brefusals\x18\x90\x03 \x01(\rR\brefusals\x12\x13\n" +
 	"\x04late\x18\x91\x03 \x01(\bR\x04late\x12 \n" +
 	"\vpassed_turn\x18\x92\x03 \x01(\bR\n" +
-	"passedTurn\"\xb1\x02\n" +
+	"passedTurn\x12#\n" +
+	"\rtaken_over_by\x18\x93\x03 \x01(\x04R\vtakenOverBy\"\xb1\x02\n" +
 	"\rAttemptRecord\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x14\n" +
@@ -27579,7 +27700,7 @@ const file_orrery_proto_rawDesc = "" +
 	"occurrence\x18\x90\x03 \x01(\x03R\n" +
 	"occurrence\x12\x17\n" +
 	"\x06origin\x18\x91\x03 \x01(\x04R\x06origin\x12\x17\n" +
-	"\x06yields\x18\xb8\x03 \x01(\bR\x06yields\"\xb0\x03\n" +
+	"\x06yields\x18\xb8\x03 \x01(\bR\x06yields\"\xde\x03\n" +
 	"\n" +
 	"TreeRecord\x12\x12\n" +
 	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x12\n" +
@@ -27592,7 +27713,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\tforgotten\x18\xd4\x02 \x03(\v2\x1a.orrery.v1.ExecutionRecordR\tforgotten\x128\n" +
 	"\vcorrections\x18\xd5\x02 \x03(\v2\x15.orrery.v1.CorrectionR\vcorrections\x12.\n" +
 	"\bstarters\x18\xe8\x02 \x03(\v2\x11.orrery.v1.AuthorR\bstarters\x12-\n" +
-	"\x06tables\x18\xe9\x02 \x03(\v2\x14.orrery.v1.ItemTableR\x06tables\"I\n" +
+	"\x06tables\x18\xe9\x02 \x03(\v2\x14.orrery.v1.ItemTableR\x06tables\x12,\n" +
+	"\x05given\x18\x90\x03 \x03(\v2\x15.orrery.v1.CorrectionR\x05given\"I\n" +
 	"\n" +
 	"Correction\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12)\n" +
@@ -28821,7 +28943,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 299)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 300)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
@@ -29098,30 +29220,31 @@ var file_orrery_proto_goTypes = []any{
 	nil,                            // 272: orrery.v1.Handed.SealedEntry
 	nil,                            // 273: orrery.v1.Repair.ResultsEntry
 	nil,                            // 274: orrery.v1.Repair.SealedEntry
-	nil,                            // 275: orrery.v1.WorkRequest.ChangedEntry
-	nil,                            // 276: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 277: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 278: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 279: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 280: orrery.v1.Parent.ResultsEntry
-	nil,                            // 281: orrery.v1.Notification.SecretsEntry
-	nil,                            // 282: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 283: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 284: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 285: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 286: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 287: orrery.v1.LeasesLeft.LeftNsEntry
-	nil,                            // 288: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 289: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 290: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 291: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 292: orrery.v1.Confinement.MembersEntry
-	nil,                            // 293: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 294: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 295: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 296: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 297: orrery.v1.TestHold.UsesEntry
-	nil,                            // 298: orrery.v1.WorkerRecord.TagsEntry
+	nil,                            // 275: orrery.v1.Repair.LaterEntry
+	nil,                            // 276: orrery.v1.WorkRequest.ChangedEntry
+	nil,                            // 277: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 278: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 279: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 280: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 281: orrery.v1.Parent.ResultsEntry
+	nil,                            // 282: orrery.v1.Notification.SecretsEntry
+	nil,                            // 283: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 284: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 285: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 286: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 287: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 288: orrery.v1.LeasesLeft.LeftNsEntry
+	nil,                            // 289: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 290: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 291: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 292: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 293: orrery.v1.Confinement.MembersEntry
+	nil,                            // 294: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 295: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 296: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 297: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 298: orrery.v1.TestHold.UsesEntry
+	nil,                            // 299: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
 	255, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
@@ -29247,343 +29370,346 @@ var file_orrery_proto_depIdxs = []int32{
 	273, // 120: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
 	6,   // 121: orrery.v1.Repair.values:type_name -> orrery.v1.Values
 	274, // 122: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	110, // 123: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	109, // 124: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	210, // 125: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	31,  // 126: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	211, // 127: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	31,  // 128: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	19,  // 129: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	56,  // 130: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	57,  // 131: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	41,  // 132: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	59,  // 133: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	25,  // 134: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 135: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	61,  // 136: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	25,  // 137: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 138: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 139: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
-	41,  // 140: orrery.v1.Resume.place:type_name -> orrery.v1.Place
-	31,  // 141: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	46,  // 142: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	6,   // 143: orrery.v1.Undone.values:type_name -> orrery.v1.Values
-	48,  // 144: orrery.v1.WorkRequest.retry:type_name -> orrery.v1.Repair
-	44,  // 145: orrery.v1.WorkRequest.run:type_name -> orrery.v1.Manual
-	275, // 146: orrery.v1.WorkRequest.changed:type_name -> orrery.v1.WorkRequest.ChangedEntry
-	7,   // 147: orrery.v1.Standing.dropped:type_name -> orrery.v1.Value
-	70,  // 148: orrery.v1.Standing.edited:type_name -> orrery.v1.EditedDefault
-	7,   // 149: orrery.v1.Standing.overwritten:type_name -> orrery.v1.Value
-	7,   // 150: orrery.v1.ItemValues.values:type_name -> orrery.v1.Value
-	77,  // 151: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	218, // 152: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	110, // 153: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	77,  // 154: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	66,  // 155: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
-	72,  // 156: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
-	120, // 157: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
-	68,  // 158: orrery.v1.Concern.standing:type_name -> orrery.v1.Standing
-	81,  // 159: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	86,  // 160: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	18,  // 161: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	18,  // 162: orrery.v1.SetClusterConfig.replaces:type_name -> orrery.v1.ClusterConfig
-	91,  // 163: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 164: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	31,  // 165: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	133, // 166: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	98,  // 167: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	33,  // 168: orrery.v1.MovedDue.skip:type_name -> orrery.v1.MovedSkip
-	18,  // 169: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	230, // 170: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	206, // 171: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	206, // 172: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	226, // 173: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
-	103, // 174: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
-	0,   // 175: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	29,  // 176: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	151, // 177: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	29,  // 178: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
-	114, // 179: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	114, // 180: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	109, // 181: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	110, // 182: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	108, // 183: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	108, // 184: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	77,  // 185: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	206, // 186: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	107, // 187: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	106, // 188: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	72,  // 189: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
-	74,  // 190: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
-	111, // 191: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	189, // 192: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	113, // 193: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	47,  // 194: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	29,  // 195: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	123, // 196: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	124, // 197: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	122, // 198: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	6,   // 199: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	6,   // 200: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	29,  // 201: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	276, // 202: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	277, // 203: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	23,  // 204: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	278, // 205: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	7,   // 206: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	121, // 207: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	117, // 208: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	116, // 209: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	279, // 210: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
-	118, // 211: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
-	120, // 212: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
-	6,   // 213: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
-	118, // 214: orrery.v1.ExecutionRecord.done_elsewhere:type_name -> orrery.v1.ItemRow
-	117, // 215: orrery.v1.ExecutionRecord.lacking:type_name -> orrery.v1.Item
-	118, // 216: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
-	6,   // 217: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
-	118, // 218: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
-	2,   // 219: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
-	29,  // 220: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
-	29,  // 221: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	22,  // 222: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
-	280, // 223: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	6,   // 224: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	119, // 225: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
-	125, // 226: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	24,  // 227: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	117, // 228: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	22,  // 229: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
-	21,  // 230: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	54,  // 231: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	123, // 232: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	6,   // 233: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	123, // 234: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	6,   // 235: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	115, // 236: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
-	128, // 237: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
-	29,  // 238: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
-	119, // 239: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
-	6,   // 240: orrery.v1.Correction.values:type_name -> orrery.v1.Values
-	101, // 241: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	12,  // 242: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	115, // 243: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	281, // 244: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	110, // 245: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	72,  // 246: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
-	29,  // 247: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	29,  // 248: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	282, // 249: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	6,   // 250: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	29,  // 251: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	135, // 252: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	14,  // 253: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	29,  // 254: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	136, // 255: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	18,  // 256: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	29,  // 257: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	25,  // 258: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	226, // 259: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	145, // 260: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	283, // 261: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	284, // 262: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	25,  // 263: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	150, // 264: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	5,   // 265: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	285, // 266: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	286, // 267: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	151, // 268: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	163, // 269: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	5,   // 270: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	287, // 271: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
-	25,  // 272: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	288, // 273: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	289, // 274: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	123, // 275: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	290, // 276: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	6,   // 277: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	163, // 278: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	23,  // 279: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	162, // 280: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	291, // 281: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	163, // 282: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	292, // 283: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	25,  // 284: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 285: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 286: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 287: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 288: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 289: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	172, // 290: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	216, // 291: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	29,  // 292: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	183, // 293: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	184, // 294: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	185, // 295: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	186, // 296: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	192, // 297: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	193, // 298: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	88,  // 299: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	194, // 300: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	197, // 301: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	207, // 302: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	215, // 303: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	188, // 304: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	195, // 305: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	187, // 306: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	196, // 307: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	93,  // 308: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	94,  // 309: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	208, // 310: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	96,  // 311: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	214, // 312: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	197, // 313: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	203, // 314: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	204, // 315: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	205, // 316: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	181, // 317: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	182, // 318: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	34,  // 319: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	209, // 320: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	186, // 321: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	189, // 322: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	47,  // 323: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	190, // 324: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	191, // 325: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	210, // 326: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	52,  // 327: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	212, // 328: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	213, // 329: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	48,  // 330: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	95,  // 331: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	173, // 332: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	174, // 333: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	175, // 334: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	177, // 335: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	179, // 336: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	211, // 337: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	184, // 338: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	82,  // 339: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	78,  // 340: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	65,  // 341: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	237, // 342: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	238, // 343: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	242, // 344: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	201, // 345: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	248, // 346: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	254, // 347: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	227, // 348: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	53,  // 349: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	71,  // 350: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	72,  // 351: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	73,  // 352: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	75,  // 353: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	83,  // 354: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	186, // 355: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	192, // 356: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	48,  // 357: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	67,  // 358: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
-	293, // 359: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 360: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	35,  // 361: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	31,  // 362: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 363: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	33,  // 364: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
-	294, // 365: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	183, // 366: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	184, // 367: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 368: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	36,  // 369: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 370: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 371: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	295, // 372: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	296, // 373: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	198, // 374: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	200, // 375: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	200, // 376: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	104, // 377: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	198, // 378: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 379: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	135, // 380: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	101, // 381: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	244, // 382: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	115, // 383: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 384: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	131, // 385: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	222, // 386: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	138, // 387: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	217, // 388: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	220, // 389: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	243, // 390: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	112, // 391: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	110, // 392: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	134, // 393: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	223, // 394: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 395: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	133, // 396: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 397: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	176, // 398: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	91,  // 399: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	79,  // 400: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	199, // 401: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	202, // 402: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	224, // 403: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	224, // 404: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	230, // 405: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	232, // 406: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	246, // 407: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	76,  // 408: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	235, // 409: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	68,  // 410: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
-	69,  // 411: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
-	219, // 412: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	218, // 413: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	221, // 414: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	29,  // 415: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	225, // 416: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	225, // 417: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	297, // 418: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	226, // 419: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	226, // 420: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	229, // 421: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	228, // 422: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	236, // 423: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	234, // 424: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	231, // 425: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	229, // 426: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	234, // 427: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	115, // 428: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	138, // 429: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	234, // 430: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	233, // 431: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	228, // 432: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	228, // 433: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	136, // 434: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	136, // 435: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	104, // 436: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	105, // 437: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	104, // 438: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	160, // 439: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 440: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	298, // 441: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	247, // 442: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	253, // 443: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	250, // 444: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	249, // 445: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	252, // 446: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	247, // 447: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	251, // 448: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 449: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 450: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 451: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 452: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 453: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 454: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	455, // [455:455] is the sub-list for method output_type
-	455, // [455:455] is the sub-list for method input_type
-	455, // [455:455] is the sub-list for extension type_name
-	455, // [455:455] is the sub-list for extension extendee
-	0,   // [0:455] is the sub-list for field type_name
+	275, // 123: orrery.v1.Repair.later:type_name -> orrery.v1.Repair.LaterEntry
+	110, // 124: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	109, // 125: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	210, // 126: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	31,  // 127: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	211, // 128: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	31,  // 129: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	19,  // 130: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	56,  // 131: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	57,  // 132: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	41,  // 133: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	59,  // 134: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	25,  // 135: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 136: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	61,  // 137: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	25,  // 138: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 139: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 140: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
+	41,  // 141: orrery.v1.Resume.place:type_name -> orrery.v1.Place
+	31,  // 142: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	46,  // 143: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	6,   // 144: orrery.v1.Undone.values:type_name -> orrery.v1.Values
+	48,  // 145: orrery.v1.WorkRequest.retry:type_name -> orrery.v1.Repair
+	44,  // 146: orrery.v1.WorkRequest.run:type_name -> orrery.v1.Manual
+	276, // 147: orrery.v1.WorkRequest.changed:type_name -> orrery.v1.WorkRequest.ChangedEntry
+	7,   // 148: orrery.v1.Standing.dropped:type_name -> orrery.v1.Value
+	70,  // 149: orrery.v1.Standing.edited:type_name -> orrery.v1.EditedDefault
+	7,   // 150: orrery.v1.Standing.overwritten:type_name -> orrery.v1.Value
+	68,  // 151: orrery.v1.Standing.later:type_name -> orrery.v1.Standing
+	7,   // 152: orrery.v1.ItemValues.values:type_name -> orrery.v1.Value
+	77,  // 153: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	218, // 154: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	110, // 155: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	77,  // 156: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	66,  // 157: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
+	72,  // 158: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
+	120, // 159: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
+	68,  // 160: orrery.v1.Concern.standing:type_name -> orrery.v1.Standing
+	81,  // 161: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	86,  // 162: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	18,  // 163: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	18,  // 164: orrery.v1.SetClusterConfig.replaces:type_name -> orrery.v1.ClusterConfig
+	91,  // 165: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 166: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	31,  // 167: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	133, // 168: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	98,  // 169: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	33,  // 170: orrery.v1.MovedDue.skip:type_name -> orrery.v1.MovedSkip
+	18,  // 171: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	230, // 172: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	206, // 173: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	206, // 174: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	226, // 175: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	103, // 176: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
+	0,   // 177: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	29,  // 178: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	151, // 179: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	29,  // 180: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
+	114, // 181: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	114, // 182: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	109, // 183: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	110, // 184: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	108, // 185: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	108, // 186: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	77,  // 187: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	206, // 188: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	107, // 189: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	106, // 190: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	72,  // 191: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
+	74,  // 192: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
+	111, // 193: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	189, // 194: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	113, // 195: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	47,  // 196: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	29,  // 197: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	123, // 198: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	124, // 199: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	122, // 200: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	6,   // 201: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	6,   // 202: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	29,  // 203: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	277, // 204: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	278, // 205: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	23,  // 206: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	279, // 207: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	7,   // 208: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	121, // 209: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	117, // 210: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	116, // 211: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
+	280, // 212: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	118, // 213: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
+	120, // 214: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
+	6,   // 215: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
+	118, // 216: orrery.v1.ExecutionRecord.done_elsewhere:type_name -> orrery.v1.ItemRow
+	117, // 217: orrery.v1.ExecutionRecord.lacking:type_name -> orrery.v1.Item
+	118, // 218: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
+	6,   // 219: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
+	118, // 220: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
+	2,   // 221: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
+	29,  // 222: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
+	29,  // 223: orrery.v1.Approval.by:type_name -> orrery.v1.Author
+	22,  // 224: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
+	281, // 225: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	6,   // 226: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	119, // 227: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
+	125, // 228: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	24,  // 229: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	117, // 230: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	22,  // 231: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
+	21,  // 232: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	54,  // 233: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	123, // 234: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	6,   // 235: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	123, // 236: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	6,   // 237: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	115, // 238: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	128, // 239: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	29,  // 240: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
+	119, // 241: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
+	128, // 242: orrery.v1.TreeRecord.given:type_name -> orrery.v1.Correction
+	6,   // 243: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	101, // 244: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	12,  // 245: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	115, // 246: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	282, // 247: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	110, // 248: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	72,  // 249: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	29,  // 250: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	29,  // 251: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	283, // 252: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	6,   // 253: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	29,  // 254: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	135, // 255: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	14,  // 256: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	29,  // 257: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	136, // 258: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	18,  // 259: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	29,  // 260: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	25,  // 261: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	226, // 262: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	145, // 263: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	284, // 264: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	285, // 265: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	25,  // 266: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	150, // 267: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	5,   // 268: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	286, // 269: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	287, // 270: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	151, // 271: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	163, // 272: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	5,   // 273: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	288, // 274: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
+	25,  // 275: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	289, // 276: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	290, // 277: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	123, // 278: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	291, // 279: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 280: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	163, // 281: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	23,  // 282: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	162, // 283: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	292, // 284: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	163, // 285: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	293, // 286: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	25,  // 287: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 288: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 289: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 290: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 291: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 292: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	172, // 293: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	216, // 294: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	29,  // 295: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	183, // 296: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	184, // 297: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	185, // 298: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	186, // 299: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	192, // 300: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	193, // 301: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	88,  // 302: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	194, // 303: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	197, // 304: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	207, // 305: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	215, // 306: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	188, // 307: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	195, // 308: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	187, // 309: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	196, // 310: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	93,  // 311: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	94,  // 312: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	208, // 313: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	96,  // 314: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	214, // 315: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	197, // 316: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	203, // 317: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	204, // 318: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	205, // 319: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	181, // 320: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	182, // 321: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	34,  // 322: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	209, // 323: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	186, // 324: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	189, // 325: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	47,  // 326: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	190, // 327: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	191, // 328: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	210, // 329: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	52,  // 330: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	212, // 331: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	213, // 332: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	48,  // 333: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	95,  // 334: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	173, // 335: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	174, // 336: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	175, // 337: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	177, // 338: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	179, // 339: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	211, // 340: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	184, // 341: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	82,  // 342: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	78,  // 343: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	65,  // 344: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	237, // 345: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	238, // 346: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	242, // 347: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	201, // 348: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	248, // 349: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	254, // 350: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	227, // 351: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	53,  // 352: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	71,  // 353: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	72,  // 354: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	73,  // 355: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	75,  // 356: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	83,  // 357: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	186, // 358: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	192, // 359: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	48,  // 360: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	67,  // 361: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
+	294, // 362: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 363: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	35,  // 364: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	31,  // 365: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 366: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	33,  // 367: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
+	295, // 368: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	183, // 369: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	184, // 370: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 371: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	36,  // 372: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 373: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 374: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	296, // 375: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	297, // 376: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	198, // 377: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	200, // 378: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	200, // 379: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	104, // 380: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	198, // 381: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 382: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	135, // 383: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	101, // 384: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	244, // 385: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	115, // 386: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 387: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	131, // 388: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	222, // 389: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	138, // 390: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	217, // 391: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	220, // 392: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	243, // 393: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	112, // 394: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	110, // 395: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	134, // 396: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	223, // 397: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 398: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	133, // 399: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 400: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	176, // 401: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	91,  // 402: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	79,  // 403: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	199, // 404: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	202, // 405: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	224, // 406: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	224, // 407: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	230, // 408: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	232, // 409: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	246, // 410: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	76,  // 411: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	235, // 412: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	68,  // 413: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
+	69,  // 414: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
+	219, // 415: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	218, // 416: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	221, // 417: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 418: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	225, // 419: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	225, // 420: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	298, // 421: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	226, // 422: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	226, // 423: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	229, // 424: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	228, // 425: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	236, // 426: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	234, // 427: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	231, // 428: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	229, // 429: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	234, // 430: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	115, // 431: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	138, // 432: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	234, // 433: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	233, // 434: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	228, // 435: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	228, // 436: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	136, // 437: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	136, // 438: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	104, // 439: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	105, // 440: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	104, // 441: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	160, // 442: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 443: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	299, // 444: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	247, // 445: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	253, // 446: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	250, // 447: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	249, // 448: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	252, // 449: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	247, // 450: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	251, // 451: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 452: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 453: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 454: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 455: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 456: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 457: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	458, // [458:458] is the sub-list for method output_type
+	458, // [458:458] is the sub-list for method input_type
+	458, // [458:458] is the sub-list for extension type_name
+	458, // [458:458] is the sub-list for extension extendee
+	0,   // [0:458] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -29758,7 +29884,7 @@ func file_orrery_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   299,
+			NumMessages:   300,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

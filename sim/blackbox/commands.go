@@ -12,6 +12,7 @@ import (
 
 // commit takes the reference through an entry of the log, and compares the effects.
 func (j *judge) commit(c *promise.Commit) {
+	j.doers = c.Doers
 	if j.recallCommit(c) {
 		return
 	}
@@ -113,7 +114,7 @@ func (j *judge) request(entry *promise.Commit, c *orrerypb.Command, a *orrerypb.
 		j.ref.RunByHand(j.jobs[a.GetUid()], j.askedDate[c.GetRequestId()], manual.GetValues().GetPlain(),
 			manual.GetItems()...)
 	} else if repair := c.GetRepair(); repair != nil {
-		j.ref.Repair(j.runs[id], repairOf(repair))
+		j.ref.Repair(j.runs[id], j.repairOf(repair))
 	} else if answer := c.GetApprove(); answer != nil {
 		j.check(j.ref.Answer(j.runs[id], !answer.GetReject()), "%s was answered", j.name(j.runs[id]))
 	} else if c.GetCancel().GetReason() == "user" {
@@ -121,8 +122,12 @@ func (j *judge) request(entry *promise.Commit, c *orrerypb.Command, a *orrerypb.
 	}
 }
 
-func repairOf(w *orrerypb.Repair) reference.Repair {
+func (j *judge) repairOf(w *orrerypb.Repair) reference.Repair {
 	how := reference.Repair{Done: w.GetDone(), Values: w.GetValues().GetPlain(), Items: w.GetItems(), Skip: w.GetSkip()}
+	how.Redo = w.GetRedo()
+	for _, id := range j.doers[w.GetExecution()].Kept {
+		how.Kept = append(how.Kept, j.runs[id])
+	}
 	if how.Done {
 		how.Values = w.GetResults()
 	}

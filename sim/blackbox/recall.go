@@ -138,7 +138,7 @@ func (j *judge) recallRun(c *promise.Commit, e *orrerypb.Event, cause reference.
 		i := slices.IndexFunc(c.Answers, func(a *orrerypb.Answer) bool { return a.GetExecution() == e.GetExecution() })
 		if i >= 0 {
 			request := c.Entry.GetCommands()[i]
-			m.Repair = repairOf(request.GetRepair())
+			m.Repair = j.repairOf(request.GetRepair())
 			m.Values = request.GetTrigger().GetManual().GetValues().GetPlain()
 			m.Items = request.GetTrigger().GetManual().GetItems()
 		}
@@ -149,7 +149,17 @@ func (j *judge) recallRun(c *promise.Commit, e *orrerypb.Event, cause reference.
 	}
 	if e.GetKind() == "execution_created" {
 		j.ref.RecallBirth(r, dateOf(e.GetDate()), j.backfills[e.GetBackfill()])
+		if !j.hasEvent(c, "skipped", r) {
+			j.ref.RecallAdmission(r, func(old *reference.Run) bool { return j.hasEvent(c, "cancelling", old) })
+		}
 	}
+}
+
+// hasEvent reports whether an entry has an event of some kind about a run.
+func (j *judge) hasEvent(c *promise.Commit, kind string, r *reference.Run) bool {
+	return slices.ContainsFunc(c.Events, func(e *orrerypb.Event) bool {
+		return e.GetKind() == kind && e.GetExecution() == j.ids[r]
+	})
 }
 
 func (j *judge) recallChange(c *promise.Commit, r *reference.Run, e *orrerypb.Event) {

@@ -53,7 +53,8 @@ type judge struct {
 	limit       time.Duration
 	ignoresTerm map[string]bool // the jobs whose processes may ignore TERM
 
-	askedDate map[string]string // of runs by hand, by request
+	askedDate map[string]string       // of runs by hand, by request
+	doers     map[uint64]promise.Doer // of the latest commit
 	clients   clientRequests
 
 	now     time.Duration // real time

@@ -52,6 +52,7 @@ func walkChains(t *checker) *chainWalk {
 				tr.open++
 			}
 			tr.repaired = true
+			w.adopt(tr, f.repair)
 			if old := f.repair.repairs; old != nil && !slices.Contains(tr.chained, f.repair) {
 				w.inherit(tr, f.repair, w.parents[old.id])
 			}
@@ -119,6 +120,28 @@ func (w *chainWalk) dependents(name string) (found []*version) {
 	return found
 }
 
+// laterJobs returns the jobs that run after j, directly or not.
+func (w *chainWalk) laterJobs(j *job) map[orrery.UID]bool {
+	later := map[orrery.UID]bool{}
+	for found := w.dependents(j.name); len(found) > 0; found = found[1:] {
+		if next := found[0].job; !later[next.uid] {
+			later[next.uid] = true
+			found = append(found, w.dependents(next.name)...)
+		}
+	}
+	return later
+}
+
+// adopt lets the later jobs that have run in another chain count in the tree of a mark as done.
+func (w *chainWalk) adopt(tr *tree, mark *execution) {
+	for _, end := range mark.adopted {
+		if uid := end.job.uid; w.laterJobs(mark.job)[uid] && !slices.Contains(tr.decided, uid) {
+			tr.decided = append(tr.decided, uid)
+			tr.ended = append(tr.ended, end)
+		}
+	}
+}
+
 // closed adds the decisions that must follow a closed execution.
 func (w *chainWalk) closed(x *execution) {
 	dependents := w.dependents(x.job.name)
@@ -128,6 +151,9 @@ func (w *chainWalk) closed(x *execution) {
 	if x.job.deleted.before(x.closed) && x.closed.at >= w.raised(version6) {
 		dependents = nil // they need another job of that name
 	}
+	if x.taker != nil {
+		dependents = nil // they follow the taker
+	}
 	tr := w.trees[x.root]
 	if tr == nil {
 		if len(dependents) == 0 {
@@ -136,15 +162,20 @@ func (w *chainWalk) closed(x *execution) {
 		tr = &tree{root: x.root, open: 1}
 		w.trees[x.root] = tr
 	}
-	if x.gaveWay() {
+	if x.redoes && x.formerEnds == nil && !x.keepsFormerEnd() {
+		later := w.laterJobs(x.job)
+		tr.decided = slices.DeleteFunc(tr.decided, func(uid orrery.UID) bool { return later[uid] })
+		tr.ended = slices.DeleteFunc(slices.Clone(tr.ended), func(y *execution) bool { return later[y.job.uid] })
+	}
+	if x.keepsFormerEnd() {
 		dependents = nil // and the end of its original stays
-	} else if x.cause == orrery.CauseRepair || x.formerEnds != nil {
+	} else if tr.repaired || x.formerEnds != nil {
 		tr.ended = slices.DeleteFunc(slices.Clone(tr.ended), func(y *execution) bool { return y.job == x.job })
 	}
 	if len(dependents) > 0 {
 		tr.ended = append(tr.ended, x)
 	}
-	if !x.gaveWay() {
+	if !x.keepsFormerEnd() {
 		w.handDown(tr, x)
 	}
 	for _, child := range dependents {
@@ -331,6 +362,9 @@ func (x *execution) handsItemsTo(def orrery.Job) bool {
 	for y := x; y != nil; y = y.repairs {
 		if slices.ContainsFunc(y.attempts, succeeded) || (y.marked != nil && !y.marked.GetSkip()) {
 			return true
+		}
+		if y.redoes {
+			break
 		}
 	}
 	return false

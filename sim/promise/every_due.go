@@ -490,7 +490,7 @@ func (t *checker) checkSkip(x *execution) {
 		case orrery.ReasonOverlap:
 			allowed = v.def.Overlap == orrery.OverlapSkip
 		case orrery.ReasonReplaced:
-			allowed = v.def.Overlap == orrery.OverlapReplace || x.yieldsToBoot() ||
+			allowed = v.def.Overlap == orrery.OverlapReplace || x.yieldsToBoot() || x.taker != nil ||
 				(x.waitsAt(x.closed) && slices.ContainsFunc(x.job.executions, func(y *execution) bool {
 					return y.date == x.date && y.id > x.id && y.created.at == x.closed.at && y.waiting.happened() &&
 						x.rivals(y)

@@ -20,7 +20,7 @@ func repairsOnlyFailures(t *checker) {
 		fault, end := "", old.asOf(x.created)
 		switch {
 		case (repaired[old] != nil && !repaired[old].gaveWay()) || !end.closed.before(x.created) ||
-			(end.outcome == orrery.OutcomeSucceeded && !old.lacksMembers() && len(old.lacking) == 0):
+			(end.outcome == orrery.OutcomeSucceeded && !x.redoes && !old.lacksMembers() && len(old.lacking) == 0):
 			fault = "which was open, had succeeded or was repaired before"
 		case x.job != old.job || x.root != old.root || x.due != old.due:
 			fault = "but has another job, root or due time"
@@ -30,6 +30,7 @@ func repairsOnlyFailures(t *checker) {
 			fault = "but was skipped instead of waiting for its turn"
 		case x.gaveWay():
 			t.checkWithdrawn(x)
+		case x.redoes: // it runs everywhere again
 		case x.marked == nil && len(old.chosen) > 1 && !old.hasItems() && !x.hasItems(): // eachItemOnce checks items
 			fault = x.memberFault()
 		}

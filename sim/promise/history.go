@@ -128,6 +128,9 @@ type Commit struct {
 
 	EntryHash uint64 // of its content, as in Logged; 0: unknown
 
+	Doers map[uint64]Doer // by the executions that it marks as done
+
+	takers   []taker   // of the executions that it closes
 	listings []listing // of attention, after it
 }
 
@@ -416,7 +419,9 @@ func (h *History) Commit(
 			return nil, err
 		}
 	}
+	c.askDoers(replica)
 	c.Answers, c.Events = replica.Apply(index, term, c.Entry)
+	c.askTakers(replica)
 	c.listings = h.askAttention(replica, &c)
 	h.Commits = append(h.Commits, c)
 	h.Hashes = append(h.Hashes, StateHash{At: at, Member: "replay", Index: index, Hash: replica.Hash()})

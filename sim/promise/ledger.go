@@ -250,6 +250,11 @@ type execution struct {
 	lacking      []string // the members that it has left out without being a roll, until they catch up
 	silentDrop   bool     // the overlap policy has left its work to nobody, and no miss was reported
 	completes    bool     // it repairs a run that has succeeded, so it is outside its tree
+	redoes       bool     // it repairs a success, and the jobs after it follow anew
+	dealtWith    bool     // it has a repair, or its undone work was done or dismissed
+
+	taker   *execution   // that has taken over from its retries, so that no job follows it; nil: none
+	adopted []*execution // see adoptedBy
 
 	author   string   // who has asked for it; "": nobody known
 	asked    point    // when it last asked for an approval
@@ -377,6 +382,7 @@ func readLog(h *History) *ledger {
 	r := reader{
 		ledger:  l,
 		members: h.Members,
+		openIn:  map[orrery.ExecutionID]int{},
 		after:   map[chainKey]work{},
 		config:  orrery.ClusterConfig{}.WithDefaults(),
 		wrote:   make(map[uint64]*Logged, len(h.Logged)),

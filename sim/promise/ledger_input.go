@@ -63,7 +63,7 @@ func (c *Commit) backfillsOthersOn(job string, date orrery.Date) bool {
 func (r *reader) takesInput(x *execution) (takes bool) {
 	def, parents := x.version.def, r.latestParents(x)
 	follows := slices.ContainsFunc(parents, func(p *execution) bool {
-		return followsItems(def, p.job.name) && p.handsOnItems && (p.hasRun() || (p.outcome == orrery.OutcomeSucceeded && p.marked == nil))
+		return followsItems(def, p.job.name) && p.hasList()
 	})
 	followsSuccess := slices.ContainsFunc(parents, func(p *execution) bool { return p.outcome == orrery.OutcomeSucceeded })
 	root := r.byID[x.root]
@@ -97,7 +97,7 @@ func (r *reader) latestParents(x *execution) (parents []*execution) {
 			continue
 		}
 		for _, p := range slices.Backward(v.job.executions) {
-			if cmp.Or(p.root, p.id) == x.root && p.closed.happened() && !p.completes && !p.gaveWay() {
+			if cmp.Or(p.root, p.id) == x.root && p.countsInChain() {
 				parents = append(parents, p)
 				break
 			}
@@ -119,7 +119,7 @@ func resultAmong(parents []*execution, path string) (*execution, string) {
 // allResults returns the results of an execution's last attempts, and those that it carries over as a repair.
 func (x *execution) allResults() map[string]string {
 	all := map[string]string{"outcome": "", "exit_code": "", "output": ""}
-	if x.repairs != nil && (x.marked != nil || x.onSeveral()) {
+	if x.repairs != nil && !x.redoes && (x.marked != nil || x.onSeveral()) {
 		all = x.repairs.allResults()
 	}
 	for _, a := range x.lastAttempts() {
@@ -148,8 +148,15 @@ func (x *execution) overflows(name string) bool {
 	return x.hasItems() && len(merged) > orrery.MaxValueBytes
 }
 
-// hasRun reports whether an execution, or one that it repairs, has had an attempt.
-func (x *execution) hasRun() bool { return x.assigned || x.continues() != nil }
+// hasList reports whether an execution has ended with a list for the jobs after it, if only an empty one.
+func (x *execution) hasList() bool {
+	return x.handsOnItems && (x.hasRows() || (x.outcome == orrery.OutcomeSucceeded && x.marked == nil))
+}
+
+// hasRows reports whether an execution, or one that it repairs, has had an attempt or has only awaited its items.
+func (x *execution) hasRows() bool {
+	return x.assigned || x.reason == orrery.ReasonIncomplete || (x.repairs != nil && !x.redoes && x.repairs.hasRows())
+}
 
 // mayEndByInput reports whether the end of x may end the undone work, or keep it, by what their commands see. The
 // log does not show items, nor all values, so the reference scheduler judges these cases.
@@ -158,9 +165,9 @@ func (u *undone) mayEndByInput(x *execution, byHand bool) bool {
 	if u.day != x.day || u.continuedBy(x) || old.version == nil || x.version == nil {
 		return false
 	}
-	if x.fansOut() && old.fansOut() && x.assigned && old.hasRun() {
+	if x.fansOut() && old.fansOut() && x.assigned && old.hasRows() {
 		hasSameList := x.task == u.task && x.version == old.version && x.version.def.Each.From == "" && x.hasItems()
-		return !hasSameList || x.outcome != orrery.OutcomeSucceeded
+		return !hasSameList || x.outcome != orrery.OutcomeSucceeded || (x.formerEnds != nil && x.id < old.id)
 	}
 	hasSameChainWork := u.subject == x.subject && u.chain != 0
 	return byHand && x.outcome == orrery.OutcomeSucceeded && !x.covers(u.task) && (hasSameChainWork || u.mayShareValues(x))

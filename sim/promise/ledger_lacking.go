@@ -32,7 +32,7 @@ func (r *reader) isMissed(name string) bool {
 // takeLacking lets a new repair lack the members that its original lacks, except those that it is for.
 func (r *reader) takeLacking(x *execution) {
 	switch old := x.repairs; {
-	case old == nil, x.hasItems():
+	case old == nil, x.hasItems(), x.redoes:
 	case old.outcome != orrery.OutcomeSucceeded:
 		x.lacking = slices.Clone(old.lacking)
 	case slices.ContainsFunc(old.lacking, r.isMissed):

@@ -121,7 +121,7 @@ func (r *reader) recovers(x *execution) bool {
 	if x.job.slow != 0 || (x.ofBackfill() && r.raised >= version7 && !x.settled) {
 		return false
 	}
-	hasUndone := slices.ContainsFunc(x.job.backlog.undone, func(u *undone) bool { return !u.leftOut })
+	hasUndone := slices.ContainsFunc(x.job.backlog.undone, func(u *undone) bool { return !u.leftOut && !u.outdated })
 	return r.raised < owedFrom || (!hasUndone && x.job.backlog.late == 0)
 }
 

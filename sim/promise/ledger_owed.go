@@ -151,7 +151,8 @@ func dateReadBy(def orrery.Job) []orrery.Need {
 	return nil
 }
 
-// jobsUpTo returns the names of the jobs that any current definition selects, and of those before them in chains.
+// jobsUpTo calls selects on the current definition of each job. It returns the names of the selected jobs and of all
+// jobs that those need, directly or not. For example, if load is selected and needs export, it returns both.
 func (r *reader) jobsUpTo(selects func(orrery.Job) []orrery.Need) map[string]bool {
 	needs := map[string][]orrery.Need{}
 	var found []orrery.Need

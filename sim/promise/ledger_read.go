@@ -30,6 +30,9 @@ type reader struct {
 	ended    work              // of the execution that ended last
 	after    map[chainKey]work // for each decision, that of the end that it followed
 
+	openIn   map[orrery.ExecutionID]int // by root: open executions, and decisions in the outbox
+	repaired []orrery.ExecutionID       // the roots of the open chains in which an end was replaced
+
 	members []Member
 
 	deletedPause orrery.Pause // the latest
@@ -71,6 +74,7 @@ func (r *reader) read(c *Commit) {
 	}
 	r.seq++ // for reports that cause no event
 	r.commits = append(r.commits, r.point)
+	r.trackOutdated()
 	for _, item := range r.finishes {
 		a := r.attempt(wire.ToAttempt(item.GetAttempt()))
 		if a != nil && !a.reported.happened() && !isForged(item.GetResult()) {
@@ -316,10 +320,12 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventAttemptResumed:
 		r.resumed(e)
 	case store.EventOutboxAdded:
+		r.openIn[orrery.ExecutionID(e.GetRoot())]++
 		r.after[chainKey{orrery.ExecutionID(e.GetParent()), orrery.UID(e.GetUid())}] = r.ended
 	case store.EventOutboxSettled:
 		x := r.execution(e)
 		x.cause = orrery.CauseChain
+		r.openIn[x.root]--
 		key := chainKey{orrery.ExecutionID(e.GetParent()), x.job.uid}
 		x.owed = r.after[key].owed
 		x.firm = r.after[key].firm
@@ -550,6 +556,7 @@ func (r *reader) execution(e *orrerypb.Event) *execution {
 		x.fired = x.version
 		x.job.open++
 		r.open++
+		r.openIn[x.root]++
 		r.mostOpen = max(r.mostOpen, r.open)
 		r.byID[id] = x
 		r.executions, x.job.executions = append(r.executions, x), append(x.job.executions, x)
@@ -589,10 +596,16 @@ func (r *reader) created(e *orrerypb.Event) {
 		if x.followsUp {
 			r.followUps = append(r.followUps, x)
 		}
-		x.completes = x.repairs != nil && (x.repairs.completes || x.repairs.outcome == orrery.OutcomeSucceeded)
+		x.redoes = command.GetRepair().GetRedo()
+		if old := x.repairs; old != nil {
+			x.completes = !x.redoes && (old.completes || old.outcome == orrery.OutcomeSucceeded)
+			x.redoes = x.redoes || (old.redoes && old.keepsFormerEnd())
+			old.dealtWith = old.dealtWith || old.outcome == orrery.OutcomeSucceeded
+		}
 		r.takeLacking(x)
 		if command.GetRepair().GetDone() {
 			x.marked = command.GetRepair()
+			x.adopted = r.adoptedBy(x)
 		}
 		if !r.predatesHistory(x) {
 			r.facts = append(r.facts, fact{point: r.point, repair: x})
@@ -663,9 +676,11 @@ func (r *reader) closed(e *orrerypb.Event) {
 	if x.closed.happened() {
 		return
 	}
+	r.trackOutdated()
 	delete(r.formerOpen, x.id)
 	x.job.open--
 	r.open--
+	r.openIn[x.root]--
 	x.closed, x.reason = r.point, orrery.Reason(e.GetReason())
 	x.handsOnItems = x.fansOut() && r.raised >= itemsGoOnFrom
 	x.sparesSkips = r.raised >= version7
@@ -684,6 +699,10 @@ func (r *reader) closed(e *orrerypb.Event) {
 	isDropped := x.outcome == orrery.OutcomeSkipped || x.outcome == orrery.OutcomeCancelled
 	if isDropped && x.cause != orrery.CauseChain && x.repairs == nil && !x.missed.happened() && !x.ownDate {
 		x.dueOfRoot = 0 // any other due time makes up for it
+	}
+	x.taker = r.takerOf(x)
+	if (x.repairs != nil || x.formerEnds != nil) && r.raised >= fineWorkFrom {
+		r.repaired = append(r.repaired, x.root)
 	}
 	r.ended = x.work
 	r.noteSilentDrop(x)

@@ -18,17 +18,18 @@ func (x *execution) original() *execution {
 
 func (x *execution) onSeveral() bool {
 	lostItems := x.continues() != nil && x.continues().hasItems() && x.marked == nil
-	return x.hasItems() || len(x.chosen) > 1 || (x.repairs != nil && !lostItems && x.repairs.onSeveral()) ||
+	return x.hasItems() || len(x.chosen) > 1 || (x.repairs != nil && !x.redoes && !lostItems && x.repairs.onSeveral()) ||
 		x.version.def.Placement(orrery.ClusterConfig{}).Count() != 1
 }
 
-// continues returns the latest execution with slots among those that x repairs, or nil.
+// continues returns the latest execution with slots among those that x repairs, or nil. A redo begins afresh.
 func (x *execution) continues() *execution {
-	old := x.repairs
-	for old != nil && !old.assigned {
-		old = old.repairs
+	for ; x.repairs != nil && !x.redoes; x = x.repairs {
+		if x.repairs.assigned {
+			return x.repairs
+		}
 	}
-	return old
+	return nil
 }
 
 // markedWhole reports whether a person has marked an execution as done, and not only some of its items.
@@ -43,7 +44,7 @@ func (x *execution) stillAway() map[int]string {
 	for i, member := range x.away {
 		away[len(x.chosen)+i] = member
 	}
-	if x.away != nil || x.repairs == nil || (x.completes && x.named == nil) || x.hasItems() {
+	if x.away != nil || x.repairs == nil || x.redoes || (x.completes && x.named == nil) || x.hasItems() {
 		return away
 	}
 	away = x.repairs.stillAway()
@@ -55,3 +56,14 @@ func (x *execution) stillAway() map[int]string {
 
 // standsForDate reports whether the end of an execution counts for wait_for and finish_by.
 func (x *execution) standsForDate() bool { return !x.dropped && !x.someItems && !x.completes }
+
+// keepsFormerEnd reports whether a repair was withdrawn, or is a redo that was dropped before it started.
+func (x *execution) keepsFormerEnd() bool {
+	isDropped := x.outcome == orrery.OutcomeSkipped || x.outcome == orrery.OutcomeCancelled
+	return x.gaveWay() || (x.redoes && len(x.attempts) == 0 && isDropped)
+}
+
+// countsInChain reports whether an execution has an end that the jobs after it see.
+func (x *execution) countsInChain() bool {
+	return x.closed.happened() && !x.completes && !x.keepsFormerEnd()
+}

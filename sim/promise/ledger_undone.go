@@ -62,7 +62,8 @@ type undone struct {
 	missed bool // no run has failed at it
 	former bool // from before owedFrom
 
-	leftOut bool // only the members that x lacks are undone, which delays no recovery
+	leftOut  bool // only the members that x lacks are undone, which delays no recovery
+	outdated bool // x has succeeded before the repair of a parent, which delays no recovery either
 }
 
 // shares reports whether a job keeps only one of two.
@@ -168,9 +169,11 @@ func (r *reader) mayRetryOtherWork(x *execution) bool {
 // failure of that work is tracked again.
 func (b *backlog) forgetUncertain(x *execution, byHand bool) {
 	b.remove(func(u *undone) bool {
-		isReplaced := isFailure(x.outcome) && x.task == u.task && x.version == u.x.version && x.version.def.Each.From == ""
+		isReplaced := isFailure(x.outcome) && x.task == u.task && x.owed == u.owed && x.formerEnds == nil &&
+			x.version == u.x.version && x.version.def.Each.From == ""
 		isUncertain := u.mayEndByInput(x, byHand) && !isReplaced
 		b.partial = b.partial || isUncertain
+		u.x.dealtWith = u.x.dealtWith || isUncertain
 		return isUncertain
 	})
 }
@@ -247,6 +250,7 @@ func (r *reader) noteSilentDrop(x *execution) {
 	switch {
 	case x.cause == orrery.CauseBoot:
 		x.silentDrop = x.reason == orrery.ReasonOverlap
+	case x.taker != nil: // its work stays listed until the taker has done it
 	case !x.owed, x.skippedBy.def.LatestOnly, len(r.formerOpen) > 0:
 	case !x.isOwn() && (x.job.succeededOn(x.day) || r.sharesDate(x)):
 	default:
@@ -322,7 +326,11 @@ func (b *backlog) settle(x *execution, cause orrery.CauseKind) bool {
 		b.done = max(b.done, x.day)
 	}
 	before := len(b.undone)
-	b.remove(func(u *undone) bool { return u.doneBy(x, cause) })
+	b.remove(func(u *undone) bool {
+		isDone := u.doneBy(x, cause)
+		u.x.dealtWith = u.x.dealtWith || (isDone && u.day == x.day && u.x != x)
+		return isDone
+	})
 	if x.job.current().def.LatestOnly && !x.someItems && !x.completes {
 		b.remove(func(u *undone) bool { return cmp.Or(u.x.root, u.x.id) < cmp.Or(x.root, x.id) && u.day <= x.day })
 	}
@@ -340,7 +348,11 @@ const reasonDismissed = "dismissed"
 // dismiss lets the work of an execution and a date go, with the lateness that is about it. 0 stands for any.
 func (b *backlog) dismiss(id orrery.ExecutionID, date orrery.Date) {
 	owed := b.owes(b.late)
-	b.remove(func(u *undone) bool { return cmp.Or(id, u.x.id) == u.x.id && cmp.Or(date, u.day) == u.day })
+	b.remove(func(u *undone) bool {
+		isMeant := cmp.Or(id, u.x.id) == u.x.id && cmp.Or(date, u.day) == u.day
+		u.x.dealtWith = u.x.dealtWith || isMeant
+		return isMeant
+	})
 	if (owed && !b.owes(b.late)) || (id == 0 && cmp.Or(date, b.late) == b.late) {
 		b.late = 0
 	}

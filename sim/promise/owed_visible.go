@@ -55,7 +55,7 @@ func (l listed) String() string {
 	return text + " that is not owed"
 }
 
-// watchedJob is a job that has had an end other than a success, or has left members out.
+// watchedJob is a job that has had an end other than a success, follows such a job, or has left members out.
 type watchedJob struct {
 	name string
 	rest int // how many of its changes pass before attention is asked again
@@ -78,6 +78,11 @@ func (h *History) askAttention(replica *store.State, c *Commit) (all []listing) 
 			if h.watched[uid] == nil && orrery.Outcome(e.GetOutcome()) != orrery.OutcomeSucceeded {
 				h.watched[uid] = &watchedJob{name: e.GetJob()}
 			}
+		case store.EventOutboxAdded:
+			if h.watched[uid] == nil && len(changed) > 0 { // a repair of its parent may outdate it
+				h.watched[uid] = &watchedJob{name: e.GetJob()}
+			}
+			continue
 		case store.EventAttemptAssigned:
 			if h.watched[uid] == nil && leavesOut && len(c.AwayOf(e)) > 0 {
 				h.watched[uid] = &watchedJob{name: e.GetJob()}
@@ -230,7 +235,7 @@ func (in inspection) mayOmit(u *undone) bool {
 	switch {
 	case in.cut, u.former, u.x.openAt(in.point):
 		return true
-	case !u.owed && u.leftOut:
+	case !u.owed && (u.leftOut || u.outdated):
 		isOpen := func(x *execution) bool { return x.openAt(in.point) }
 		return in.version.def.Disabled || in.partial || in.unplaced || slices.ContainsFunc(u.x.job.executions, isOpen)
 	case !u.owed:

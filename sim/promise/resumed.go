@@ -65,6 +65,7 @@ func (r *reader) reopen(x *execution) {
 	x.outcome = orrery.OutcomeNone
 	x.reason = ""
 	x.job.open++
+	r.openIn[x.root]++
 	r.open++
 	r.mostOpen = max(r.mostOpen, r.open)
 }

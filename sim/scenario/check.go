@@ -296,6 +296,8 @@ func (c *checker) steps() {
 			c.failf(st.Line, "a booking has the date on which it is due; leave out date, or key and due")
 		case len(st.Items) > 0 && (st.Key != "" || st.Due > 0):
 			c.failf(st.Line, "a booking runs all items; leave out item, or key and due")
+		case st.Redo && (st.Done || len(st.Items) > 0):
+			c.failf(st.Line, "a redo runs the whole execution; leave out done and item")
 		case st.Skip && (!st.Done || len(st.Items) == 0):
 			c.failf(st.Line, "skip needs done and an item, such as: repair %s done skip item acme", st.Job)
 		case (st.Start && st.Log) || ((st.Start || st.Log) && st.Exit > 0):

@@ -485,6 +485,7 @@ func drawStep(t *rapid.T, s *Scenario) Step {
 		st.Done = rapid.Bool().Draw(t, "done")
 		st.Values = drawPairs(t)
 		st.Items = drawEntries(t, 0)
+		st.Redo = !st.Done && len(st.Items) == 0 && len(st.Values) > 0
 		st.Skip = st.Done && len(st.Items) > 1
 	case StepApprove, StepReject:
 		st.By = drawText(t, "ops")

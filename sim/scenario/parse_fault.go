@@ -152,6 +152,7 @@ var stepOptions = map[StepVerb][]option[Step]{
 	},
 	StepRepair: {
 		bare("done", func(s *Step) *bool { return &s.Done }),
+		bare("redo", func(s *Step) *bool { return &s.Redo }),
 		bare("skip", func(s *Step) *bool { return &s.Skip }),
 		itemOption, withOption, byOption,
 	},

@@ -26,6 +26,7 @@ type Step struct {
 
 	Due    time.Duration // for StepRun, after the start of the run; 0: now
 	Done   bool          // for StepRepair: it succeeds without running
+	Redo   bool          // for StepRepair: a success runs again, and then the jobs after it
 	Source string        // the path of a file, or the topic of a message
 	On     []string      // the members that have the file
 	Takes  time.Duration // how long the file grows

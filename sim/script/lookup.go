@@ -79,7 +79,7 @@ func requestAbout(x *orrerypb.ExecutionRecord, s scenario.Step) *orrerypb.Reques
 }
 
 func repairOf(old *orrerypb.ExecutionRecord, s scenario.Step) *orrerypb.Request {
-	repair := &orrerypb.Repair{Execution: old.GetId(), Done: s.Done, Items: s.Items, Skip: s.Skip}
+	repair := &orrerypb.Repair{Execution: old.GetId(), Done: s.Done, Redo: s.Redo, Items: s.Items, Skip: s.Skip}
 	if s.Done {
 		repair.Results = Values(s.Values)
 	} else if len(s.Values) > 0 {

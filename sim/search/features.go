@@ -245,7 +245,7 @@ var features = []*topic{
 				"at <time 10s>..<end> repair <job> {|done|done with rows=0} every 30s",
 			},
 			{30, valuedJob, "at <now>..<end> repair <job> with n=* every 25s"},
-			{40, localJob, "at {<now>|<time 20s>} repair <job> {||done}"},
+			{40, localJob, "at {<now>|<time 20s>} repair <job> {||done} // at <now>..<end> repair <job> redo every 35s"},
 		},
 	},
 	{

@@ -42,6 +42,7 @@ func TestARemoteWorkerGetsNoRunAndNoRetryOfAJobThatDoesNotNameIt(t *testing.T) {
 	id := k.trigger()
 	k.finishes("m1", k.theRun("m1"), orrery.Result{Reason: orrery.ReasonExit})
 	k.Give(actors.BackoffElapsed{Term: k.term, Execution: id, N: 1})
+	k.settle() // or the next run would take over from the retry
 	k.trigger()
 	k.trigger() // m1 is full
 	k.passing(2*time.Second, "m1", "w1")

@@ -219,7 +219,7 @@ func TestAWorkerComesBackAfterItsLossesAreFinal_long(t *testing.T) {
 	s.gets("/v1/attention?job=skipped", "orrery execution done "+skipped+";")
 	s.must("POST", "/v1/executions/"+skipped+"/done", map[string]any{})
 	s.gets("/v1/executions/"+repair+"/why", "but has succeeded")
-	s.warns("/v1/executions/"+repair+"/retry", "Attempt 1 of execution "+lost["warned"]+" was declared lost")
+	s.warns("/v1/executions/"+repair+"/retry", "Execution "+lost["warned"]+" has an attempt that succeeded")
 	save(t, filepath.Join(dir, "never"), "")
 }
 

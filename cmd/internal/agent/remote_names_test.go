@@ -106,6 +106,21 @@ func TestAWorkerThatGetsItsNameBackGetsWork_long(t *testing.T) {
 	}
 }
 
+func TestACatchUpTakesValuesAndRepeatsNoMember(t *testing.T) {
+	t.Parallel()
+	s := startGuarded(t, guarded(t, devConfig(t, "--tag", "site=berlin")))[0]
+	cfg := workerConfig(t, s.api, s.workerToken("berlin", "1h"))
+	startWorker(t, cfg).stopCleanly()
+	s.putRemote("tills", "printenv rate", manually+`, "targets": "all", "params": {"rate": {"default": "1"}}`)
+	s.succeeds("tills")
+	startWorker(t, cfg)
+	if code, text := s.ask("POST", "/v1/jobs/tills/run?intent=finish", struct{}{}); code != 409 || !strings.Contains(text, "(n1)") {
+		t.Errorf("a new run on all members: %d %s", code, text)
+	}
+	s.must("POST", "/v1/executions/1/retry", map[string]string{"rate": "9"})
+	s.gets("/v1/executions/2", `"output":"9`)
+}
+
 func TestAWorkerThatWasLeftOutIsNamedAndCatchesUp(t *testing.T) {
 	t.Parallel()
 	s := startGuarded(t, guarded(t, devConfig(t, "--tag", "site=berlin")))[0]

@@ -233,7 +233,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"putCalendar": true, "deleteCalendar": true, "putPause": true, "deletePause": true, "endPause": true,
 		"pauseJob": true, "skipJob": true, "startBackfill": true, "cancelBackfill": true,
 		"putResource": true, "deleteResource": true, "cancelBooking": true, "retryBooking": true,
-		"releaseExecution": true, "retryExecution": true, "markDone": true,
+		"releaseExecution": true, "retryExecution": true, "redoExecution": true, "markDone": true,
 		"runItems": true, "retryItems": true, "markItemsDone": true, "cancelItems": true,
 		"expectAbsence": true, "expectPresence": true,
 		"approveExecution": true, "rejectExecution": true,

@@ -81,7 +81,7 @@ func markItemsDone(c *call, q markDoneParams) error {
 	if err != nil {
 		return err
 	}
-	mark := runs.Mark{Results: request.Values, Skip: request.Skip, Force: q.Force}
+	mark := runs.Mark{Results: request.Values, Skip: request.Skip, Force: q.Force, Confirmed: q.Confirmed}
 	return c.replyRepair(runs.MarkDone(c.client(), target, mark))
 }
 

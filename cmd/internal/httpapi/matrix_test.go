@@ -457,6 +457,7 @@ var cells = map[string]cell{
 	},
 	"releaseExecution": {path: "/v1/executions/$id/release", prepare: awaiting},
 	"retryExecution":   {path: "/v1/executions/$id/retry", prepare: justFails},
+	"redoExecution":    {path: "/v1/executions/$id/redo", prepare: justSucceeds},
 	"markDone":         {path: "/v1/executions/$id/done", prepare: justFails},
 
 	"runItems":         {path: "/v1/jobs/%-items/items:run", body: anItem, prepare: itemsFail},
@@ -727,4 +728,9 @@ func (w *teams) check(m *member, who credential, op httpapi.Operation, c cell, r
 		}
 	}
 	return may
+}
+
+// justSucceeds returns the id of a new success.
+func justSucceeds(w *teams, r room) string {
+	return sending("POST", "/v1/executions/"+justFails(w, r)+"/done", "")(w, r)
 }

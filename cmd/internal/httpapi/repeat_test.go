@@ -71,7 +71,7 @@ func TestAnEditDoesNotRepeatADate(t *testing.T) {
 		},
 		"it has failed": {
 			before: []string{apply(strings.Replace(at("6"), "true", "false", 1))},
-			edits:  []string{apply(at("13"))}, runs: "6 13",
+			edits:  []string{apply(at("13"))}, says: skipped, runs: "6", skips: "01T00:13",
 		},
 		"a try-out": {edits: []string{apply(at("8"))}, says: notSkipped, runs: "6 8"},
 		"after a try-out": {

@@ -74,6 +74,16 @@ var runRoutes = []operation{{
 	handler:  withParams(retryExecution),
 }, {
 	method:   "POST",
+	path:     "/v1/executions/{id}/redo",
+	id:       "redoExecution",
+	summary:  "run a success again in its chain, and then the jobs after it, with the values to change in the body",
+	needs:    runScope,
+	common:   prettyWrite,
+	body:     bodyValues,
+	response: typeOf[[]api.Execution](),
+	handler:  withParams(redoExecution),
+}, {
+	method:   "POST",
 	path:     "/v1/executions/{id}/done",
 	id:       "markDone",
 	summary:  "replace an execution with a success that does not run, with the results in the body",
@@ -172,8 +182,21 @@ func retryExecution(c *call, q wishParams) error {
 	return c.replyRepair(runs.Retry(c.client(), runs.Target{ID: c.r.PathValue("id")}, values, wish))
 }
 
+type redoParams struct {
+	Confirmed bool `query:"confirmed" doc:"start although an edit has changed its values, or items were skipped"`
+}
+
+func redoExecution(c *call, q redoParams) error {
+	values, err := c.values()
+	if err != nil {
+		return err
+	}
+	return c.replyRepair(runs.Redo(c.client(), c.r.PathValue("id"), values, q.Confirmed))
+}
+
 type markDoneParams struct {
-	Force bool `query:"force" doc:"do not warn of results that do not fit a job that follows"`
+	Confirmed bool `query:"confirmed" doc:"continue although the jobs that follow get what an unsuccessful attempt has written, or lose a value to an edit; force implies it"`
+	Force     bool `query:"force" doc:"do not warn of results that do not fit a job that follows"`
 }
 
 func markDone(c *call, q markDoneParams) error {
@@ -182,7 +205,8 @@ func markDone(c *call, q markDoneParams) error {
 		return err
 	}
 	target := runs.Target{ID: c.r.PathValue("id")}
-	return c.replyRepair(runs.MarkDone(c.client(), target, runs.Mark{Results: results, Force: q.Force}))
+	mark := runs.Mark{Results: results, Force: q.Force, Confirmed: q.Confirmed}
+	return c.replyRepair(runs.MarkDone(c.client(), target, mark))
 }
 
 // replyRepair responds with the new execution of a repair, or of a run of items.

@@ -206,7 +206,7 @@ func cancelsABackfill(m *member, b *browsertest.Tab) {
 	b.Press("Cancel the backfill…")
 	b.Press("Also stop the running ones")
 	b.Press("Cancel the backfill")
-	b.Wait(`!document.querySelector(".backfill, dialog")`)
+	b.Says("The backfill failed for 1 date: 2024-03-03") // it was stopped half way
 	m.until("no run is left", func() bool {
 		return len(executionsOf(m, "ledger", "state=queued,running,cancelling")) == 0
 	})

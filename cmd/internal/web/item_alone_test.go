@@ -173,7 +173,7 @@ func runsAListAgain(m *member, b *browsertest.Tab) {
 	b.Press("Run")
 	b.Says("may repeat 1 item that succeeded")
 	inspect(b, "item-run-anyway")
-	b.Press("Start anyway")
+	b.Press("Continue")
 	matches(b, ".about", "Run by hand") // on the new page; the dialog has these words too
 	wantItems(m, "export", "acme:failed zeta:succeeded")
 
@@ -183,7 +183,7 @@ func runsAListAgain(m *member, b *browsertest.Tab) {
 	b.Press("Run tenants instead")
 	b.Says("Run tenants now?")
 	b.Press("Run")
-	b.Press("Start anyway")
+	b.Press("Continue")
 	m.until("the chain has run again", func() bool { return len(executionsOf(m, "export", "cause=chain")) == 2 })
 
 	m.ask("POST", "v1/jobs:apply", `[{name: ship, schedule: "@manually", each: {to: [eu, us]}, approval: true, command: echo $to}]`)

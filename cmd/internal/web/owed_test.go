@@ -186,3 +186,31 @@ func openNow(m *member, last string) *browsertest.Tab {
 	m.until(last+" is listed", func() bool { return strings.Contains(string(m.ask("GET", "v1/overview", "")), last) })
 	return open(m.t, m, "")
 }
+
+func TestDoubtfulResultsAreAskedAbout_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	playStories(t, []story{{"a chain is continued, and redone", func(m *member, b *browsertest.Tab) {
+		m.ask("POST", "v1/jobs:apply", `
+- {name: count, schedule: "@manually", command: "echo rows=5 >> $ORRERY_RESULTS; false"}
+- {name: load, needs: [{job: count}], params: {rows: {}}, command: "echo loaded $rows"}`)
+		m.ask("POST", "v1/jobs/count/run?wait=1m", "")
+		goTo(b, "executions/1")
+		b.Expect("409")
+		b.Press("Mark as done")
+		b.Says("It counts as a success without running")
+		b.Press("Mark as done")
+		b.Says("has written for rows")
+		inspect(b, "done-question")
+		b.Press("Continue")
+		b.Wait(`location.hash.endsWith("/2")`)
+		m.until("load has succeeded", func() bool { return len(executionsOf(m, "load", "state=succeeded")) > 0 })
+		goTo(b, "executions/3")
+		b.Press("Redo in its chain")
+		b.Says("So do all jobs after it")
+		inspect(b, "redo")
+		b.Press("Redo")
+		b.Says("to redo execution 3")
+		b.Says("loaded 5")
+	}}})
+}

@@ -34,7 +34,7 @@ func TestACancelledBackfillStrandsNothing(t *testing.T) {
 	s.until("job backfill slow -o json", `"running": 2`, `"cancelled": 3`)
 	s.do("job backfill slow --cancel --running")
 	s.pipe("", "job backfill slow --wait", exit.Failed, "5 of 5 runs did not succeed")
-	s.do("status", "running or waiting executions: 0")
+	s.pipe("", "status", exit.Failed, "running or waiting executions: 0", "for 2020-01-01", "for 2021-01-01")
 }
 
 func TestABackfillKnowsItsFailedDates_long(t *testing.T) {

@@ -59,7 +59,8 @@ func TestAStoppedChainLosesNoValueUnsaid_long(t *testing.T) {
 	failed := s.latest("load", "failed")
 	s.apply(strings.ReplaceAll(jobs, "NAME", "customer"), "params.who: is removed while load has an execution to retry")
 	s.do("job run load -p who=acme", "Execution "+failed+" had rows=12, which a new run lacks")
-	s.do("execution done "+failed, "the unsuccessful attempt has written for draft", "gets its default for customer and sum")
+	s.pipe("", "execution done "+failed, exit.Conflict, "the later job send no longer takes")
+	s.do("execution done --yes "+failed, "the unsuccessful attempt has written for draft", "gets its default for customer and sum")
 
 	s.do("job run parts")
 	s.do("execution done "+s.latest("parts", "failed"), "get amount with nothing for b")

@@ -177,7 +177,7 @@ func TestJobRetryRepairsTheLatestFailure_long(t *testing.T) {
 	s.pipe("", "job retry enrich", exit.Conflict, "has done the work")
 	s.do("execution done enrich")
 	s.untilFile("loaded", "loaded")
-	s.pipe("", "job retry enrich", exit.Conflict, "nothing to retry")
+	s.pipe("", "job retry enrich", exit.Conflict, "was already repaired")
 
 	s.apply(`{name: alone, schedule: "@manually", command: "test -e DIR/again"}`)
 	s.pipe("", "job run alone --wait", exit.Failed)

@@ -84,7 +84,7 @@ func TestEachCustomerIsOwed_long(t *testing.T) {
 	s.pipe("", "job run invoice --wait -p customer=late", exit.Failed)
 	s.write("late", "")
 	s.do("job run invoice --wait -p customer=late")
-	s.pipe("", "job retry invoice", exit.Conflict, "is done or under way")
+	s.pipe("", "job retry invoice", exit.Conflict, "has done the work")
 	s.pipe("", "job run invoice --wait -p customer=gone", exit.Failed)
 	s.do("job dismiss invoice")
 	s.pipe("", "job retry 'inv*'", exit.Conflict, "was dismissed")

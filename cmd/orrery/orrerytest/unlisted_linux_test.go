@@ -3,9 +3,6 @@ package orrerytest
 import (
 	"regexp"
 	"testing"
-	"time"
-
-	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
 // undoneStories are cases in which work is left undone without a failure of its command. They share an agent.
@@ -47,16 +44,7 @@ var undoneStories = map[string]func(s session){
 	},
 }
 
-func TestUndoneWorkIsListedWithItsCure_long(t *testing.T) {
-	s := newSession(t)
-	longtest.Avoid(t, "0 0 * * *", time.Minute)
-	for name, story := range undoneStories {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			story(session{t, s.addr, t.TempDir()})
-		})
-	}
-}
+func TestUndoneWorkIsListedWithItsCure_long(t *testing.T) { playStories(t, undoneStories) }
 
 // followAdvisedRetry waits until attention advises a retry for a job, runs that, and checks that nothing is left.
 func (s session) followAdvisedRetry(job string) {

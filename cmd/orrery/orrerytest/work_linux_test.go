@@ -133,24 +133,29 @@ var workStories = map[string]func(s session){
 		s.pipe("", "job run levy --key k --wait", exit.Failed)
 		s.pipe("", "execution retry "+s.latestFailure("levy")+" --item b -p rate=3 --wait", exit.Failed)
 		s.write("office", "")
-		s.pipe("", "job backfill levy --failed", exit.Conflict, "some of its items have corrected values")
+		s.do("job backfill levy --failed --wait")
 		s.do("booking retry levy k --wait")
-		s.untilFile("levied", "a1", "a1", "b3")
+		s.untilFile("levied", "a1", "a1", "b2", "b3")
 	},
 
-	"a retry is no cure for a parent's malformed list": func(s session) {
-		s.apply(`
-- {name: scan, schedule: "@manually", command: "echo list=[1, >> $ORRERY_RESULTS"}
-- {name: sort, needs: [{job: scan}], each: {n: {from: scan.list}}, command: "true"}`)
-		s.do("job run scan")
-		s.until("job attention sort", "dismiss this and run scan again")
+	"a redo of the parent cures its malformed list": func(s session) {
+		const jobs = `
+- {name: scan, schedule: "@manually", command: "echo list=%s >> $ORRERY_RESULTS"}
+- {name: sort, needs: [{job: scan}], each: {n: {from: scan.list}}, command: "echo $n >> DIR/sorted"}`
+		s.apply(fmt.Sprintf(jobs, "[1,"))
+		scan := s.id("job run scan")
+		s.until("job attention sort", "correct that job and run orrery execution redo "+scan)
+		s.apply(fmt.Sprintf(jobs, "[1]"))
+		s.do("execution redo " + scan)
+		s.untilFile("sorted", "1")
+		s.until("job attention sort -o json", `^\[\]`)
 	},
-
 	"a chain continues with the results of the run that has done the work": func(s session) {
 		s.apply(`
 - {name: begin, schedule: "@manually", command: "true"}
 - {name: side, needs: [{job: begin}], command: "true"}
 - {name: tally, needs: [{job: begin}], command: "echo n=$(cat DIR/n) >> $ORRERY_RESULTS; test -e DIR/up"}
+- {name: post, needs: [{job: tally}], params: {n: {}}, command: "echo $n >> DIR/posted"}
 - {name: merge, needs: [{job: side}, {job: tally}], params: {n: {}}, command: "echo $n >> DIR/merged"}`)
 		s.write("n", "5")
 		s.do("job run begin")
@@ -158,8 +163,12 @@ var workStories = map[string]func(s session){
 		s.write("n", "12")
 		s.write("up", "")
 		s.do("job run tally --wait")
+		post := s.latest("post", "succeeded")
 		s.do("execution done " + failed)
 		s.untilFile("merged", "12")
+		if s.latest("post", "succeeded") != post {
+			s.Error("post has run in both chains")
+		}
 	},
 
 	"an approver hears of an equal and of a newer run": func(s session) {
@@ -319,15 +328,19 @@ var workStories = map[string]func(s session){
 		s.apply(fmt.Sprintf(jobs, "customer"))
 		s.write("up", "")
 		s.pipe("", "job retry charge", exit.Conflict, "had c=acme, which the edited job no longer takes, so give customer with -p")
+		s.do("job attention charge", `orrery execution retry \d+ -p customer=acme`)
 		s.do("job retry charge --wait -p customer=acme")
 		s.untilFile("charged", "acme")
 	},
 }
 
-func TestWorkIsNeitherLostNorDoubled_long(t *testing.T) {
+func TestWorkIsNeitherLostNorDoubled_long(t *testing.T) { playStories(t, workStories) }
+
+// playStories plays stories side by side on one agent.
+func playStories(t *testing.T, stories map[string]func(s session)) {
 	s := newSession(t)
 	longtest.Avoid(t, "0 0 * * *", time.Minute)
-	for name, story := range workStories {
+	for name, story := range stories {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			story(session{t, s.addr, t.TempDir()})

@@ -33,6 +33,7 @@ type Part struct {
 	reason                     string
 
 	standing  standing
+	taker     *Run          // it does the same work, so the part gets no further attempt
 	source    *Part         // its row in the run that its own follows; nil: that follows none
 	cancelled time.Duration // when a person cancelled it alone; 0: nobody has
 }
@@ -291,7 +292,8 @@ func (p *Part) explains(reason string) error {
 }
 
 func (r *Run) retries(p *Part, outcome Outcome) bool {
-	if p.N > r.Def.Retries || p.final || r.Job.deleted || r.superseded || p.result.Reason == "parameters" {
+	if p.N > r.Def.Retries || p.final || p.taker != nil || r.Job.deleted || r.superseded ||
+		p.result.Reason == "parameters" {
 		return false
 	}
 	if outcome == Lost {

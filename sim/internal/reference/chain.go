@@ -43,10 +43,16 @@ func (s *Scheduler) continueChain(r *Run) {
 		return
 	}
 	t := r.tree
-	r.counts = r.counts && !r.withdrawn() &&
+	r.counts = r.counts && !r.keepsFormerEnd() &&
 		slices.ContainsFunc(s.dependents, func(j *Job) bool { return names(j.Schedule.Needs, r.Job) })
 	t.open = t.open - 1
-	if !r.withdrawn() {
+	if !r.keepsFormerEnd() {
+		if r.redoes && r.former == Open {
+			s.forgetLaterJobs(r)
+		}
+		for _, earlier := range where(t.ended, func(o *Run) bool { return o.Job == r.Job }) {
+			earlier.counts = false // the job was both repaired and run again after a redo
+		}
 		t.ended = append(t.ended, r)
 		s.handDown(r)
 	}
@@ -58,6 +64,9 @@ func (s *Scheduler) continueChain(r *Run) {
 	}
 	if t.open == 0 {
 		s.decide(r, func(needs int) bool { return needs > 1 })
+	}
+	if t.open == 0 && !s.CoarseWork {
+		s.trackOutdated(t)
 	}
 }
 

@@ -13,12 +13,12 @@
 //	refusals.go   which requests are refused; with refusals_writes.go
 //	due.go        due times, and those that were missed; with schedule.go and calendar.go
 //	pauses.go     pauses of jobs and of members
-//	requests.go   runs by hand and backfills; with repair.go, bookings.go, triggers.go and pings.go
+//	requests.go   runs by hand and backfills; with repair.go, redo.go, bookings.go, triggers.go and pings.go
 //	waits.go      waiting for other jobs, and while the job is paused or disabled; with approval.go and misfit.go
 //	overlap.go    waiting for the job's own runs
 //	placement.go  members, scopes and resources; with order.go, headroom.go, member_of.go and unplaced.go
 //	items.go      the items of a run, and when its parts become due; with rows.go
-//	attempts.go   processes, time limits and retries
+//	attempts.go   processes, time limits and retries; with take_over.go
 //	outcome.go    how a run ends; with chain.go, follow.go and values.go for what follows
 //	resume.go     a member comes back with a lost attempt
 //	notify.go     notifications; with finish_by.go, owed.go and undone.go

@@ -99,7 +99,7 @@ func (r *Run) needsFollowUp() bool {
 	parent := r.Job.followedAmong(r.tree.handing)
 	began := len(r.Parts) > 0 || r.Reason == "incomplete"
 	halted := r.halted || (len(r.Parts) > 0 && r.hasFailedEnough())
-	return began && r.failed() && !halted && !r.Job.deleted &&
+	return began && r.failed() && !halted && !r.adopted && !r.Job.deleted &&
 		slices.ContainsFunc(r.aside, func(p *Part) bool {
 			return p.standing == awaited && parent.rowOf(p.Item).settled()
 		})

@@ -103,7 +103,8 @@ func rowsOf(texts []string) []*Part {
 }
 
 func (r *Run) repairsItems() bool {
-	return (len(r.again) > 0 && r.again[0].key != "") || (len(r.aside) > 0 && r.aside[0].key != "")
+	return (len(r.again) > 0 && r.again[0].key != "") || (len(r.aside) > 0 && r.aside[0].key != "") ||
+		(len(r.carried) > 0 && r.carried[0].key != "")
 }
 
 // readList reads a JSON list of strings and numbers.

@@ -16,7 +16,8 @@ func (s *Scheduler) NoteLacking(r *Run, members []string) {
 	}
 }
 
-// missedMembers returns the members that a run lacks, without the workers that may be away.
+// missedMembers returns the members that r has left out, except for workers whose absence is expected because their
+// token has forget_after. For example, if r has left out web3 and a laptop with such a token, it returns only web3.
 func (s *Scheduler) missedMembers(r *Run) []*Part {
 	return where(r.lacking, func(p *Part) bool {
 		token := s.member(p.Member).Token

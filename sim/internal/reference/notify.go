@@ -63,8 +63,8 @@ func (s *Scheduler) notifyEnd(r *Run, settled bool) {
 	t, v := &r.Job.trouble, r.Def
 	latest := !s.outdated(r)
 	recovery := latest && r.Outcome == Succeeded && (r.backfill == nil || settled) &&
-		t.any && !slices.ContainsFunc(t.undone, func(u undone) bool { return !u.leftOut }) && t.late == "" &&
-		!slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.slow && o.former == Open })
+		t.any && !slices.ContainsFunc(t.undone, func(u undone) bool { return !u.leftOut && !u.outdated }) &&
+		t.late == "" && !slices.ContainsFunc(r.Job.open, func(o *Run) bool { return o.slow && o.former == Open })
 	t.any = (t.any && !recovery) || (latest && r.failed())
 	if recovery {
 		t.missed = 0

@@ -11,6 +11,9 @@ func (s *Scheduler) endPart(p *Part, outcome Outcome, reason string) {
 	p.State = Ended
 	p.outcome = outcome
 	p.reason = reason
+	if done := p.Run.elsewhere[p.Index]; done != nil && p.resumed { // the success that was known first counts
+		p.result.Results = done.result.Results
+	}
 	s.moveOn(p.Run)
 }
 
@@ -59,6 +62,8 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	}
 	r.unapproved = r.Cause == Repaired && !s.CoarseWork && (reason == "rejected" || reason == "unapproved")
 	r.leaveArrivals()
+	r.noteTakenOver()
+	s.noteMovedItems(r)
 	s.Closed = append(s.Closed, r)
 	s.open = without(s.open, r)
 	j.open = without(j.open, r)
@@ -90,7 +95,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	}
 	s.countFailure(r)
 	s.notifyEnd(r, settled)
-	r.counts = !j.deleted && !cancelledBackfill
+	r.counts = !j.deleted && !cancelledBackfill && r.taker() == nil
 	r.stopsChain = outcome == Succeeded && r.stopping == "user" && !s.IgnoresLateCancels
 	s.continueChain(r)
 	s.keepPromises()

@@ -83,6 +83,11 @@ func (s *Scheduler) RecallBirth(r *Run, date string, b *Backfill) {
 	}
 }
 
+// RecallAdmission notes that a new run was not skipped at once. It takes over from the runs that it has not stopped.
+func (s *Scheduler) RecallAdmission(r *Run, isStopped func(*Run) bool) {
+	s.takeOverRetries(r, slices.DeleteFunc(slices.Clone(r.Job.open), isStopped))
+}
+
 // RecallPhase notes that a run that has not started is now in another phase.
 func (s *Scheduler) RecallPhase(r *Run, phase Phase) {
 	r.Phase = phase

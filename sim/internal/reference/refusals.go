@@ -221,12 +221,16 @@ func (s *Scheduler) CheckRepair(r *Run, how Repair) error {
 		return errors.New("it has not ended")
 	case r.Through != 0:
 		return errors.New("skipped due times need a backfill")
-	case r.withdrawn(), r.repairedBy != nil:
+	case r.withdrawn(), r.repairedBy != nil, !how.Done && s.hasRunAfterRedo(r):
 		return errors.New("another run has taken its place")
 	case r.Job.Elsewhere && !how.Done && r.Outcome != Succeeded:
 		return errElsewhere
 	case how.Skip && (!how.Done || how.Items == nil):
 		return errors.New("only items that are marked as done can be skipped")
+	case how.Done && r.doer != nil && s.isOpen(r.doer.tree):
+		return errors.New("the chain that has done its work has not ended")
+	case how.Redo:
+		return s.checkRedo(r, how)
 	case how.Items != nil:
 		return r.checkItemRepair(how)
 	case r.Outcome == Succeeded:

@@ -2,12 +2,14 @@ package reference
 
 import "slices"
 
-// Repair says what is to become of a run that did not succeed.
+// Repair says what is to become of a run that did not succeed, or whose success was wrong.
 type Repair struct {
 	Done     bool              // it succeeds without running
 	Values   map[string]string // with Done, its results; otherwise they replace the given ones, unless nil
 	Items    []string          // only these items or members; none: all
 	Skip     bool              // with Done and Items: they are let go
+	Redo     bool              // it has succeeded, and runs again with the jobs after it
+	Kept     []*Run            // with Done: what the history still has of the chain that has done the work
 	FollowUp bool              // nobody has asked: it is for the items that have succeeded late in the job before
 }
 
@@ -24,13 +26,13 @@ func (how Repair) target(r *Run) *Run {
 func (s *Scheduler) Repair(r *Run, how Repair) {
 	r = how.target(r)
 	broken := []*Run{r}
-	if after := s.brokenAfter(r); r.Outcome == Succeeded && how.Items == nil && !how.Done && after != nil {
+	if after := s.brokenAfter(r); r.Outcome == Succeeded && how.Items == nil && !how.Done && !how.Redo && after != nil {
 		broken = after
 	}
 	var repairs []*Run
 	var jobs []*Job
 	for _, old := range broken {
-		if !how.Done && how.Items == nil && !slices.ContainsFunc(old.currentRows(), func(p *Part) bool { return !p.settled() }) {
+		if !how.Done && how.Items == nil && (undone{run: old}).leftRows() == nil {
 			old.elsewhere = nil // the retry can only be meant to run them again
 		}
 		repairs, jobs = append(repairs, s.replace(old, how)), append(jobs, old.Job)
@@ -49,7 +51,7 @@ func (s *Scheduler) Repair(r *Run, how Repair) {
 func (s *Scheduler) brokenAfter(r *Run) []*Run {
 	broken := where(r.tree.ended, func(o *Run) bool {
 		return o.Outcome != Succeeded && o.Job != r.Job && s.runsAfter(o.Job, r.Job) &&
-			!o.Job.Disabled && !o.Job.deleted && !o.Job.over && !o.onlyAwaits()
+			!o.Job.Disabled && !o.Job.deleted && !o.Job.over && !o.onlyAwaits() && !o.adopted
 	})
 	slices.SortFunc(broken, func(a, b *Run) int { return a.number - b.number })
 	return broken
@@ -79,14 +81,15 @@ func (s *Scheduler) replace(old *Run, how Repair) *Run {
 		inherited: old.inherited,
 		starter:   s.Author,
 		repair:    how,
-		completes: old.completes || old.Outcome == Succeeded,
+		completes: !how.Redo && (old.completes || old.Outcome == Succeeded),
+		redoes:    how.Redo || (old.redoes && old.keepsFormerEnd()),
 		Recalled:  old.Recalled,
 	})
 	s.refreshValues(r)
 	old.repairedBy = r
 	if r.completes {
 		r.tree.open--
-	} else {
+	} else if !r.redoes {
 		r.tree.ended = without(r.tree.ended, old)
 	}
 	if !how.Done && how.Values != nil {
@@ -95,9 +98,15 @@ func (s *Scheduler) replace(old *Run, how Repair) *Run {
 		r.dropItemValues()
 	}
 	switch {
+	case how.Redo:
+		r.takeChoice(old)
+		return r
 	case how.Done && how.Items == nil:
 		r.marks = old
 		r.results = how.Values
+		if old.doer != nil {
+			s.adoptLaterJobs(r, old.doer)
+		}
 	case len(old.rows()) == 0:
 		r.pinned = old.pinned
 	case len(old.Parts) != 1 || old.pinned != nil || r.byMember() || old.hasItems():

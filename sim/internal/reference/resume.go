@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -42,22 +43,60 @@ func (p *Part) withdrawsRepair() bool {
 		})
 }
 
-// StaysLost notes the result of a part's n-th attempt, whose loss is final. A repair that has no member yet leaves out
-// an item that has succeeded, and succeeds if it has no other.
+// StaysLost notes the result of a part's n-th attempt, whose loss is final. No repair repeats a success.
 func (s *Scheduler) StaysLost(p *Part, n int, result Result) {
 	if p.N != n {
 		return
 	}
 	p.provisional = false
-	if s.Former {
+	if s.Former || result.Reason != "" {
 		return
 	}
+	s.leaveOutOfRepair(p, result)
+	if !s.CoarseWork {
+		s.stopRepeat(p, result)
+	}
+}
+
+// stopRepeat is for the late success of a part whose latest repair has parts already, or has ended. If the repair has
+// not begun that item or member, it ends there as lost. The next repair counts it as done.
+func (s *Scheduler) stopRepeat(p *Part, result Result) {
+	repair := p.Run
+	for repair.repairedBy != nil {
+		repair = repair.repairedBy
+		if repair.redoes {
+			return
+		}
+	}
+	for _, row := range repair.currentRows() {
+		isLeft := repair.Phase == Closed && row.standing == ordinary && !row.succeeded()
+		waits := repair.Phase != Closed && row.Run == repair && row.unstarted()
+		if repair == p.Run || cmp.Or(row.key, row.Member) != cmp.Or(p.key, p.Member) || !(isLeft || waits) {
+			continue
+		}
+		if p.Run.FansOut() && repair.FansOut() {
+			repair.noteDoneElsewhere(row.Item, p, result)
+		}
+		if waits {
+			row.State = Ended
+			row.outcome = Lost
+		}
+		if waits && !s.recalling {
+			s.moveOn(repair)
+			s.settle(repair.Job)
+		}
+	}
+}
+
+// leaveOutOfRepair takes an item that has succeeded late out of a repair that has no member yet. The repair succeeds if
+// it has no other item.
+func (s *Scheduler) leaveOutOfRepair(p *Part, result Result) {
 	repair := p.Run.repairedBy
 	for repair != nil && repair.Phase == Closed && len(repair.Parts) == 0 {
 		repair = repair.repairedBy
 	}
-	if result.Reason != "" || repair == nil || len(repair.Parts) > 0 || !repair.hasItems() || !repair.repairsItems() ||
-		!slices.Contains(repair.again, p.Item) || !maps.Equal(repair.given, p.Run.given) {
+	if repair == nil || len(repair.Parts) > 0 || !repair.hasItems() || !repair.repairsItems() ||
+		!slices.Contains(repair.again, p.Item) || (s.CoarseWork && !maps.Equal(repair.given, p.Run.given)) {
 		return
 	}
 	repair.again = slices.DeleteFunc(slices.Clone(repair.again), func(item Item) bool { return item == p.Item })

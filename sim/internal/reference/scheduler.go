@@ -184,6 +184,11 @@ type Run struct {
 	queuedBoot bool     // it is for a boot, and had to wait for its turn
 	repair     Repair   // that has created it
 	completes  bool     // it repairs a run that has succeeded, for members that were away; nothing follows it
+	redoes     bool     // it repairs a success, and the jobs after it follow anew
+	adopted    bool     // it is the copy of an end in another chain; see adoptLaterJobs
+	dismissed  bool     // a person has let its undone work go
+	doer       *Run     // the run, other than its repair, that has done the work which it left
+	yieldedTo  *Run     // the run that has taken over from this repair before its start
 	halted     bool     // stop_after or a canary lets no more parts start
 	source     *Part    // only in the copy that finds the values of a part: see there
 

@@ -23,6 +23,21 @@ func (s *Scheduler) MayBeForgotten(r *Run) bool {
 		s.Settings.HistoryMaxBytes != 0 || s.Now-r.ended >= cmp.Or(s.Settings.HistoryMaxAge, 30*day)
 }
 
+// isForgotten reports whether the history has rightly dropped one of some runs, so that a mark cannot know of it.
+func (s *Scheduler) isForgotten(mark Repair, runs ...*Run) bool {
+	return slices.ContainsFunc(runs, func(r *Run) bool {
+		return !slices.Contains(mark.Kept, r) && (r.Job.Recalled || s.MayBeForgotten(r))
+	})
+}
+
+// MayRefuseRedo reports whether a redo may be refused because the history has lost another branch, which a join needs.
+func (s *Scheduler) MayRefuseRedo(r *Run) bool {
+	return slices.ContainsFunc(s.Runs[r.tree.root.number:], func(o *Run) bool {
+		joins := func(j *Job) bool { return names(j.Schedule.Needs, o.Job) && j != r.Job && s.runsAfter(j, r.Job) }
+		return !s.runsAfter(o.Job, r.Job) && slices.ContainsFunc(s.dependents, joins) && s.MayBeForgotten(o)
+	})
+}
+
 // MayRefuseAnswer reports whether the answer to a question may be refused although [Scheduler.CheckAnswer] accepts it:
 // it may be for an earlier question, or from a person who has had a hand in the job or in the chain.
 func (s *Scheduler) MayRefuseAnswer(r *Run, who string) bool {

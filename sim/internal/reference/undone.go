@@ -15,7 +15,8 @@ type undone struct {
 	missed bool   // no run has failed at it
 	input  string // of the run, when it ended
 
-	leftOut bool // only the members that the run lacks are undone, which delays no recovery
+	leftOut  bool // only the members that the run lacks are undone, which delays no recovery
+	outdated bool // the run has succeeded before the repair of a parent, which delays no recovery either
 }
 
 // shares reports whether a job keeps only one of two.
@@ -206,9 +207,15 @@ func (s *Scheduler) settleWork(r *Run) bool {
 	before := len(t.undone)
 	isDone := func(u undone) bool { return u.doneBy(r) && (s.CoarseWork || !u.lacksItemsOf(r)) }
 	hasOwn := slices.ContainsFunc(t.undone, func(u undone) bool { return u.owed && isDone(u) })
+	for _, u := range where(t.undone, isDone) {
+		if u.run.Date == r.Date && !u.continuedBy(r) && !s.CoarseWork {
+			u.run.doer = r
+		}
+	}
 	t.undone = slices.DeleteFunc(t.undone, isDone)
 	i := slices.IndexFunc(t.undone, func(u undone) bool { return u.sawSameInput(r) })
 	if i >= 0 && !hasOwn && !s.CoarseWork && !r.hasList() {
+		t.undone[i].run.doer = r
 		t.undone = slices.Delete(t.undone, i, i+1)
 	}
 	if r.Job.LatestOnly && r.standsForDate() {
@@ -229,6 +236,9 @@ func (s *Scheduler) settleWork(r *Run) bool {
 func (s *Scheduler) Dismiss(j *Job, r *Run, date string) {
 	t := &j.trouble
 	owed := t.owes(t.late)
+	for _, u := range t.undone {
+		u.run.dismissed = u.run.dismissed || u.isOf(r, date)
+	}
 	t.undone = slices.DeleteFunc(t.undone, func(u undone) bool { return u.isOf(r, date) })
 	if (owed && !t.owes(t.late)) || (r == nil && cmp.Or(date, t.late) == t.late) {
 		t.late = ""

@@ -19,6 +19,16 @@ func (r *Run) currentRows() []*Part {
 	return rows
 }
 
+// noteDoneElsewhere notes that an item of r has succeeded as a part of another run.
+func (r *Run) noteDoneElsewhere(item Item, done *Part, result Result) {
+	if r.elsewhere == nil {
+		r.elsewhere = map[int]*Part{}
+	}
+	r.elsewhere[item.Index] = &Part{
+		Run: done.Run, Item: item, Member: done.Member, N: 1, outcome: Succeeded, result: result,
+	}
+}
+
 // leftRows returns the rows that undone work still stands for.
 func (u undone) leftRows() []*Part {
 	wantsAway := u.run.Outcome == Succeeded || u.run.completes
@@ -57,18 +67,34 @@ func (u undone) sharesItems(r *Run) bool {
 	return r.isAskedFor() && (r.parents == nil || maps.Equal(r.inherited, old.inherited)) && old.tree.root.file == ""
 }
 
-// hasMovedTo reports whether a run only awaits a row, and its parent has since done the item in the chain of r.
-func (old *Run) hasMovedTo(r *Run, p *Part) bool {
+// movedTo returns the chain in which the parent of a run has since done a row that the run only awaits, or nil.
+func (s *Scheduler) movedTo(old *Run, p *Part) *tree {
 	parent := old.Def.followedAmong(old.tree.handing)
 	if p.standing != awaited || parent == nil {
-		return false
+		return nil
 	}
-	for _, end := range old.tree.ended {
-		if done := end.elsewhere[p.Index]; end.number == parent.number && done != nil {
-			return done.Run.tree == r.tree
+	done := s.Runs[parent.number].elsewhere[p.Index] // parent is a copy from the time of its end
+	if done == nil {
+		return nil
+	}
+	return done.Run.tree
+}
+
+// noteMovedItems notes which of the rows that a run awaits at its end have passed its job in another chain already.
+func (s *Scheduler) noteMovedItems(r *Run) {
+	for _, p := range r.aside {
+		t := s.movedTo(r, p)
+		if t == nil || t == r.tree || r.former != Open {
+			continue
+		}
+		other := s.latestIn(t, r.Job)
+		if other == nil {
+			continue
+		}
+		if done := other.rowNamed(p.name()); done != nil && done.Run == other && done.succeeded() {
+			r.noteDoneElsewhere(p.Item, done, done.result)
 		}
 	}
-	return false
 }
 
 // awaitsCollector reports whether a run has done some items, and a job that needs all of them has not followed.
@@ -105,13 +131,10 @@ func (s *Scheduler) settleItemsOf(u undone, r *Run) bool {
 	old, isShared := u.run, u.sharesItems(r)
 	for _, p := range old.currentRows() {
 		done := r.rowNamed(p.name())
-		if p.settled() || done == nil || done.Run != r || !done.succeeded() || (!isShared && !old.hasMovedTo(r, p)) {
+		if p.settled() || done == nil || done.Run != r || !done.succeeded() || (!isShared && s.movedTo(old, p) != r.tree) {
 			continue
 		}
-		if old.elsewhere == nil {
-			old.elsewhere = map[int]*Part{}
-		}
-		old.elsewhere[p.Index] = &Part{Run: r, Item: p.Item, Member: done.Member, N: 1, outcome: Succeeded, result: done.result}
+		old.noteDoneElsewhere(p.Item, done, done.result)
 	}
 	left := u.leftRows()
 	takesOver := isShared && r.failed() && r.chain != nil && r.tree.root.only == nil && r.hasAll(left) &&

@@ -124,6 +124,7 @@ func (r *Run) handed(path string) (value string) {
 func (s *Scheduler) handDown(r *Run) {
 	t := r.tree
 	replaces := r.Cause == Repaired || r.former != Open
+	t.handing = where(t.handing, func(o *Run) bool { return o.Job != r.Job })
 	if replaces {
 		t.handing = where(t.handing, func(o *Run) bool { return o.Def.Name != r.Def.Name })
 		t.corrections = where(t.corrections, func(o *Run) bool { return o.Job != r.Job })

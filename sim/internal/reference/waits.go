@@ -26,6 +26,7 @@ func (s *Scheduler) admit(r *Run) {
 			}
 		}
 	}
+	s.takeOverRetries(r, r.Job.open)
 }
 
 // pass takes on a run that waits for no other job.

@@ -6,6 +6,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -77,12 +78,12 @@ func tryRecover(tx *txn.Tx, j *txn.Job) (problems orrery.News) {
 }
 
 // HasUndoneRuns reports whether any of a job's own runs has left work undone, including work whose record was dropped
-// for lack of room. Work that never ran because its chain stopped at an earlier job does not count. Nor do
-// members that were left out, or a failure's alert would stay open for as long as any member is drained.
+// for lack of room. Work that never ran because its chain stopped at an earlier job does not count. Nor do outdated
+// successes, or members that were left out, or a failure's alert would stay open for as long as any member is drained.
 func HasUndoneRuns(tx *txn.Tx, j *txn.Job) (has bool) {
 	if j.Undone > 0 {
 		load.ScanUndone(tx.KV, j.Uid, func(u *orrerypb.Undone) bool {
-			has = u.Behind == 0 && u.Reason != items.ReasonLeftOut
+			has = u.Behind == 0 && u.Reason != items.ReasonLeftOut && u.Reason != work.ReasonOutdated
 			return !has
 		})
 	}

@@ -104,6 +104,18 @@ func GiveUpAbsent(tx *txn.Tx, x *txn.Execution, slots []*orrerypb.SlotAssignment
 	return changed
 }
 
+// TakeOver records that the execution by does the work of an open slot, which then gets no further attempt. A slot that
+// waits closes at once, so the caller must call [life.CloseIfDone].
+func TakeOver(tx *txn.Tx, x *txn.Execution, i int, by uint64) {
+	slot := tx.Slot(x, i)
+	slot.TakenOverBy = by
+	if slot.State == uint32(orrery.StateRunning) {
+		tx.SaveSlot(x, i)
+		return
+	}
+	giveUpSlot(tx, x, i)
+}
+
 // giveUpSlot closes a waiting slot with the outcome of its last attempt, or as lost if it had no attempt.
 func giveUpSlot(tx *txn.Tx, x *txn.Execution, i int) {
 	CloseSlot(tx, x, i, cmp.Or(orrery.Outcome(facts.LastAttempt(tx.Slot(x, i)).GetOutcome()), orrery.OutcomeLost))

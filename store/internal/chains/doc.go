@@ -28,6 +28,6 @@
 //
 //	Author ByIndex ByMember Carried Completes Date DueNs Given HandOver
 //	Inherited Lacking LeftOut Members OfMembers Others Outputs Parent Parents
-//	Partial Prefers RepairedBy Repairs RequestId Rerun Root SeenBy SharedGiven
-//	Total
+//	Partial Prefers Redoes RepairedBy Repairs RequestId Rerun Root SeenBy
+//	SharedGiven Total
 package chains

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -225,4 +226,26 @@ func ParentsByCurrentName(tx *txn.Tx, j *txn.Job, parents []*orrerypb.Parent) []
 		}
 		return 0
 	})
+}
+
+// GiveToLater notes values for the later jobs in the chain of the open repair x. Each job that the author may run gets
+// those for which it has a parameter that is not secret.
+func GiveToLater(tx *txn.Tx, x *txn.Execution, given map[string]string) {
+	if len(given) == 0 {
+		return
+	}
+	tree := tx.MustLoadTree(x.Root)
+	for _, uid := range laterJobs(tx, x) {
+		j := tx.Job(uid)
+		own := wire.ToGiven(values.GivenTo(tree, uid)).With(orrery.Given{Values: given}).Values
+		maps.DeleteFunc(own, func(name, _ string) bool {
+			p, isDeclared := j.Def.Job.Params[name]
+			return !isDeclared || p.Secret
+		})
+		if len(own) > 0 && tx.Rights.May(orrery.RoleRun, j.Scope) {
+			tree.Given = slices.DeleteFunc(tree.Given, func(k *orrerypb.Correction) bool { return k.Uid == uid })
+			tree.Given = append(tree.Given, &orrerypb.Correction{Uid: uid, Values: &orrerypb.Values{Plain: own}})
+		}
+	}
+	tx.SaveTree(tree)
 }

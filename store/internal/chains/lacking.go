@@ -10,7 +10,9 @@ import (
 )
 
 // takeLacking passes the members that old has left out on to its repair x. If old has succeeded, x runs on exactly
-// those members. Workers that may be away stay behind for a later retry, unless no other member is left.
+// those members, except for remote workers whose absence is expected, such as laptops. These are kept for a later
+// retry, unless old has left out only such workers. For example, if old has left out web3 and a laptop, x runs on web3,
+// and a retry of x runs on the laptop.
 func takeLacking(tx *txn.Tx, x, old *txn.Execution) {
 	if len(old.Lacking) == 0 || !x.Def.Job.Each.IsZero() {
 		return

@@ -28,6 +28,33 @@ import (
 // and must admit or close the repair.
 func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	RecallRows(tx, old)
+	x := inPlaceOf(tx, old)
+	x.Completes = old.Completes ||
+		(old.Outcome == uint32(orrery.OutcomeSucceeded) && owed.MissesMembers(old.ExecutionRecord))
+	x.Redoes = old.Redoes && !facts.CountsInChain(old.ExecutionRecord)
+	x.Members = old.Members
+	x.ByMember = old.ByMember
+	x.Carried = old.Carried
+	x.Partial = old.Partial
+	x.Outputs = old.Outputs
+	x.Rerun = old.Rerun
+	x.ByIndex = old.ByIndex
+	if len(x.Rerun) > 0 {
+		x.Total = old.Total
+	}
+	// The work of a pinned execution belongs to particular members or items. Any other repair is placed afresh.
+	pinned := len(old.Members) > 0 || runsOnSeveral(x.Def, old.ExecutionRecord) ||
+		orrery.CauseKind(old.Cause) == orrery.CauseBoot
+	if ((pinned && len(old.Slots) > 0) || len(old.Others) > 0) && !tx.Knob("repair-reruns-all") {
+		rerunFailed(tx, x, old.ExecutionRecord)
+	}
+	takeLacking(tx, x, old)
+	replaceInTree(tx, x, old, treeForRepair(tx, x, old))
+	return x
+}
+
+// inPlaceOf returns a new execution with the work, the parents and the values of old.
+func inPlaceOf(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	x := tx.NewExecution(tx.Job(old.Uid), orrery.CauseRepair)
 	x.Repairs = old.Id
 	x.Author = tx.Author
@@ -44,44 +71,29 @@ func NewRepair(tx *txn.Tx, old *txn.Execution) *txn.Execution {
 	if old.SharedGiven != nil {
 		x.Given = pick.If(proto.Size(old.SharedGiven) > 0, old.SharedGiven, nil)
 	}
-	x.Completes = old.Completes ||
-		(old.Outcome == uint32(orrery.OutcomeSucceeded) && owed.MissesMembers(old.ExecutionRecord))
 	x.Inherited = old.Inherited
-	x.Members = old.Members
-	x.ByMember = old.ByMember
-	x.Carried = old.Carried
-	x.Partial = old.Partial
-	x.Outputs = old.Outputs
-	x.Rerun = old.Rerun
-	x.ByIndex = old.ByIndex
-	if len(x.Rerun) > 0 {
-		x.Total = old.Total
-	}
 	if tx.Has(feature.RepairPrefers) {
 		x.Prefers = old.Prefers
 		x.SeenBy = old.SeenBy
 	}
-	// The work of a pinned execution belongs to particular members or items. Any other repair is placed afresh.
-	pinned := len(old.Members) > 0 || runsOnSeveral(x.Def, old.ExecutionRecord) ||
-		orrery.CauseKind(old.Cause) == orrery.CauseBoot
-	if ((pinned && len(old.Slots) > 0) || len(old.Others) > 0) && !tx.Knob("repair-reruns-all") {
-		rerunFailed(tx, x, old.ExecutionRecord)
-	}
-	takeLacking(tx, x, old)
+	return x
+}
+
+// replaceInTree marks old as repaired by x, reopens their tree, and gives x the tree's current values. tree may be nil.
+func replaceInTree(tx *txn.Tx, x, old *txn.Execution, tree *orrerypb.TreeRecord) {
 	bookings.FollowRepair(tx, old, x)
 	old.RepairedBy = x.Id
 	if !old.Gone {
 		tx.SaveExecution(old)
 		history.Archive(tx, old)
 	}
-	ReopenTree(tx, old)
+	reopen(tx, old, tree)
 	if tx.Has(feature.CurrentValues) {
 		// The job may have moved to another scope since old ran, so the secrets are filtered again.
 		x.Parents = ParentsFor(tx, tx.Job(x.Uid), x.Parents)
 		x.Inherited = Inherit(tx, tx.Job(x.Uid), x.Inherited)
 		refreshValues(tx, tx.MustLoadTree(x.Root), x)
 	}
-	return x
 }
 
 // WithdrawValues keeps the values of a repair that nobody has approved from reaching later repairs and the jobs that
@@ -99,8 +111,10 @@ func WithdrawValues(tx *txn.Tx, x *txn.Execution) {
 // ReopenTree makes the tree of old wait for one more end, which will come from a repair or from old itself if it
 // resumes. old no longer counts among the tree's executions that need a repair. If the tree has no record, for example
 // because the job has no children, ReopenTree creates one.
-func ReopenTree(tx *txn.Tx, old *txn.Execution) {
-	tree := load.Tree(tx.KV, old.Root)
+func ReopenTree(tx *txn.Tx, old *txn.Execution) { reopen(tx, old, load.Tree(tx.KV, old.Root)) }
+
+// reopen is [ReopenTree] for a tree that the caller has loaded, and that may be nil.
+func reopen(tx *txn.Tx, old *txn.Execution, tree *orrerypb.TreeRecord) {
 	if tree == nil || (tx.Knob("repair-forgets-tree") && tree.Open == 0) {
 		tree = &orrerypb.TreeRecord{Root: old.Root}
 	}

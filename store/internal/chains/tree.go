@@ -34,19 +34,21 @@ func ContinueAfter(tx *txn.Tx, x *txn.Execution, handed HandedOutput) {
 	if tree == nil {
 		return
 	}
-	// Two kinds of repair leave the tree's ends unchanged: a repair that was withdrawn because the original execution
-	// resumed, and a repair that only completes a successful roll on the members that were away.
-	if !facts.IsWithdrawn(x.ExecutionRecord) && !x.Completes {
+	if facts.CountsInChain(x.ExecutionRecord) {
 		addEnd(tx, tree, x, handed, dependents)
 	}
 	tree.Open--
 	// The children that addEnd has queued count as open, so joins wait for them. Joins also wait for a follow-up, which
 	// the caller creates after this function returns.
-	if tree.Open == 0 && NextToFollowUp(tx, tree, x) == nil {
+	isQuiet := tree.Open == 0 && NextToFollowUp(tx, tree, x) == nil
+	if isQuiet {
 		decideJoins(tx, tree, x)
 		history.PruneForgotten(tx, tree, 0)
 	}
 	tx.SaveTree(tree)
+	if isQuiet && tree.Open == 0 {
+		owed.TrackOutdated(tx, tree)
+	}
 	if tree.Repaired {
 		reviewHomes(tx, x)
 	}
@@ -56,6 +58,9 @@ func ContinueAfter(tx *txn.Tx, x *txn.Execution, handed HandedOutput) {
 // the uids of the jobs that need the job of x.
 func addEnd(tx *txn.Tx, tree *orrerypb.TreeRecord, x *txn.Execution, handed HandedOutput, dependents []uint64) {
 	noteStarter(tx, tree, x)
+	if x.Redoes && !facts.IsReopened(x.ExecutionRecord) {
+		forgetLaterJobs(tx, tree, x)
+	}
 	replaces := x.Repairs != 0 || facts.IsReopened(x.ExecutionRecord)
 	// In a repaired tree, even a job's first execution can find an end under the job's name: a job that has since been
 	// deleted may have had the name.
@@ -247,7 +252,9 @@ func TakeFromOutbox(tx *txn.Tx, key *orrerypb.OutboxKey) (*txn.Job, *txn.Executi
 	x.Date = row.Date
 	x.Inherited = Inherit(tx, j, row.Inherited)
 	// A repair may have replaced a parent's end while the row waited in the outbox.
-	refreshValues(tx, tx.MustLoadTree(row.Root), x)
+	tree := tx.MustLoadTree(row.Root)
+	refreshValues(tx, tree, x)
+	x.Given = values.GivenTo(tree, j.Uid)
 	if tx.Knob("chain-takes-today") {
 		x.Date = int32(tx.Date())
 	}

@@ -83,7 +83,8 @@ func (in *inspection) addLeftBehind(j *orrerypb.JobState, u *orrerypb.Undone) *o
 	c := in.add(j, attention.Stranded, u.SinceNs, u.AtNs)
 	c.Undone = pick.If(in.Sees(u.Scope), u, outlineOf(u))
 	broken := load.Execution(in.KV, u.Behind)
-	if !facts.IsFailure(broken.GetOutcome()) || broken.RepairedBy != 0 {
+	hasStopped := facts.IsFailure(broken.GetOutcome()) || broken.GetTakenOverBy() != 0
+	if !hasStopped || broken.RepairedBy != 0 {
 		return c
 	}
 	if culprit := load.Job(in.KV, broken.Uid); !culprit.Deleted {

@@ -54,7 +54,7 @@ func (in *inspection) standingOf(x *orrerypb.ExecutionRecord) *orrerypb.Standing
 	if len(in.found) > maxStandings {
 		return nil
 	}
-	return owed.StandingOfRetry(in.Query, x, &orrerypb.Repair{})
+	return in.standings.OfRetry(x, &orrerypb.Repair{})
 }
 
 // maxStandings is how many concerns of a response say where their work stands. That is as many as get an exact cause.
@@ -143,6 +143,10 @@ func (in *inspection) brokenLink(j *orrerypb.JobState) (broken *orrerypb.Executi
 		}
 		if facts.IsFailure(x.Outcome) && x.RepairedBy == 0 && !x.Dismissed {
 			broken = x
+		}
+		repair := load.Execution(in.KV, x.RepairedBy)
+		if repair.GetTakenOverBy() != 0 && repair.RepairedBy == 0 && !repair.Dismissed {
+			broken = repair // it was skipped, so the failure still stops the chain
 		}
 		return false
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -25,9 +26,10 @@ const maxConcerns = 20_000
 // methods that begin with add append to found.
 type inspection struct {
 	txn.Query
-	now    time.Time
-	perJob int // how many records of undone work, and how many pending approvals, are listed for one job
-	found  []*orrerypb.Concern
+	standings owed.Standings
+	now       time.Time
+	perJob    int // how many records of undone work, and how many pending approvals, are listed for one job
+	found     []*orrerypb.Concern
 }
 
 // List sets r.Concerns to the concerns that the reader may see: of all jobs or, if the request names a job, of the jobs
@@ -36,7 +38,7 @@ type inspection struct {
 //
 // The cost grows with the number of jobs that are in trouble, are disabled, have open executions or have ever failed.
 func List(q txn.Query, req *orrerypb.AttentionRequest, r *orrerypb.Response) error {
-	in, index := &inspection{Query: q, now: wire.Time(req.NowNs)}, &q.State.JobIndex
+	in, index := &inspection{Query: q, standings: owed.NewStandings(q), now: wire.Time(req.NowNs)}, &q.State.JobIndex
 	in.perJob = pick.If(req.Job == "", attention.FewUndone, attention.MaxUndone)
 	related, err := relatedTo(q, req.Job)
 	if err != nil {

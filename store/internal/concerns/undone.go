@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/attention"
-	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
@@ -13,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
-	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
 // Package owed keeps a record of undone work for what a job has failed at or missed. This file turns those records into
@@ -30,12 +28,11 @@ func (in *inspection) addUndoneWork(j *orrerypb.JobState) {
 		in.addFailedBookings(j, nil)
 	}
 	all = slices.DeleteFunc(all, isBooking)
-	open := in.readOpenWork(j, txn.MaxInspected*len(all))
-	all = slices.DeleteFunc(all, in.needsNobody(j, all, open))
+	all = slices.DeleteFunc(all, in.needsNobody(j, all))
 	listed := min(len(all), in.perJob)
 	for i, u := range all[:listed] {
 		c := in.addUndone(j, u)
-		if other := open.byWork[owed.WorkKeyOf(u)]; other != 0 && c.Repairing == 0 && c.Culprit == j.Name {
+		if other := in.standings.Doing(j.Uid, u); other != 0 && c.Repairing == 0 && c.Culprit == j.Name {
 			c.Broken = 0 // a retry would do the work twice
 			c.Repairing = other
 		}
@@ -54,31 +51,9 @@ func (in *inspection) undoneOf(j *orrerypb.JobState) []*orrerypb.Undone {
 	return owed.InferUndone(in.KV, j, func(id uint64) *orrerypb.ExecutionRecord { return load.Execution(in.KV, id) })
 }
 
-// openWork describes the open executions of a job, which may be making up for undone work.
-type openWork struct {
-	ids    map[uint64]bool   // the ids of the open executions
-	byWork map[string]uint64 // ids by the key of their date and values, as in Undone records; without repairs
-}
-
-// readOpenWork reads the oldest open executions of a job, and stops once it has limit of them.
-func (in *inspection) readOpenWork(j *orrerypb.JobState, limit int) openWork {
-	open := openWork{ids: map[uint64]bool{}, byWork: map[string]uint64{}}
-	in.KV.Scan(records.Open.Of(j.Uid), "", func(key, _ string) bool {
-		x := load.Execution(in.KV, records.LastNumber(key))
-		open.ids[x.Id] = true
-		if x.Repairs == 0 && in.Sees(x.Scope) {
-			open.byWork[owed.WorkKey(work.KeyOf(x))] = x.Id
-		}
-		return len(open.ids) < limit
-	})
-	return open
-}
-
 // needsNobody returns a predicate for the records of undone work that get no concern: an open execution is doing the
 // work, another concern covers it, or the job is disabled and the work is not owed. all lists the job's records.
-func (in *inspection) needsNobody(
-	j *orrerypb.JobState, all []*orrerypb.Undone, open openWork,
-) func(*orrerypb.Undone) bool {
+func (in *inspection) needsNobody(j *orrerypb.JobState, all []*orrerypb.Undone) func(*orrerypb.Undone) bool {
 	stored := &lazy.Job{Query: in.Query, UID: j.Uid}
 	// A span of missed due times has an owed record for each date, which makes its general record redundant.
 	dated := map[uint64]bool{}
@@ -91,17 +66,23 @@ func (in *inspection) needsNobody(
 	}
 	return func(u *orrerypb.Undone) bool {
 		switch {
-		case open.ids[u.Execution]: // the execution was lost, and has resumed since its member came back
+		case j.Open > 0 && in.isOpen(u.Execution): // the execution was lost, and has resumed since its member came back
 			return true
 		case u.Behind != 0 && in.isInOpenChain(u.Behind):
 			return true
 		case u.Owed:
-			return u.Missed && (open.byWork[owed.WorkKeyOf(u)] != 0 || (unplaced.GetOwed() && u.Execution == unplaced.Id))
+			return u.Missed && (in.standings.HasOpenTwin(j.Uid, u) || (unplaced.GetOwed() && u.Execution == unplaced.Id))
 		case u.Missed:
 			return j.Disabled || unplaced != nil || dated[u.Execution] || stored.RunsNow()
 		}
 		return j.Disabled
 	}
+}
+
+// isOpen reports whether the execution id exists and has not ended.
+func (in *inspection) isOpen(id uint64) bool {
+	x := load.Execution(in.KV, id)
+	return x != nil && x.Outcome == 0
 }
 
 // addUndone adds and returns the concern for one record of undone work: "failed", "missed" or "stranded".

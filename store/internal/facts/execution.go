@@ -102,3 +102,11 @@ const RestoreGap = restore.IDGap
 // RestoresBefore returns the number of the block of ids that an execution id lies in; see [RestoreGap]. If the results
 // for two executions differ, a restore happened between their creations.
 func RestoresBefore(execution uint64) uint64 { return execution / RestoreGap }
+
+// CountsInChain reports whether the jobs after a closed execution see its end. Three kinds of repair leave the former
+// end in place: one that was withdrawn because the original execution resumed, one that only completes a success on the
+// members that were away, and a redo that was dropped before it started.
+func CountsInChain(x *orrerypb.ExecutionRecord) bool {
+	isDropped := x.Redoes && !HasStarted(x) && !IsFailure(x.Outcome) && x.Outcome != uint32(orrery.OutcomeSucceeded)
+	return !IsWithdrawn(x) && !x.Completes && !isDropped
+}

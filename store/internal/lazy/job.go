@@ -94,7 +94,7 @@ func (j *Job) Unplaced() bool {
 	switch orrery.Reason(peek.Bytes(last.Stored(), field.ExecutionReason)) {
 	case orrery.ReasonUnplaced, orrery.ReasonStartDeadline:
 	case orrery.ReasonReplaced:
-		if last.Attempts() > 0 || len(last.Decoded().WaitsFor) > 0 {
+		if last.Attempts() > 0 || len(last.Decoded().WaitsFor) > 0 || last.Decoded().TakenOverBy != 0 {
 			return false
 		}
 	default:

@@ -26,6 +26,15 @@ import (
 func Admit(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
 	tx.EmitCreated(x)
 	defer KeepDatesOpen(tx, j)()
+	hasStarted := admitNew(tx, j, x, members)
+	if !x.Closed() {
+		takeOverRetries(tx, x)
+	}
+	return hasStarted
+}
+
+// admitNew takes a new execution through all conditions for starting, and reports whether it has started on members.
+func admitNew(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
 	if admitElsewhere(tx, j, x) {
 		return false
 	}

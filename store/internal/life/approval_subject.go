@@ -23,7 +23,7 @@ const itemsAsked = 20
 // subject is a hash of everything that an approval covers: the rule, the scope, the items, the command and the input.
 // The hash includes no job names, so renaming a job keeps approvals valid.
 func newApprovalRequest(tx *txn.Tx, x *txn.Execution, rule *orrerypb.ApprovalRule) *orrerypb.Approval {
-	items, subject := itemsToApprove(tx, x), sha256.New()
+	items, subject := plannedNames(tx, x), sha256.New()
 	fmt.Fprintf(subject, "%d %t %x %x\n", rule.Role, rule.SecondPerson, x.Scope, items)
 	writeCommand(subject, x.Def.Record.Job)
 	writeInput(subject, x)
@@ -34,14 +34,14 @@ func newApprovalRequest(tx *txn.Tx, x *txn.Execution, rule *orrerypb.ApprovalRul
 	return request
 }
 
-// itemsToApprove returns the items that an execution would run. For a job without each, it returns the members that the
+// plannedNames returns the items that an execution would run. For a job without each, it returns the members that the
 // execution is bound to, if any.
-func itemsToApprove(tx *txn.Tx, x *txn.Execution) (texts []string) {
+func plannedNames(tx *txn.Tx, x *txn.Execution) (texts []string) {
 	dropOutdatedItems(x)
 	if x.Def.Job.Each.IsZero() {
 		return x.Members
 	}
-	plan, _ := chains.PlanItems(tx, x) // an invalid list runs nothing, so there is no item to approve
+	plan, _ := chains.PlanItems(tx, x) // an invalid list runs nothing
 	for _, item := range plan.Items {
 		texts = append(texts, item.Text)
 	}

@@ -89,6 +89,8 @@ func closeReason(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) orrery
 		return orrery.Reason(x.Cancelling)
 	case slot.Outcome == uint32(orrery.OutcomeCancelled):
 		return orrery.ReasonDeleted // only the deletion of the job cancels slots without recording a reason
+	case last == nil && slot.TakenOverBy != 0:
+		return orrery.ReasonSilent // as the lost attempt that the slot was to repeat
 	case last == nil:
 		return orrery.ReasonUnplaced
 	}

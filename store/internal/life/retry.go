@@ -37,10 +37,10 @@ func AfterAttempt(tx *txn.Tx, x *txn.Execution, i int, outcome orrery.Outcome) {
 }
 
 // shouldRetry reports whether a slot gets another attempt after one with the given outcome. The job's retry policy
-// decides, unless a retry is pointless (invalid parameters), unwanted (a cancellation, a deleted job, a later boot) or
-// forbidden by on_lost.
+// decides, unless a retry is pointless (invalid parameters), unwanted (a cancellation, a deleted job, a later boot, a
+// manual run for the same work) or forbidden by on_lost.
 func shouldRetry(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, outcome orrery.Outcome) bool {
-	if outcome == orrery.OutcomeSucceeded || slot.Final ||
+	if outcome == orrery.OutcomeSucceeded || slot.Final || slot.TakenOverBy != 0 ||
 		facts.LastAttempt(slot).GetReason() == string(orrery.ReasonParameters) {
 		return false
 	}

@@ -18,11 +18,11 @@
 // is owed, and whether the history must keep the run for a repair. It starts, skips and retries nothing: package life
 // asks it which runs may be dropped, and package concerns presents the records to users.
 //
-// Begin with [Mark], for a new execution, and [Track], for one that has ended. [StandingOfRetry] and
-// [StandingOfRun] say where work stands before it starts.
+// Begin with [Mark], for a new execution, and [Track], for one that has ended. [Standings] says
+// where work stands before it starts.
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	Carried DoneElsewhere Lacking Occurrence Origin Owed OwnDate PartOfList Subject
-//	Undone Yields
+//	ByMember Carried DoneBy DoneElsewhere Lacking Occurrence Origin Owed OwnDate
+//	PartOfList Subject Undone Yields
 package owed

@@ -36,8 +36,9 @@ func settleItems(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 		isSameWork := sharesItems(x, old, u, isAskedFor(tx, x))
 		for _, row := range items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Unsettled) {
 			done := ran.succeeded[row.Text]
-			if done != nil && (isSameWork || wasHandedOver(tx, old, row, x)) {
-				noteDoneElsewhere(tx, old, row, done, ran.results[items.Key(x.ExecutionRecord, done)])
+			if done != nil && (isSameWork || handedOverTo(tx, old, row) == x.Root) {
+				noteDoneElsewhere(old, row, done, ran.results[items.Key(x.ExecutionRecord, done)])
+				tx.SaveExecution(old)
 			}
 		}
 		switch left := leftRows(old.ExecutionRecord, u); {
@@ -137,22 +138,25 @@ func takesItemResults(x *txn.Execution) bool {
 	return parent != nil && len(jobs.SharedParams(job, wire.ToGiven(x.Given), wire.ToParent(parent))) < len(job.Params)
 }
 
-// wasHandedOver reports whether old has only waited for an item, and its parent job has since done that item in the
-// chain of x. The item has then moved to that chain as a whole.
-func wasHandedOver(tx *txn.Tx, old *txn.Execution, row *orrerypb.ItemRow, x *txn.Execution) bool {
+// handedOverTo returns the root of the chain in which the parent job has done an item for which old has only waited, or
+// 0. The item has then moved to that chain as a whole.
+func handedOverTo(tx *txn.Tx, old *txn.Execution, row *orrerypb.ItemRow) uint64 {
 	if items.StateOf(row) != items.Awaited || old.Def == nil {
-		return false
+		return 0
 	}
 	followed := values.FollowedParent(&old.Def.Job, old.Parents).GetJob()
 	parent := ExecutionRecord(tx, facts.ParentNamed(load.BriefTree(tx.KV, old.Root).GetEnded(), followed).GetExecution())
-	return slices.ContainsFunc(parent.GetDoneElsewhere(), func(done *orrerypb.ItemRow) bool {
-		return done.Text == row.Text && ExecutionRecord(tx, done.Execution).GetRoot() == x.Root
-	})
+	for _, done := range parent.GetDoneElsewhere() {
+		if done.Text == row.Text {
+			return ExecutionRecord(tx, done.Execution).GetRoot()
+		}
+	}
+	return 0
 }
 
 // noteDoneElsewhere records in old that its item row has succeeded in another execution. done is the item's row there,
-// and results are its results, or nil.
-func noteDoneElsewhere(tx *txn.Tx, old *txn.Execution, row, done *orrerypb.ItemRow, results *orrerypb.Values) {
+// and results are its results, or nil. The caller saves old.
+func noteDoneElsewhere(old *txn.Execution, row, done *orrerypb.ItemRow, results *orrerypb.Values) {
 	old.DoneElsewhere = append(old.DoneElsewhere, &orrerypb.ItemRow{
 		Index: row.Index, Text: row.Text, State: done.State, Execution: done.Execution, Slot: done.Slot, Member: done.Member,
 	})
@@ -164,8 +168,28 @@ func noteDoneElsewhere(tx *txn.Tx, old *txn.Execution, row, done *orrerypb.ItemR
 			old.Carried = map[string]*orrerypb.Values{}
 		}
 		old.Carried[key] = results
+		old.ByMember = true
 	}
-	tx.SaveExecution(old)
+}
+
+// NoteLateSuccess records in a repair that an item needs no further run, because its lost attempt in slot i of the earlier
+// execution x has succeeded after all. It does nothing if the repair has no items, or has settled that item itself.
+func NoteLateSuccess(tx *txn.Tx, repair, x *txn.Execution, i int, result *orrerypb.Result) {
+	if x.Progress == nil || !haveLikeItems(repair, x) {
+		return
+	}
+	done := items.RowOf(x.ExecutionRecord, i, x.Slots[i])
+	done.State = string(items.Succeeded)
+	isLeft := func(row *orrerypb.ItemRow) bool { return row.Index == done.Index && items.StateOf(row).Left() }
+	if repair.Closed() && !slices.ContainsFunc(items.CurrentRows(repair.ExecutionRecord), isLeft) {
+		return
+	}
+	var results *orrerypb.Values
+	if len(result.Results) > 0 {
+		results = &orrerypb.Values{Plain: result.Results, Sealed: result.Handed.GetSealed()}
+	}
+	noteDoneElsewhere(repair, done, done, results)
+	tx.SaveExecution(repair)
 }
 
 // leftRows returns the items that the undone record u stands for now. x is its execution.

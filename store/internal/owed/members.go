@@ -22,8 +22,8 @@ func MissesMembers(x *orrerypb.ExecutionRecord) bool {
 	return len(x.Lacking) > 0 || items.Count(x.Others, items.Away.Is) > 0
 }
 
-// MissedMembers returns the members in x.Lacking that need attention: all but the remote workers that may be away, such
-// as laptops.
+// MissedMembers returns the members in x.Lacking that need attention: all but the remote workers whose absence is
+// expected, such as laptops.
 func MissedMembers(tx *txn.Tx, x *txn.Execution) []*orrerypb.Item {
 	return slices.DeleteFunc(slices.Clone(x.Lacking), func(m *orrerypb.Item) bool {
 		w := access.LoadWorker(tx.KV, m.Text)
@@ -71,7 +71,7 @@ func settleMembers(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if !tx.Has(feature.LackingMembers) || x.Progress != nil {
 		return
 	}
-	if x.PartOfList && len(x.Members) > 0 { // an execution that only lacks workers which may be away has no record
+	if x.PartOfList && len(x.Members) > 0 { // there is no record if every absence was expected
 		for _, id := range load.AllClosedIDs(tx.KV, j.Uid) {
 			noteCaughtUp(tx, tx.Execution(id), x)
 		}
@@ -127,7 +127,7 @@ func sharesMembers(x, old *txn.Execution, byHand bool) bool {
 }
 
 // runsLackingMember reports whether an open execution for chosen members is to run on one that old lacks.
-func (l lookup) runsLackingMember(open *orrerypb.ExecutionRecord, old *txn.Execution) bool {
+func (l *lookup) runsLackingMember(open *orrerypb.ExecutionRecord, old *txn.Execution) bool {
 	isChosen := func(m *orrerypb.Item) bool { return slices.Contains(open.Members, m.Text) }
 	return slices.ContainsFunc(old.Lacking, isChosen) && sharesMembers(l.withDefinition(open), old, l.isAskedFor(open))
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
-	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
 )
 
@@ -20,10 +19,10 @@ import (
 //
 // overwritten lists the values of x that the changed ones would replace. It is set only if the person may have meant
 // other work: the job has work undone for other values, or has lately run with one of the changed values.
-func SelectByValues(
-	q txn.Query, x *orrerypb.ExecutionRecord, changed map[string]string,
+func (all Standings) SelectByValues(
+	x *orrerypb.ExecutionRecord, changed map[string]string,
 ) (selected *orrerypb.ExecutionRecord, overwritten []*orrerypb.Value) {
-	l, ok := newLookup(q, x.Uid)
+	l, ok := all.lookUp(x.Uid)
 	if !ok || len(changed) == 0 || x.RepairedBy != 0 {
 		return x, nil
 	}
@@ -33,12 +32,12 @@ func SelectByValues(
 	selected = x
 	best := work.CountMatches(valuesOf(x), changed)
 	hasOthers := false
-	load.ScanUndone(q.KV, l.job.Uid, func(u *orrerypb.Undone) bool {
-		if !u.Owed || u.Execution == x.Id || !q.Sees(u.Scope) {
+	load.ScanUndone(l.KV, l.job.Uid, func(u *orrerypb.Undone) bool {
+		if !u.Owed || u.Execution == x.Id || !l.Sees(u.Scope) {
 			return true
 		}
 		hasOthers = hasOthers || u.Subject != x.Subject
-		other := load.Execution(q.KV, u.Execution)
+		other := load.Execution(l.KV, u.Execution)
 		if other == nil {
 			return true
 		}
@@ -51,7 +50,8 @@ func SelectByValues(
 		return selected, nil
 	}
 	l.ScanLatest(records.Runs.Of(l.job.Uid), func(other *orrerypb.ExecutionRecord) bool {
-		hasOthers = hasOthers || (other.Root != x.Root && q.Sees(other.Scope) && work.CountMatches(valuesOf(other), changed) > 0)
+		hasOthers = hasOthers ||
+			(other.Root != x.Root && l.Sees(other.Scope) && work.CountMatches(valuesOf(other), changed) > 0)
 		return !hasOthers
 	})
 	if !hasOthers {

@@ -20,11 +20,13 @@ func trackSuccess(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 	for _, u := range affectedRecords(tx, j, x) {
 		if doesWork(x, u) && !lacksItems(tx, x, u) {
 			hasOwnRecord = hasOwnRecord || u.Owed
+			noteDone(tx, x, u)
 			settle(tx, j, x, u, settled)
 		}
 	}
 	if !hasOwnRecord {
 		if u := recordByInput(tx, j, x); u != nil {
+			noteDone(tx, x, u)
 			settle(tx, j, x, u, settled)
 		}
 	}
@@ -40,6 +42,16 @@ func trackSuccess(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 	}
 	if tx.Knob("any-success-settles") {
 		ClearUndone(tx, j)
+	}
+}
+
+// noteDone records in the execution of the undone record u that x has done its work. That fact outlives the record, and
+// lasts as long as the execution can be retried. Tuesday's backup only makes Monday's needless, which is not noted.
+func noteDone(tx *txn.Tx, x *txn.Execution, u *orrerypb.Undone) {
+	old := tx.Execution(u.Execution)
+	if old != nil && old.Date == x.Date && !continuesWork(x, u) && tx.Has(feature.Work) {
+		old.DoneBy = x.Id
+		tx.SaveExecution(old)
 	}
 }
 

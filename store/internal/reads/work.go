@@ -9,15 +9,20 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// getStanding answers where the work stands that a retry or a manual run would do. The response has no standing if
-// nothing is known about that work.
+// getStanding answers where the work stands that a retry or a manual run would do, or that a backfill has left. The
+// response has no standing if nothing is known about that work.
 func getStanding(q txn.Query, request *orrerypb.WorkRequest, r *orrerypb.Response) error {
+	standings := owed.NewStandings(q)
+	if request.Backfill != 0 {
+		r.Standing = &orrerypb.Standing{SettledDates: standings.SettledDates(request.Backfill, request.Uid)}
+		return nil
+	}
 	if run := request.GetRun(); run != nil {
 		uid, ok := q.VisibleUID(run.Job)
 		if !ok {
 			return answers.NoJob(run.Job)
 		}
-		r.Standing = owed.StandingOfRun(q, uid, run)
+		r.Standing = standings.OfRun(uid, run)
 		return nil
 	}
 	retry := request.GetRetry()
@@ -25,8 +30,8 @@ func getStanding(q txn.Query, request *orrerypb.WorkRequest, r *orrerypb.Respons
 	if x == nil || !lazy.SeesExecution(q, x) {
 		return answers.NoExecution(retry.GetExecution())
 	}
-	x, overwritten := owed.SelectByValues(q, x, request.Changed)
-	r.Standing = owed.StandingOfRetry(q, x, retry)
+	x, overwritten := standings.SelectByValues(x, request.Changed)
+	r.Standing = standings.OfRetry(x, retry)
 	if r.Standing != nil {
 		r.Standing.Overwritten = overwritten
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -90,6 +91,9 @@ func StartInBackfill(tx *txn.Tx, id uint64, request *orrerypb.StartBackfillReque
 		x := chains.NewRepair(tx, old)
 		if request.Corrects && tx.Has(feature.Work) {
 			correct(x, request.Values)
+		}
+		if request.Finishes && tx.Has(feature.Work) {
+			keepCorrections(tx, x, old, pick.If(request.Corrects, request.Values, nil))
 		}
 		tx.NoteAffected(old)
 		bookings.JoinBackfill(x, id, request.Parallel)

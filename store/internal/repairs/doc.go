@@ -6,6 +6,8 @@
 //   - Dismiss the work. It then no longer needs attention, but does not count as a success, so no dependent job runs.
 //     Dismissed work can still be retried.
 //
+// A success that was wrong can be redone. That creates a repair too, after which the later jobs run again.
+//
 // A repair joins the old execution's tree, which consists of all executions of one pass through a chain of jobs. There
 // the repair's outcome replaces the old outcome, so the jobs that were waiting for a success now run. For this purpose
 // a tree is kept as long as the history has one of its unsuccessful executions, or an execution that they ran after.

@@ -1,6 +1,10 @@
 package repairs
 
 import (
+	"cmp"
+
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
@@ -29,12 +33,37 @@ func refuseIntent(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrer
 	if !hasIntent(tx, command) {
 		return nil
 	}
-	standing := owed.StandingOfRetry(query(tx), x.ExecutionRecord, command)
+	standing := owed.NewStandings(query(tx)).OfRetry(x.ExecutionRecord, command)
 	request := work.Request{Intent: work.Intent(command.Intent), Confirmed: command.Confirmed, IsRetry: true}
 	if err := work.Decide(standing, request); err != nil {
 		return apply.Refuse(orrery.Conflict, "%v", err)
 	}
 	return nil
+}
+
+// withoutRefused returns those of the broken executions after a success that a command may retry, and the first refusal
+// of the others, or nil. The others stay listed, each with its own advice.
+func withoutRefused(
+	tx *txn.Tx, broken []*txn.Execution, command *orrerypb.Repair,
+) (allowed []*txn.Execution, first *orrerypb.Answer) {
+	if !hasIntent(tx, command) {
+		return broken, nil
+	}
+	for _, old := range broken {
+		asked := proto.CloneOf(command)
+		if old.Owed || old.Dismissed { // the person has not named this execution, and so has not asked to repeat it
+			asked.Intent = uint32(work.Finish)
+		}
+		refused := refuseIntent(tx, old, asked)
+		if _, err := correctionsOf(tx, old, nil); err != nil {
+			refused = apply.Refusal(err)
+		}
+		if refused == nil {
+			allowed = append(allowed, old)
+		}
+		first = cmp.Or(first, refused)
+	}
+	return allowed, first
 }
 
 // forgetIfAllDone lets the retry of old run the items that old has left, if other chains have done all of them. Such a

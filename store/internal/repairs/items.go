@@ -6,11 +6,14 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/runs"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -27,6 +30,7 @@ func repairItems(tx *txn.Tx, old *txn.Execution, command *orrerypb.Repair) *orre
 	}
 	x := chains.NewRepair(tx, old)
 	x.Chosen = true
+	chains.GiveToLater(tx, x, command.Later)
 	tx.NoteAffected(old)
 	tx.NoteAffected(x)
 	if command.Done {
@@ -99,4 +103,25 @@ func refuseAwaiting(tx *txn.Tx, x *txn.Execution) *orrerypb.Answer {
 	return apply.Refuse(orrery.Conflict,
 		"execution %d only lacks items that have not succeeded in %s; retry execution %d, and they follow by themselves",
 		x.Id, parent.Job, parent.Execution)
+}
+
+// correctionsOf returns the values that a person has corrected for the items of old that still need a repair, as with
+// `--item acme -p rows=7`. It leaves out the parameters in changed. See [work.Corrections].
+func correctionsOf(tx *txn.Tx, old *txn.Execution, changed *orrerypb.Values) (*orrerypb.Values, error) {
+	left := items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Left)
+	recordOf := func(id uint64) *orrerypb.ExecutionRecord { return owed.ExecutionRecord(tx, id) }
+	return work.Corrections(old.ExecutionRecord, left, changed, recordOf)
+}
+
+// keepCorrections copies earlier corrections, such as `--item acme -p rows=7`, to the repair x. It takes them from the
+// items of old that still need a repair, and leaves out the parameters in changed, which get new values now. The caller
+// has checked that these items have the same corrections.
+func keepCorrections(tx *txn.Tx, x, old *txn.Execution, changed *orrerypb.Values) {
+	own, _ := correctionsOf(tx, old, changed)
+	if own == nil {
+		return
+	}
+	x.Chosen = true // items that follow later do not get the corrections
+	x.SharedGiven = cmp.Or(x.Given, &orrerypb.Values{})
+	x.Given = wire.FromGiven(wire.ToGiven(x.Given).With(wire.ToGiven(own)))
 }

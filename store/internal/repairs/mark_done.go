@@ -39,6 +39,9 @@ func markDone(tx *txn.Tx, x, old *txn.Execution, command *orrerypb.Repair) {
 	if len(x.Others) > 0 {
 		markAllRows(x, old.ExecutionRecord, command)
 	}
+	if doer := tx.Execution(old.DoneBy); doer != nil {
+		chains.AdoptLaterJobs(tx, x, doer)
+	}
 	tx.EmitCreated(x)
 	life.Close(tx, x, orrery.OutcomeSucceeded, orrery.ReasonNone)
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
-	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
@@ -30,6 +29,8 @@ var repairCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Repair]{
 	Since: feature.Values,
 	Fields: func(command *orrerypb.Repair) feature.Feature {
 		switch {
+		case command.GetRedo(), len(command.GetLater()) > 0:
+			return feature.Redo
 		case len(command.GetItems()) > 0, command.GetSkip():
 			return feature.ItemRows
 		case command.GetBooking() != "", command.GetValues() != nil:
@@ -56,7 +57,8 @@ var repairCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Repair]{
 		}
 		x := tx.Executions[command.Execution] // tx.Execution would return nil if the repair has trimmed x away
 		verb := pick.If(command.Done, action.MarkDone, action.RetryExecution)
-		about := runs.DescribeItems(command.Items) + pick.If(command.Skip, ", skipped", "")
+		about := runs.DescribeItems(command.Items) + pick.If(command.Skip, ", skipped", "") +
+			pick.If(command.Redo, "redone after its success", "")
 		return &orrerypb.AuditRecord{Action: verb, Job: x.JobName, Execution: x.Id, About: about}
 	},
 })
@@ -100,6 +102,9 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 	if err := checkMayBypass(tx, x); err != nil && command.Done {
 		return apply.Refusal(err)
 	}
+	if command.Redo {
+		return redo(tx, x, command)
+	}
 	if len(command.Items) > 0 {
 		return repairItems(tx, x, command)
 	}
@@ -121,6 +126,10 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 		if command.Values != nil {
 			repair.Given = command.Values
 		}
+		if broken[i] != x && hasIntent(tx, command) {
+			keepCorrections(tx, repair, broken[i], nil)
+		}
+		chains.GiveToLater(tx, repair, command.Later)
 		tx.NoteAffected(repair)
 		if command.Done {
 			markDone(tx, repair, broken[i], command)
@@ -153,12 +162,20 @@ func refuseRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrer
 			x.Id, x.Repairs)
 	case x.RepairedBy != 0:
 		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
+	case !command.Done && runAfterRedo(tx, x) != 0:
+		return apply.Refuse(orrery.Conflict,
+			"the input of execution %d is outdated, and execution %d has run in its place; use that one",
+			x.Id, runAfterRedo(tx, x))
 	case !command.Done && succeededBeforeRestore(tx, x):
 		return apply.Refuse(orrery.Conflict,
 			"the booking of execution %d has succeeded, although a restore has lost that end; mark it as done instead",
 			x.Id)
 	case command.Skip && (!command.Done || len(command.Items) == 0):
 		return apply.Refuse(orrery.Invalid, "only items that are marked as done can be skipped; name them")
+	case command.Done && x.DoneBy != 0 && load.BriefTree(tx.KV, owed.ExecutionRecord(tx, x.DoneBy).GetRoot()).GetOpen() > 0:
+		return apply.Refuse(orrery.Conflict,
+			"execution %d has done the work of execution %d, and the jobs after it have not ended; wait for them",
+			x.DoneBy, x.Id)
 	case !command.Done && len(command.Items) == 0:
 		return refuseAwaiting(tx, x)
 	}
@@ -174,9 +191,7 @@ func selectTargets(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*t
 	if x.Outcome != uint32(orrery.OutcomeSucceeded) {
 		return []*txn.Execution{x}, nil
 	}
-	broken := slices.DeleteFunc(brokenDownstream(tx, x), func(old *txn.Execution) bool {
-		return work.Intent(command.Intent) == work.Finish && refuseIntent(tx, old, command) != nil
-	})
+	broken, refused := withoutRefused(tx, brokenDownstream(tx, x), command)
 	canComplete := owed.MissesMembers(x.ExecutionRecord) && tx.Job(x.Uid).Def.Job.Each.IsZero()
 	switch {
 	case canComplete && (command.Done || len(broken) == 0):
@@ -186,6 +201,8 @@ func selectTargets(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) ([]*t
 	case command.Values != nil:
 		return nil, apply.Refuse(orrery.Conflict,
 			"execution %d has succeeded; give values to the retry of the execution that has not", x.Id)
+	case len(broken) == 0 && refused != nil:
+		return nil, refused
 	case len(broken) == 0:
 		return nil, apply.Refuse(orrery.Conflict,
 			"execution %d has succeeded, and nothing after it is left to repair", x.Id)

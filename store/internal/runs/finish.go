@@ -53,6 +53,7 @@ func finish(tx *txn.Tx, command *orrerypb.Finish) *orrerypb.Answer {
 			attachLateResult(tx, x, i, attempt, item.Result)
 			if item.Result.GetSucceeded() && attempt == facts.LastAttempt(tx.Slot(x, i)) {
 				leaveOutOfRepair(tx, x, tx.Slot(x, i), item.Result)
+				stopRepeatInRepair(tx, x, i, item.Result)
 			}
 			answer.Changed = true
 		}

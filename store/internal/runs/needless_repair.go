@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 	"github.com/orrery-scheduler/orrery/store/internal/values"
@@ -100,15 +101,46 @@ func leaveOutOfRepair(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, r
 	life.CloseWithoutSlots(tx, repair)
 }
 
-// waitingRepair returns the repair that will run x again with the same values and has no slots yet, or nil. It looks
+// stopRepeatInRepair is for a late success in slot i of x, whose latest repair has slots already or has ended. If the
+// repair's slot for the same item or member still waits for its first attempt, that slot ends as lost without running.
+// An item also counts as done for the next repair.
+func stopRepeatInRepair(tx *txn.Tx, x *txn.Execution, i int, result *orrerypb.Result) {
+	repair := x
+	for owed.ExecutionRecord(tx, repair.RepairedBy).GetRepairs() == repair.Id {
+		repair = tx.Execution(repair.RepairedBy)
+		if repair.Redoes {
+			return
+		}
+	}
+	if repair == x || !tx.Has(feature.TakenRetries) {
+		return
+	}
+	key := values.ResultKey(x.ExecutionRecord, x.Slots[i])
+	if repair.Closed() {
+		owed.NoteLateSuccess(tx, repair, x, i, result)
+		return
+	}
+	waiting := slices.IndexFunc(tx.Slots(repair), func(slot *orrerypb.SlotRecord) bool {
+		return attempts.AwaitsFirstAttempt(slot) && values.ResultKey(repair.ExecutionRecord, slot) == key
+	})
+	if waiting >= 0 {
+		attempts.TakeOver(tx, repair, waiting, x.Id)
+		owed.NoteLateSuccess(tx, repair, x, i, result)
+		life.CloseIfDone(tx, repair)
+	}
+}
+
+// waitingRepair returns the repair that will run x again and has no slots yet, or nil. It looks
 // past repairs that closed without running and were repaired in turn.
 func waitingRepair(tx *txn.Tx, x *txn.Execution) *txn.Execution {
 	repair := tx.Execution(x.RepairedBy)
 	for repair != nil && repair.Closed() && !facts.HasSlots(repair.ExecutionRecord) {
 		repair = tx.Execution(repair.RepairedBy)
 	}
-	if repair == nil || repair.Root != x.Root || facts.HasSlots(repair.ExecutionRecord) ||
-		!proto.Equal(repair.Given, x.Given) {
+	if repair == nil || repair.Root != x.Root || facts.HasSlots(repair.ExecutionRecord) {
+		return nil
+	}
+	if !proto.Equal(repair.Given, x.Given) && !tx.Has(feature.TakenRetries) {
 		return nil
 	}
 	return repair

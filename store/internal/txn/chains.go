@@ -2,6 +2,7 @@ package txn
 
 import (
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
@@ -24,6 +25,9 @@ func (tx *Tx) TreeAndChildren(x *Execution) (*orrerypb.TreeRecord, []uint64) {
 	}
 	if tx.CancelledWithBackfill(x) {
 		dependents = nil
+	}
+	if work.TakerOf(x.ExecutionRecord) != 0 {
+		dependents = nil // they follow the execution that has taken over, and a clean-up must not run beside it
 	}
 	if !CountsInTree(x.ExecutionRecord) {
 		if len(dependents) == 0 {

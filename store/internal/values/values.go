@@ -165,3 +165,13 @@ func WithoutSecrets(values *orrerypb.Values) *orrerypb.Values {
 	}
 	return shown
 }
+
+// GivenTo returns the values that a person has given in advance to the job uid of a chain, or nil. tree may be nil.
+func GivenTo(tree *orrerypb.TreeRecord, uid uint64) *orrerypb.Values {
+	for _, given := range tree.GetGiven() {
+		if given.Uid == uid {
+			return given.Values
+		}
+	}
+	return nil
+}

@@ -24,7 +24,7 @@ func ShowStarted(cmd *cobra.Command, c *client.Client, job, id string, wait bool
 }
 
 // RetryEach calls retry for each name, which may be a job, an execution's ID or a booking's key, and shows each new
-// execution as [ShowRepair] does. On success, retry must return at least one part of the new execution. The loop
+// execution as [ShowRepair] does. retry returns the parts of that execution, or none if it needs none. The loop
 // continues after an error unless the command is interrupted, and all errors are returned together.
 func RetryEach(
 	cmd *cobra.Command, c *client.Client, names []string, wait bool, retry func(name string) ([]api.Execution, error),
@@ -32,7 +32,7 @@ func RetryEach(
 	var failed []error
 	for _, name := range names {
 		parts, err := retry(name)
-		if err == nil {
+		if err == nil && len(parts) > 0 {
 			err = ShowRepair(cmd, c, parts[0], wait)
 		}
 		failed = append(failed, err)

@@ -165,7 +165,7 @@ func TestCallsAreRequests(t *testing.T) {
 		},
 		"POST /v1/executions/7/retry": func(ctx context.Context, c *Client) { c.Retry(ctx, "7", nil, Wish{}) },
 		`POST /v1/executions/7/done {"rows":"0"}`: func(ctx context.Context, c *Client) {
-			c.MarkDone(ctx, "7", map[string]string{"rows": "0"}, false)
+			c.MarkDone(ctx, "7", map[string]string{"rows": "0"}, Wish{})
 		},
 
 		"GET /v1/members": func(ctx context.Context, c *Client) { c.Members(ctx) },

@@ -21,6 +21,13 @@ func (c *Client) Retry(
 	return parts, c.doWith(ctx, http.MethodPost, executionPath(id, "retry"), wish.query(), valuesBody(values), &parts)
 }
 
+// Redo runs a success again in its chain, and returns the parts of the new execution.
+func (c *Client) Redo(
+	ctx context.Context, id string, values map[string]string, wish Wish,
+) (parts []api.Execution, err error) {
+	return parts, c.doWith(ctx, http.MethodPost, executionPath(id, "redo"), wish.query(), valuesBody(values), &parts)
+}
+
 // Release lets an execution start that waits for other jobs, a pause or its job to be enabled.
 func (c *Client) Release(ctx context.Context, id string) (parts []api.Execution, err error) {
 	return parts, c.do(ctx, http.MethodPost, executionPath(id, "release"), nil, &parts)
@@ -28,10 +35,10 @@ func (c *Client) Release(ctx context.Context, id string) (parts []api.Execution,
 
 // MarkDone repairs an execution without running it, and returns the repair.
 func (c *Client) MarkDone(
-	ctx context.Context, id string, results map[string]string, force bool,
+	ctx context.Context, id string, results map[string]string, wish Wish,
 ) (parts []api.Execution, err error) {
 	path := executionPath(id, "done")
-	return parts, c.doWith(ctx, http.MethodPost, path, flag("force", force), valuesBody(results), &parts)
+	return parts, c.doWith(ctx, http.MethodPost, path, wish.query(), valuesBody(results), &parts)
 }
 
 // Approve lets an execution start that waits for an approval.

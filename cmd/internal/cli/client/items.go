@@ -24,9 +24,9 @@ func (c *Client) RetryItems(
 
 // MarkItemsDone marks some items of an execution as done or skips them, and returns the repair.
 func (c *Client) MarkItemsDone(
-	ctx context.Context, id string, r api.ItemRepair, force bool,
+	ctx context.Context, id string, r api.ItemRepair, wish Wish,
 ) (parts []api.Execution, err error) {
-	return parts, c.doWith(ctx, http.MethodPost, executionPath(id, "items:done"), flag("force", force), r, &parts)
+	return parts, c.doWith(ctx, http.MethodPost, executionPath(id, "items:done"), wish.query(), r, &parts)
 }
 
 // CancelItems cancels some items of an execution.

@@ -12,6 +12,7 @@ import (
 type Wish struct {
 	Finish    bool // refuse to repeat work
 	Confirmed bool // start although the work is in doubt, or an edit has changed its values
+	Force     bool // only for a mark as done: no question and no warning about its results
 }
 
 func (w Wish) query() url.Values {
@@ -21,6 +22,9 @@ func (w Wish) query() url.Values {
 	}
 	if w.Confirmed {
 		q.Set("confirmed", "true")
+	}
+	if w.Force {
+		q.Set("force", "true")
 	}
 	return q
 }

@@ -25,6 +25,8 @@ func doneCommand() *cobra.Command {
 			"jobs that need a success follow. A warning names each of them that the results do not fit, and the items\n" +
 			"that have never started. About those, a terminal asks first. JOB alone selects its only execution that is\n" +
 			"left undone, and --date chooses among several.\n\n" +
+			"If a job that follows takes a result which the failed attempt has written, give the true value with -p,\n" +
+			"or accept the written one with --yes.\n\n" +
 			"With --item, or the ID of an item such as 41.3, only those items are marked, and `execution retry` runs\n" +
 			"the rest. JOB alone then selects the execution that has left the first of them undone.",
 		Example: "  orrery execution done 41 -p rows=0\n  orrery execution done invoice --item acme --skip",
@@ -89,9 +91,12 @@ func (d *doneFlags) describe(id string, record api.Execution) string {
 }
 
 func (d *doneFlags) mark(cmd *cobra.Command, c *client.Client, id string) ([]api.Execution, error) {
+	wish := client.Wish{Confirmed: d.yes, Force: d.force}
 	if len(d.items) > 0 || strings.Contains(id, ".") {
 		request := api.ItemRepair{Items: d.items, Values: api.GivenValues(d.results), Skip: d.skip}
-		return c.MarkItemsDone(cmd.Context(), id, request, d.force)
+		return await.Checked(cmd, wish, func(wish client.Wish) ([]api.Execution, error) {
+			return c.MarkItemsDone(cmd.Context(), id, request, wish)
+		})
 	}
 	if d.skip {
 		return nil, exit.Usagef("--skip needs --item; to let a whole run go, use orrery job dismiss")
@@ -99,5 +104,7 @@ func (d *doneFlags) mark(cmd *cobra.Command, c *client.Client, id string) ([]api
 	if err := confirmUnstarted(cmd, c, id, d.yes); err != nil {
 		return nil, err
 	}
-	return c.MarkDone(cmd.Context(), id, d.results, d.force)
+	return await.Checked(cmd, wish, func(wish client.Wish) ([]api.Execution, error) {
+		return c.MarkDone(cmd.Context(), id, d.results, wish)
+	})
 }

@@ -27,7 +27,7 @@ func Command() *cobra.Command {
 	return command.Group("execution", "Inspect, approve, cancel, release and repair executions",
 		listCommand(), getCommand(), itemsCommand(), whyCommand(),
 		logsCommand(), cancelCommand(), waitCommand(),
-		releaseCommand(), retryCommand(), doneCommand(),
+		releaseCommand(), retryCommand(), redoCommand(), doneCommand(),
 		approveCommand(), rejectCommand(), unrecordedCommand())
 }
 

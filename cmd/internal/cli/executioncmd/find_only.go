@@ -98,7 +98,24 @@ func findUndone(ctx context.Context, c *client.Client, job, date string) (id str
 			dates[id] = x.Date
 		}
 	}
-	return onlyUndone(job, date, dates)
+	id, err = onlyUndone(job, date, dates)
+	if orrery.CodeOf(err) == orrery.NotFound {
+		return "", cmp.Or(checkNoRetryWaits(ctx, c, job), err)
+	}
+	return id, err
+}
+
+// checkNoRetryWaits explains why a job has no failure to choose, if one of its executions waits for an automatic retry.
+// The error has the code NotFound.
+func checkNoRetryWaits(ctx context.Context, c *client.Client, job string) error {
+	waiting, err := c.Executions(ctx, client.ExecutionQuery{Job: job, State: "backoff", Limit: 1, NoArchive: true})
+	if len(waiting) == 0 {
+		return err
+	}
+	return orrery.Errorf(orrery.NotFound,
+		"%s has not ended, and waits for an automatic retry; to take over, run orrery execution cancel %d, "+
+			"and then retry that execution or mark it as done",
+		nameExecution(fmt.Sprint(waiting[0].Group), waiting[0]), waiting[0].Group)
 }
 
 // onlyUndone returns the single ID in dates, which maps the IDs of undone executions to the dates that they ran for. If

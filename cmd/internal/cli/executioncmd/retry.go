@@ -1,10 +1,12 @@
 package executioncmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -116,8 +118,8 @@ func retryCommand() *cobra.Command {
 }
 
 // retryJobs retries one execution of each job, and says which. It prefers the execution that the attention list
-// recommends, and otherwise takes the latest failure. If that failure is already repaired, it refuses instead of taking
-// an older one, so repeating the command does not work backwards through the history.
+// recommends, and otherwise takes the latest failure. If that failure is already repaired, the cluster refuses, so
+// repeating the command does not work backwards through the history.
 func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []string) error {
 	return await.RetryEach(cmd, c, jobs, r.wait, func(job string) ([]api.Execution, error) {
 		ctx := cmd.Context()
@@ -148,35 +150,45 @@ func (r *retryFlags) retryJobs(cmd *cobra.Command, c *client.Client, jobs []stri
 		if err != nil {
 			return nil, err
 		}
-		if failure.RepairedBy != "" {
-			return nil, orrery.Errorf(
-				orrery.Conflict,
-				"job %q has nothing to retry: execution %s has taken the place of its latest failure, %d",
-				job,
-				failure.RepairedBy,
-				failure.Group,
-			)
-		}
-		if err := checkStillWanted(failure); err != nil {
-			return nil, err
-		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "the latest failure of %s is execution %d, created at %s\n",
-			job, failure.Group, printer.Time(failure.CreatedAt))
-		latest, err := c.Executions(ctx, client.ExecutionQuery{
-			Job:       job,
-			State:     "running,backoff,succeeded",
-			Limit:     1,
-			NoArchive: true,
-		})
-		if len(latest) > 0 && latest[0].Group > failure.Group {
-			fmt.Fprintf(cmd.ErrOrStderr(), "warning: the job has run again since, as execution %d\n", latest[0].Group)
-			err = prompt.Confirm(cmd, r.yes, fmt.Sprintf("Retry execution %d anyway?", failure.Group))
-		}
-		if err != nil {
+		if err := r.confirmUnlisted(cmd, c, failure); err != nil {
 			return nil, err
 		}
 		return r.finish(cmd, c, fmt.Sprint(failure.Group))
 	})
+}
+
+// confirmUnlisted says which failure was chosen although it needs no attention. If the job has run since, and the work
+// is not owed, a terminal asks whether that failure is meant. Whether its work is done, the cluster decides.
+func (r *retryFlags) confirmUnlisted(cmd *cobra.Command, c *client.Client, failure api.Execution) error {
+	fmt.Fprintf(cmd.ErrOrStderr(), "the latest failure of %s is execution %d, created at %s\n",
+		failure.JobName, failure.Group, printer.Time(failure.CreatedAt))
+	if failure.RepairedBy != "" {
+		return nil
+	}
+	if failure.Dismissed || (failure.Owed && failure.Booking == "") {
+		return checkClusterDecides(cmd.Context(), c, failure)
+	}
+	query := client.ExecutionQuery{Job: failure.JobName, State: "running,backoff,succeeded", Limit: 1, NoArchive: true}
+	latest, err := c.Executions(cmd.Context(), query)
+	if len(latest) == 0 || latest[0].Group < failure.Group {
+		return err
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "warning: the job has run again since, as execution %d\n", latest[0].Group)
+	return prompt.Confirm(cmd, r.yes, fmt.Sprintf("Retry execution %d anyway?", failure.Group))
+}
+
+// checkClusterDecides returns an error with the code Conflict if the cluster would retry a failure without a look at
+// its work, because the member that answers or the leader runs release 1.2.0, which calls itself 1.1.0.
+func checkClusterDecides(ctx context.Context, c *client.Client, failure api.Execution) error {
+	self, errSelf := c.Agent(ctx)
+	leader, errLeader := c.Leader(ctx)
+	isOld := strings.HasPrefix(self.Agent["version"], "1.1.") || strings.HasPrefix(leader.Version, "1.1.")
+	if err := cmp.Or(errSelf, errLeader); err != nil || !isOld {
+		return err
+	}
+	return orrery.Errorf(orrery.Conflict,
+		"job %q has nothing to retry; to run its latest failure anyway, use orrery execution retry %d",
+		failure.JobName, failure.Group)
 }
 
 // latestFailure returns the latest execution of a job that has failed or was lost.
@@ -187,6 +199,9 @@ func latestFailure(ctx context.Context, c *client.Client, job string) (api.Execu
 	}
 	if len(found) > 0 {
 		return found[0], nil
+	}
+	if err := checkNoRetryWaits(ctx, c, job); err != nil {
+		return api.Execution{}, err
 	}
 	if held := describe.CountHeldBookings(ctx, c, job); held > 0 {
 		return api.Execution{}, orrery.Errorf(orrery.NotFound,
@@ -228,27 +243,11 @@ func (r *retryFlags) retryUndone(cmd *cobra.Command, c *client.Client, jobs []st
 		return orrery.Errorf(orrery.Conflict, "nothing was retried; see orrery job attention")
 	}
 	return await.RetryEach(cmd, c, ids, r.wait, func(id string) ([]api.Execution, error) {
-		return r.finish(cmd, c, id)
+		parts, err := r.finish(cmd, c, id)
+		if client.OverrideOf(err) == api.OverrideAgain { // for example, an earlier one of these retries does its work
+			fmt.Fprintln(cmd.ErrOrStderr(), printer.Plain("execution "+id+" is not retried: "+err.Error()))
+			return nil, nil
+		}
+		return parts, err
 	})
-}
-
-// checkStillWanted returns an error with the code Conflict if a job's latest failure needs no retry. It is called when
-// the attention list recommends no retry for the job. If the cluster tracks the failure's work as owed, that silence
-// means that the work is done or under way. A failed booking is the exception, because the list shows bookings only as
-// a group.
-func checkStillWanted(failure api.Execution) error {
-	var state string
-	switch {
-	case failure.Dismissed:
-		state = "was dismissed"
-	case failure.Progress.OnlyAwaits(): // the member refuses the retry, and names the upstream execution to retry
-		return nil
-	case failure.Owed && failure.Booking == "":
-		state = "is done or under way"
-	default:
-		return nil
-	}
-	return orrery.Errorf(orrery.Conflict,
-		"job %q has nothing to retry: the work of its latest failure %s; to run it anyway, use orrery execution retry %d",
-		failure.JobName, state, failure.Group)
 }

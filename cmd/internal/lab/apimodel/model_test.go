@@ -390,7 +390,7 @@ func (m *model) run(j *job, cause string, t *tree, owed bool) *execution {
 	j.runs = append(j.runs, x)
 	t.open++
 	switch {
-	case cause == "chain" && j.def.Disabled && (t.work.value != "" || m.isDated(j.name)):
+	case cause == "chain" && j.def.Disabled && (t.work.value != "" || t.ownDate || m.isDated(j.name)):
 		m.drop(x, "skipped")
 	case cause == "chain" && (j.deleted || j.def.Disabled || j.over):
 		m.end(x, "skipped")

@@ -125,6 +125,10 @@ func translate(r *orrerypb.Request, job string) (Question, error) {
 			read:   parseEmpty,
 		}, nil
 	case *orrerypb.Request_Repair:
+		if b.Repair.GetRedo() {
+			path := fmt.Sprintf("/v1/executions/%d/redo?confirmed=true", b.Repair.GetExecution())
+			return post(path, b.Repair.GetValues().GetPlain())
+		}
 		verb := map[bool]string{false: "retry", true: "done"}[b.Repair.GetDone()]
 		return post(fmt.Sprintf("/v1/executions/%d/%s", b.Repair.GetExecution(), verb), b.Repair.GetResults())
 	case *orrerypb.Request_Dismiss:

@@ -407,6 +407,9 @@ func whySkipped(r *orrerypb.ExecutionRecord, job orrery.Job) (sentence string, d
 		}
 		return sentence + "it waited in vain for " + awaited(r) + ".", decided
 	case orrery.ReasonReplaced:
+		if by := r.GetTakenOverBy(); by != 0 {
+			return sentence + formatExecution(by) + " has taken over its work.", rule{}
+		}
 		if len(r.GetWaitsFor()) > 0 {
 			return sentence + "a newer execution replaced it while it waited for " + awaited(r) + ".", rule{}
 		}
@@ -548,6 +551,9 @@ func (c Cluster) whySlot(
 			s.GetMember(), because(reason, s.GetMember())), ruleForReason(orrery.Reason(reason), job)
 	case orrery.Reason(last.GetReason()) == orrery.ReasonParameters:
 		return "It did not start" + because(last.GetReason(), "") + ". That is never retried.", rule{}
+	case s.GetTakenOverBy() != 0:
+		return fmt.Sprintf("%s. It was not retried, because %s has taken over its work.",
+			ended, formatExecution(s.GetTakenOverBy())), rule{}
 	case s.GetFinal() && outcome == orrery.OutcomeFailed && int(s.GetN()) <= job.Retry.Max:
 		return ended + ". It had already ended as lost, so it was not retried.", ruleOf("on_lost", job.OnLost, false)
 	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:

@@ -25,6 +25,8 @@ func aboutOrigin(r *orrerypb.ExecutionRecord) (text string) {
 	case r.GetCompletes():
 		text = fmt.Sprintf(" It was started%s to complete %s, so no job runs after it.",
 			by, formatExecution(r.GetRepairs()))
+	case r.GetRedoes():
+		text = fmt.Sprintf(" It was started%s to redo %s and the jobs after it.", by, formatExecution(r.GetRepairs()))
 	case r.GetRepairs() != 0:
 		text = fmt.Sprintf(" It is a repair of %s%s.", formatExecution(r.GetRepairs()), by)
 	case r.GetSource() != "" && member != "":
@@ -38,6 +40,9 @@ func aboutOrigin(r *orrerypb.ExecutionRecord) (text string) {
 	}
 	if r.GetDismissed() {
 		text += " Its work was dismissed."
+	}
+	if r.GetDoneBy() != 0 {
+		text += fmt.Sprintf(" Execution %d has done its work since.", r.GetDoneBy())
 	}
 	if r.GetRepairedBy() != 0 {
 		text += fmt.Sprintf(" Execution %d is its repair.", r.GetRepairedBy())

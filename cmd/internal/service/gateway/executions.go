@@ -249,3 +249,13 @@ func (c *Client) Work(r *orrerypb.WorkRequest) (*orrerypb.Standing, error) {
 	}
 	return response.GetStanding(), err
 }
+
+// SettledDates returns those failed dates of a job in a backfill whose work has since been done or dismissed, or is under
+// way. It returns none if the server that answers has a release that cannot tell.
+func (c *Client) SettledDates(backfill uint64, part *orrerypb.BackfillJob) ([]int32, error) {
+	if len(part.FailedDates) == 0 {
+		return nil, nil
+	}
+	standing, err := c.Work(&orrerypb.WorkRequest{Backfill: backfill, Uid: part.Uid})
+	return standing.GetSettledDates(), err
+}

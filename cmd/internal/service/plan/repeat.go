@@ -120,15 +120,12 @@ func (r *repeats) examine(stored *orrerypb.JobView, edited orrery.Job, cfg orrer
 		due.In(after.Zone()).Format(dueLayout), last.In(before.Zone()).Format(dueLayout), fate)}
 }
 
-// isSettled reports whether a past due time, which is for the given date, needs no further run: it has succeeded, is
-// under way, or was skipped with `orrery job skip`. One that has failed or was missed is not settled.
+// isSettled reports whether a past due time, which is for the given date, needs no second one: it has fired, its date has
+// succeeded, or it was skipped with `orrery job skip`. A failure stays listed, and its retry does the work.
 func (r *repeats) isSettled(job *orrerypb.JobView, due time.Time, date orrery.Date) bool {
 	state := job.GetState()
-	if store.EndOn(state.GetEnds(), date) == orrery.OutcomeSucceeded {
+	if store.EndOn(state.GetEnds(), date) == orrery.OutcomeSucceeded || store.HasFired(state, wire.Nanos(due)) {
 		return true
-	}
-	if store.HasFired(state, wire.Nanos(due)) {
-		return state.GetOpen() > 0
 	}
 	skip := pause.PendingSkip(r.catalog.Pauses, state.GetName(), gateway.ScopeOf(job), due.Add(-1))
 	return skip != nil && !skip.From.After(due)
@@ -163,7 +160,8 @@ func (r *repeats) skip() {
 	defer cancel()
 	for _, name := range slices.Sorted(maps.Keys(r.skips)) {
 		if err := pauses.SkipDueTime(r.client.WithContext(ctx), name, r.skips[name]); err != nil {
-			r.client.Warn(name, fmt.Sprintf("its repeated due time could not be skipped: %v; use orrery job skip %s", err, name))
+			r.client.Warn(name,
+				fmt.Sprintf("its repeated due time could not be skipped: %v; use orrery job skip %s", err, name))
 		}
 	}
 }

@@ -84,6 +84,13 @@ func warnFollowers(work api.Unstarted, before, after orrery.Job) []string {
 	} else {
 		warnings[len(warnings)-1] += "; any other waiting work follows the edit"
 	}
+	for _, name := range before.Params.Names() {
+		was, now := before.Params[name].Default, after.Params[name].Default
+		if was != nil && now != nil && *was != *now {
+			warnings = append(warnings, fmt.Sprintf(
+				"params.%s.default: is changed, so any of %s that has no value for it gets the new default", name, work))
+		}
+	}
 	if work.Runs > 0 && before.Approval.Required && !after.Approval.Required {
 		warnings = append(warnings, "approval: is removed, so "+runs.String()+" will start without one")
 	}

@@ -76,9 +76,13 @@ func cautionsAbout(
 		return other.Id == x.Id || (outcome != orrery.OutcomeNone && outcome != orrery.OutcomeSucceeded)
 	})
 	isEqual := func(other *orrerypb.ExecutionRecord) bool { return runsTheSame(c, x, values, other) }
-	// A job that has only defaults and a fixed list runs the same every time, which is no reason for a caution.
+	// A job that has only defaults and a fixed list runs the same every time, which is no reason for a caution
+	// unless its date counts.
 	hasInput := slices.ContainsFunc(values, work.IsWritten) || x.Origin != 0 || x.PartOfList
-	isRepeated := func(other *orrerypb.ExecutionRecord) bool { return hasInput && isEqual(other) }
+	isRepeated := func(other *orrerypb.ExecutionRecord) bool {
+		isSameWork := (x.Owed || x.Repairs != 0) && !x.Redoes && other.Date == x.Date && other.Occurrence == x.Occurrence
+		return (hasInput || isSameWork) && isEqual(other)
+	}
 	if i := slices.IndexFunc(others, isRepeated); i >= 0 {
 		likeness := "has the same values"
 		if len(x.Parents) > 0 && x.Approval.ItemCount > 0 {
@@ -100,7 +104,7 @@ func cautionsAbout(
 func runsTheSame(c *gateway.Client, x *orrerypb.ExecutionRecord, values []*orrerypb.Value, other *orrerypb.ExecutionRecord) bool {
 	asked, otherAsked := x.Approval, other.Approval
 	switch {
-	case len(x.Parents) == 0: // the subject of a chained execution also names its parents
+	case len(x.Parents)+len(other.Parents) == 0: // the subject of a chained execution also names its parents
 		return bytes.Equal(asked.Subject, otherAsked.GetSubject())
 	case asked.ItemCount != otherAsked.GetItemCount(), !slices.Equal(asked.Items, otherAsked.GetItems()):
 		return false

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -214,6 +215,7 @@ func chooseFailedDates(
 	request.OnlyDueNs = ascending(request.OnlyDueNs)
 	request.Dates = ascending(request.Dates)
 	if len(request.Dates) == 0 {
+		warnOfLeftOut(c, b.Jobs[0], all[0])
 		return nil, orrery.Errorf(orrery.Conflict, "backfill %d has no dates that did not succeed", all[0].GetId())
 	}
 	request.FromDate = slices.Min(request.Dates)
@@ -304,11 +306,12 @@ func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
 		p.Cancelled = int(j.Cancelled + j.Skipped)
 		p.FailedDates = formatDates(j.GetFailedDates())
 		if !p.Open {
-			settled, err := settledDates(c, b.GetId(), j)
+			settled, err := c.SettledDates(b.GetId(), j)
 			if err != nil {
 				return p, err
 			}
 			p.SettledDates = formatDates(settled)
+			warnOfLeftOut(c, job, b)
 		}
 	}
 	left := p.Total - p.Succeeded - p.Failed - p.Cancelled
@@ -320,6 +323,23 @@ func Backfill(c *gateway.Client, job string) (p api.BackfillJob, err error) {
 	}
 	p.Waiting = left - p.Running
 	return p, err
+}
+
+// warnOfLeftOut warns of the dates of a backfill on which a job has succeeded without some members, which still lack them.
+func warnOfLeftOut(c *gateway.Client, job string, b *orrerypb.BackfillRecord) {
+	concerns, _, _ := c.Concerns(job, time.Now()) // without them, there is no warning
+	var dates []int32
+	for _, k := range concerns {
+		u := k.GetUndone()
+		isLeftOut := u.GetReason() == items.ReasonLeftOut || u.GetReason() == items.ReasonAway
+		if k.Job == job && isLeftOut && u.Date >= b.Request.GetFromDate() && u.Date <= b.Request.GetToDate() {
+			dates = append(dates, u.Date)
+		}
+	}
+	if len(dates) > 0 {
+		c.Warn(job, "members were left out on "+api.ListNames(formatDates(ascending(dates)))+
+			"; orrery job attention "+job+" says how they catch up")
+	}
 }
 
 // CancelBackfill cancels the backfills of a job, with the waiting runs of the other jobs in them and, with running,

@@ -7,6 +7,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -53,9 +54,9 @@ func (fix correction) withoutSettled(
 		err := fix.ask(c, x, retry)
 		refusal, _ := errors.AsType[*gateway.Refusal](err)
 		switch {
-		case err == nil && fix.wouldForget(c, x):
+		case err == nil && fix.needsSeparateRetries(c, x):
 			c.Warn(x.JobName, fmt.Sprintf("%v is left out, because some of its items have corrected values; "+
-				"orrery execution retry %d keeps them", orrery.Date(x.Date), x.Id))
+				"retry them with orrery execution retry %d --item NAME", orrery.Date(x.Date), x.Id))
 		case err == nil:
 			left = append(left, x)
 			takeValues = takeValues && declaresAll
@@ -68,13 +69,19 @@ func (fix correction) withoutSettled(
 	return left, takeValues, nil
 }
 
-// wouldForget reports whether a repair of x in the backfill would lose a value that was corrected for only some items.
-func (fix correction) wouldForget(c *gateway.Client, x *orrerypb.ExecutionRecord) bool {
-	if x.Repairs == 0 || x.Progress == nil {
+// needsSeparateRetries reports whether a repair of x in the backfill would lose a value that was corrected for some
+// items: their corrections differ, or the state is too old to keep them.
+func (fix correction) needsSeparateRetries(c *gateway.Client, x *orrerypb.ExecutionRecord) bool {
+	if x.Repairs == 0 {
 		return false
 	}
-	whole, err := c.PeekExecution(x.Id)
-	return err == nil && hasCorrections(c, whole, fix.values)
+	whole, errRead := c.PeekExecution(x.Id)
+	k, errCatalog := c.RecentCatalog()
+	if errRead != nil || errCatalog != nil {
+		return true
+	}
+	own, err := correctionsOf(c, whole, nil, fix.values)
+	return err != nil || (own != nil && !k.Has(feature.Work))
 }
 
 // ask is [Wish.askOfRetry] for x. It also refuses if the new values are those of another failure, such as another

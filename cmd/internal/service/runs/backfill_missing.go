@@ -24,6 +24,10 @@ func limitToMissing(c *gateway.Client, plan *orrerypb.StartBackfill) error {
 	if err != nil {
 		return err
 	}
+	ranAlone, err := datesOfLaterJobs(c, part.Job)
+	if err != nil {
+		return err
+	}
 	duesOn := map[int32][]int64{}
 	for i, date := range part.Dates {
 		duesOn[date] = append(duesOn[date], part.DueNs[i])
@@ -36,6 +40,11 @@ func limitToMissing(c *gateway.Client, plan *orrerypb.StartBackfill) error {
 			unclear = append(unclear, date)
 		}
 		if len(missing) == 0 {
+			continue
+		}
+		if later := ranAlone[date]; later != nil {
+			c.Warn(part.Job, fmt.Sprintf("this leaves out %v, because the later job %s would repeat its execution %d",
+				orrery.Date(date), later.JobName, later.Id))
 			continue
 		}
 		if slices.Min(missing) < past.knownFromNs {
@@ -58,6 +67,19 @@ func limitToMissing(c *gateway.Client, plan *orrerypb.StartBackfill) error {
 	plan.Request.Dates = dates
 	plan.Request.OnlyDueNs = ascending(dues)
 	return nil
+}
+
+// datesOfLaterJobs returns, by date, a run that a job after the named one has had outside a chain, and that has succeeded
+// or is open.
+func datesOfLaterJobs(c *gateway.Client, job string) (map[int32]*orrerypb.ExecutionRecord, error) {
+	kept, err := executionsFrom(c, job, 0)
+	byDate := map[int32]*orrerypb.ExecutionRecord{}
+	for _, x := range kept {
+		if x.JobName != job && orrery.CauseKind(x.Cause) == orrery.CauseManual && doesAllWork(x) {
+			byDate[x.Date] = x
+		}
+	}
+	return byDate, err
 }
 
 // findMissing returns those due times of a date for which there is none of the date's runs. isClear reports that the

@@ -92,6 +92,10 @@ func chooseRepairs(
 	} else if len(hindered[otherValues]) > 0 {
 		c.Warn("", "the failures stay listed, because "+string(otherValues))
 	}
+	hasDoneItems := func(x *orrerypb.ExecutionRecord) bool { return x.Progress.GetSucceeded()+x.Progress.GetSettled() > 0 }
+	if len(b.Params) > 0 && slices.ContainsFunc(broken, hasDoneItems) {
+		c.Warn("", "the items that have succeeded with the former values do not run again")
+	}
 	if b.LatestFirst {
 		slices.SortStableFunc(broken, func(x, y *orrerypb.ExecutionRecord) int { return cmp.Compare(y.Date, x.Date) })
 	}
@@ -172,8 +176,12 @@ func readPastDates(
 		if err != nil {
 			return nil, err
 		}
+		settled, err := c.SettledDates(backfill, part)
+		if err != nil {
+			return nil, err
+		}
 		for _, date := range forgottenDates(backfill, part, kept) {
-			if d := past[date]; d != nil {
+			if d := past[date]; d != nil && !slices.Contains(settled, date) {
 				d.obstacle = notKept
 			}
 		}

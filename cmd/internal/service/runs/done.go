@@ -3,6 +3,7 @@ package runs
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,9 +21,10 @@ import (
 
 // Mark says how to mark a target as done.
 type Mark struct {
-	Results map[string]string // for chosen items, those of each
-	Skip    bool              // the chosen items are let go, and no job follows them
-	Force   bool              // no warnings about the results
+	Results   map[string]string // for chosen items, those of each
+	Skip      bool              // the chosen items are let go, and no job follows them
+	Force     bool              // no warnings about the results; it implies Confirmed
+	Confirmed bool              // a person accepts what askOfMark would ask about
 }
 
 // MarkDone records a success in the place of a target, and returns what [Retry] does. It warns of items that have never
@@ -35,8 +37,14 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 	old, invalid := t.prepare(c, r)
 	var mismatches []string
 	if mayRepair(old, r) && !m.Skip {
-		adoptResults(c, old, r)
+		splitLater(c, old, r, m.Results) // each value is a result too
+		mark := &orrerypb.Repair{Execution: old.Id, Done: true, Items: r.Items, Later: r.Later}
+		standing, _ := c.Linearizable().Work(&orrerypb.WorkRequest{Retry: mark}) // the write reports a failure
+		adoptResults(c, old, standing, r)
 		mismatches, invalid = prepareResults(c, old, r)
+		if invalid == nil && !m.Force && !m.Confirmed {
+			invalid = askOfMark(c, old, standing, r)
+		}
 	}
 	if orrery.CodeOf(invalid) == orrery.NotFound && old != nil { // the leader says that its job is gone
 		invalid = nil
@@ -62,8 +70,7 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 
 // adoptResults adds to the mark r the results of the execution that has done the work of old, if there is one. The chain
 // then continues with what was really done. Results that a person has given come first.
-func adoptResults(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair) {
-	standing, _ := c.Work(&orrerypb.WorkRequest{Retry: &orrerypb.Repair{Execution: old.Id}})
+func adoptResults(c *gateway.Client, old *orrerypb.ExecutionRecord, standing *orrerypb.Standing, r *orrerypb.Repair) {
 	if work.StateOf(standing) != work.Done || standing.By == 0 || items.HasRows(old) {
 		return
 	}
@@ -73,6 +80,57 @@ func adoptResults(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.
 	}
 	results, _ := store.ResultsOf(success)
 	r.Results = orrery.Given{Values: results}.With(orrery.Given{Values: r.Results}).Values
+}
+
+// askOfMark returns a [gateway.Refusal] if the mark r would continue the chain of old with doubtful values, or if
+// another execution is doing the work. standing may be nil.
+func askOfMark(c *gateway.Client, old *orrerypb.ExecutionRecord, standing *orrerypb.Standing, r *orrerypb.Repair) error {
+	reasons := work.Warnings(&orrerypb.Standing{Later: standing.GetLater()}, true)
+	if work.StateOf(standing) == work.UnderWay {
+		reasons = append(reasons, fmt.Sprintf("execution %d is doing the same work, and would not stop", standing.By))
+	}
+	if work.Doubt(standing.GetDoubt()) == work.LaterJobRan {
+		reasons = append(reasons, work.Warnings(standing, true)[0])
+	}
+	if written := unfinishedResults(old, r); len(written) > 0 && isTakenLater(c, old, written) {
+		reasons = append(reasons, fmt.Sprintf(
+			"the jobs that follow would get what an unsuccessful attempt has written for %s, "+
+				"so give the true results with -p",
+			api.ListNames(slices.Sorted(maps.Keys(written)))))
+	}
+	return needsConfirmation(reasons)
+}
+
+// unfinishedResults returns what the unsuccessful attempts that the mark r covers have written, by name. It leaves out
+// the results that r replaces.
+func unfinishedResults(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) map[string]string {
+	written := map[string]string{}
+	for _, row := range rowsOfRepair(old, r.Items) {
+		maps.Copy(written, resultsOfRow(old, row))
+	}
+	for _, slot := range old.Slots {
+		if n := len(slot.Attempts); n > 0 && !items.HasRows(old) && !slot.Attempts[n-1].Result.GetSucceeded() {
+			maps.Copy(written, slot.Attempts[n-1].Result.GetResults())
+		}
+	}
+	maps.DeleteFunc(written, func(name, _ string) bool {
+		_, isReplaced := r.Results[name]
+		return isReplaced
+	})
+	return written
+}
+
+// isTakenLater reports whether an enabled job that needs the job of old may read any of these results, for example as a
+// parameter. If old has items, every such job counts, since it can read their results from its file of items.
+func isTakenLater(c *gateway.Client, old *orrerypb.ExecutionRecord, results map[string]string) bool {
+	c = c.AsMember()               // another team's job needs the true results too
+	view, _ := latestJobOf(c, old) // prepareResults has reported a failure
+	parent := orrery.Parent{Job: view.GetState().GetName(), Outcome: orrery.OutcomeSucceeded, Results: results}
+	return slices.ContainsFunc(view.GetDependents(), func(name string) bool {
+		next, err := c.PeekJob(name)
+		child := gateway.DefinitionOf(next)
+		return err == nil && !child.Disabled && (items.HasRows(old) || jobs.TakesResults(&child, parent))
+	})
 }
 
 // maxMismatches is how many jobs get a warning of their own: a response has room for eight warnings.

@@ -49,12 +49,15 @@ func (w Wish) ask(c *gateway.Client, request *orrerypb.WorkRequest) (verdict, er
 	return v, &gateway.Refusal{Cause: orrery.Errorf(orrery.Conflict, "%v", refusal), Override: override}
 }
 
-// askOfRetry is ask for a retry of the execution id, to which a person has given the changed values. It also adds the
-// wish to the command, so that the state can decide again when it applies the command.
-func (w Wish) askOfRetry(c *gateway.Client, id uint64, r *orrerypb.Repair, changed map[string]string) (verdict, error) {
+// addTo adds the wish to a command, so that the state can decide again when it applies the command.
+func (w Wish) addTo(r *orrerypb.Repair) {
 	r.Intent = uint32(w.Intent)
 	r.Confirmed = w.Confirmed
-	retry := &orrerypb.Repair{Execution: id, Values: r.Values, Items: r.Items}
+}
+
+// askOfRetry is ask for the retry r of the execution id, to which a person has given the changed values.
+func (w Wish) askOfRetry(c *gateway.Client, id uint64, r *orrerypb.Repair, changed map[string]string) (verdict, error) {
+	retry := &orrerypb.Repair{Execution: id, Values: r.Values, Items: r.Items, Later: r.Later}
 	return w.ask(c, &orrerypb.WorkRequest{Retry: retry, Changed: changed})
 }
 
@@ -82,4 +85,13 @@ func (v verdict) warn(c *gateway.Client, w Wish) {
 	for _, clause := range work.Warnings(v.standing, v.isRetry) {
 		c.Warn("", strings.ToUpper(clause[:1])+clause[1:]+".")
 	}
+}
+
+// needsConfirmation returns a [gateway.Refusal] that a confirmation overrides, or nil if there is no reason for one.
+func needsConfirmation(reasons []string) error {
+	if len(reasons) == 0 {
+		return nil
+	}
+	cause := orrery.Errorf(orrery.Conflict, "%s", strings.Join(reasons, "; "))
+	return &gateway.Refusal{Cause: cause, Override: api.OverrideConfirmed}
 }

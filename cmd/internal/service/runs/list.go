@@ -129,3 +129,25 @@ func Running(c *gateway.Client) ([]api.Execution, error) {
 	slices.SortStableFunc(running, func(x, y api.Execution) int { return x.StartedAt.Compare(y.StartedAt) })
 	return running, err
 }
+
+// executionsFrom returns the history of a job and of the jobs after it that the caller sees, for one date or, with 0, for
+// all. Each job's executions are newest first.
+func executionsFrom(c *gateway.Client, job string, date int32) (all []*orrerypb.ExecutionRecord, err error) {
+	for i, names := 0, []string{job}; i < len(names); i++ {
+		view, err := c.PeekJob(names[i])
+		if err != nil {
+			return nil, err
+		}
+		kept, _, err := c.Executions(&orrerypb.ListExecutionsRequest{Job: names[i], Date: date}, gateway.All)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, kept...)
+		for _, name := range view.GetDependents() {
+			if !slices.Contains(names, name) && c.SeesJob(name) {
+				names = append(names, name)
+			}
+		}
+	}
+	return all, nil
+}

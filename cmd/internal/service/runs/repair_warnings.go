@@ -32,7 +32,8 @@ func warnOfItems(c *gateway.Client, old *orrerypb.ExecutionRecord, changed map[s
 		}
 	}
 	if len(changed) > 0 && done > 0 {
-		c.Warn("", "The items or members that have succeeded with the former values do not run again. To run all with the new ones, use orrery job run.")
+		c.Warn("", "The items or members that have succeeded with the former values do not run again. "+
+			"To run all with the new ones, use orrery execution redo once the retry has succeeded.")
 	}
 }
 

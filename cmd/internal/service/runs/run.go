@@ -47,7 +47,9 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 		run.Values, invalid = seal(c, params, r.Values)
 	}
 	var v verdict
-	if state := before.GetState(); invalid == nil && (state.GetUndone()+state.GetOpen() > 0 || len(before.GetDependents()) > 0) {
+	mayRepeat := before.GetState().GetUndone()+before.GetState().GetOpen() > 0 || len(before.GetDependents()) > 0 ||
+		(before != nil && run.Date != 0)
+	if invalid == nil && mayRepeat {
 		v, invalid = askOfRun(c, before, run, r.Wish)
 	}
 	done, err = c.Unless(invalid).Run(run)
@@ -62,7 +64,8 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 		warnIfSkipped(c, done.GetExecution())
 	}
 	if next := before.GetDependents(); len(r.Items) > 0 && len(next) > 0 {
-		c.Warn("", fmt.Sprintf("The chain continues with only these items, in %s.", api.ListNames(next)))
+		c.Warn("", fmt.Sprintf("Any job that follows in this new chain, from %s on, gets only these items.",
+			api.ListNames(next)))
 	}
 	return done, before, nil
 }
@@ -83,6 +86,7 @@ func askOfRun(c *gateway.Client, view *orrerypb.JobView, run *orrerypb.RunReques
 	}
 	today := gateway.DefinitionOf(view).DateAt(k.Config, time.Now())
 	manual := &orrerypb.Manual{Job: run.Name, Date: cmp.Or(run.Date, int32(today)), Values: run.Values, Items: run.Items}
+	manual.OwnDate = manual.Date != int32(today)
 	return wish.ask(c, &orrerypb.WorkRequest{Run: manual})
 }
 

@@ -85,10 +85,10 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		if k.Execution != 0 {
 			x, _ = s.c.PeekExecution(k.Execution)
 		}
-		a.Cure.Advice = cmp.Or(a.Cure.Advice, cautionForValues(x, view.GetState()))
+		a.Cure.Advice = cmp.Or(a.Cure.Advice, cautionForValues(x))
 	}
 	if details && a.Cure.Advice == "" && k.Stuck == nil {
-		a.Cure.Advice = cmp.Or(s.cautionForBookings(k), s.cautionFor(k, job, x))
+		a.Cure.Advice = cmp.Or(s.cautionForBookings(k), s.cautionFor(k, job, x), cautionForDoubt(k.Standing))
 	}
 	a.Owner = job.Owner
 	a.Cause = cmp.Or(whyItemsAreLeft(k, x), whyForgotten(k), s.causeOf(k, job, x), wordings[k.Kind].cause)
@@ -119,7 +119,8 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 	case endedInSilence(x):
 		return "its member went silent, and may have done the work; only if it has not, retry"
 	case x.GetProblem() != "" && len(x.GetParents()) > 0 && k.Culprit == k.Job && job.MemberOf == "":
-		return fmt.Sprintf("if the list from %s is wrong, dismiss this and run %[1]s again; or else retry", x.Parents[0].Job)
+		return fmt.Sprintf("if the list from %s is wrong, correct that job and run orrery execution redo %d; or else retry",
+			x.Parents[0].Job, x.Parents[0].Execution)
 	case losses.Deleted != "":
 		return "its member was deleted, and may have done the work or still run it; only if it has not, retry"
 	case callCautions[orrery.Reason(x.GetReason())] == "", !work.MayHaveSentCall(x):
@@ -133,6 +134,15 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return callCautions[orrery.Reason(x.GetReason())] + "; only if it has not, retry"
 	}
 	return ""
+}
+
+// cautionForDoubt words the doubt for which the state would refuse a retry, or returns "". It covers the doubts that an
+// execution has inherited from those that it repairs.
+func cautionForDoubt(s *orrerypb.Standing) string {
+	if work.StateOf(s) != work.InDoubt || work.Doubt(s.Doubt) == work.SameValues { // the cure keeps the former values
+		return ""
+	}
+	return work.Warnings(s, true)[0] + "; check that before you retry"
 }
 
 // endedInSilence reports whether an execution has ended because a member stopped responding. If the execution was being
@@ -341,8 +351,11 @@ func cureOf(k *concern) api.Cure {
 		)
 	case k.Elsewhere:
 		return inspect(k.Culprit, "check "+k.Culprit+" on its own machine; a ping that reports a success ends this")
-	case k.Kind == attention.Failed && k.Bookings > 0:
+	case k.Kind == attention.Failed && k.Bookings > 0 && work.StateOf(k.Standing) != work.Done:
 		return cure(api.CureRetryBookings, k.Job, 0, "", "booking", "retry", k.Job, "--failed")
+	case k.Broken != 0 && k.isOutdated():
+		advice := "to run it and the jobs after it again, use orrery execution redo " + broken + "; or else dismiss it"
+		return cure(api.CureDismiss, k.Job, k.Broken, advice, "job", "dismiss", k.Job, "--execution", broken)
 	case k.Broken != 0 && isUnwanted(k.Standing):
 		return cureOfUnwanted(k)
 	case k.Broken != 0 && k.leftMembersOut():
@@ -375,7 +388,8 @@ func cureOfBroken(k *concern) api.Cure {
 		command = []string{"orrery", "execution", "done"}
 	default:
 		cure.NewerSuccess = api.FormatID(k.Standing.GetNewerSuccess())
-		cure.Params = formerDefaults(k.Standing)
+		cure.Params = work.FormerValues(k.Standing)
+		cure.Advice = cautionForRenames(k.Standing)
 	}
 	command = append(command, cure.Execution)
 	for _, value := range assignments(cure.Params) {
@@ -383,6 +397,23 @@ func cureOfBroken(k *concern) api.Cure {
 	}
 	cure.Command = shellquote.Join(command...)
 	return cure
+}
+
+// cautionForRenames says which parameters need a value because an edit has replaced others, or returns "".
+func cautionForRenames(s *orrerypb.Standing) string {
+	var names []string
+	if len(s.GetDropped()) > 0 {
+		names = slices.Clone(s.Defaulted)
+	}
+	for _, later := range s.GetLater() {
+		names = append(names, later.Defaulted...)
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	slices.Sort(names)
+	return "an edit has replaced parameters, so check that -p gives the right value to " +
+		api.ListNames(slices.Compact(names))
 }
 
 // isUnwanted reports whether a retry is probably not what anybody wants: a person has let the work go, or a later run has
@@ -401,18 +432,6 @@ func cureOfUnwanted(k *concern) api.Cure {
 	}
 	command := shellquote.Join("orrery", "job", "dismiss", job, "--execution", api.FormatID(id))
 	return api.Cure{Action: api.CureDismiss, Job: job, Execution: api.FormatID(id), Advice: advice, Command: command}
-}
-
-// formerDefaults returns the defaults that an execution ran with, and that have been edited since, or nil.
-func formerDefaults(s *orrerypb.Standing) map[string]string {
-	if len(s.GetEdited()) == 0 {
-		return nil
-	}
-	former := map[string]string{}
-	for _, e := range s.Edited {
-		former[e.Name] = e.Before
-	}
-	return former
 }
 
 // cureOfSecret returns the cure for the first secret that a job lacks.

@@ -4,6 +4,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -23,6 +24,12 @@ func whyItemsAreLeft(k *concern, x *orrerypb.ExecutionRecord) string {
 		return "it has left out members that were away"
 	case k.leftMembersOut():
 		return "its roll has left out members that were away: " + nameItems(x, items.Away.Is)
+	case k.isOutdated():
+		return "it ran before a job that it needs was repaired, and has not seen the new results"
+	case len(x.GetDoneElsewhere()) > 0 && items.Count(items.CurrentRows(x), isUnsettled) == 0:
+		return "other executions have done the items that it left, but no later job has run with its whole list"
+	case len(x.GetDoneElsewhere()) > 0:
+		return "other executions have done some of the items that it left; not done: " + nameItems(x, isUnsettled)
 	case p == nil && len(x.GetOthers()) > 0 && x.Problem == "" && x.Outcome != 0:
 		return "its retry never started (" + x.Reason + "); not done: " + nameItems(x, isUnsettled)
 	case p == nil || orrery.Reason(x.GetReason()) != orrery.ReasonIncomplete:
@@ -35,23 +42,22 @@ func whyItemsAreLeft(k *concern, x *orrerypb.ExecutionRecord) string {
 
 func isUnsettled(s items.State) bool { return !s.Settled() }
 
-// cautionForValues says why the retry of an execution may have values that nobody wants any more, or returns "". Either
-// argument may be nil.
-func cautionForValues(x *orrerypb.ExecutionRecord, job *orrerypb.JobState) string {
-	switch {
-	case x.GetRepairedBy() != 0:
-	case items.IsOvertaken(x, job):
-		return "a later roll has succeeded, which this one may undo: dismiss it, or else retry"
-	case x.GetRepairs() != 0 && x.Approval.GetRejected() && x.Given != nil && x.SharedGiven == nil: // from before state 9
+// cautionForValues says why the retry of an execution may have values that nobody wants, or returns "". x may be nil.
+func cautionForValues(x *orrerypb.ExecutionRecord) string {
+	isRejectedRetry := x.GetRepairs() != 0 && x.RepairedBy == 0 && x.Approval.GetRejected()
+	if isRejectedRetry && x.Given != nil && x.SharedGiven == nil { // from before state 9
 		return "its rejected retry hands on its values: give others with -p when you retry"
 	}
 	return ""
 }
 
+// isOutdated reports whether a concern is about a success that came before the repair of its parent.
+func (k *concern) isOutdated() bool { return k.GetUndone().GetReason() == work.ReasonOutdated }
+
 // nameItems names the first items of a run that meet a condition.
 func nameItems(x *orrerypb.ExecutionRecord, meets func(items.State) bool) string {
 	var names []string
-	for _, row := range items.Filter(items.Rows(x), meets) {
+	for _, row := range items.Filter(items.CurrentRows(x), meets) {
 		names = append(names, api.ShortItem(row.Text))
 	}
 	return api.ListNames(names)

@@ -52,12 +52,6 @@ export const kindBadge = (a) => h("span",
   kinds[a.kind]?.[0] ?? a.kind, a.owed && a.kind !== "late" && ", owed");
 
 /**
- * mostUrgent returns the first reason that nobody has acknowledged, or else the first.
- * @param {readonly Attention[] | null | undefined} all
- */
-export const mostUrgent = (all) => all?.find((a) => !a.acknowledged) ?? all?.[0];
-
-/**
  * sentence makes one of a clause. A first word that may be a name or a host stays as it is.
  * @param {string} clause
  */

@@ -17,7 +17,7 @@ export async function startOnce(path, body, query) {
   } catch (error) {
     const { message, more } = /** @type {import("./api.js").Problem} */ (error);
     const reason = `${message[0].toUpperCase()}${message.slice(1)}.`;
-    if (!more?.override || !(await confirm("Start it anyway?", reason, "Start anyway", { danger: true }))) throw error;
+    if (!more?.override || !(await confirm("Continue anyway?", reason, "Continue", { danger: true }))) throw error;
     return request("POST", path, { body, query: {...query, confirmed: true } });
   }
 }

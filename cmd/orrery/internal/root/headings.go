@@ -20,7 +20,7 @@ var headings = []struct{ group, title, verbs string }{
 
 	{"execution", "Look", "list get items logs why wait"},
 	{"execution", "While it waits or runs", "approve reject release cancel"},
-	{"execution", "When it has failed", "retry done"},
+	{"execution", "When it has failed", "retry redo done"},
 
 	{"booking", "Available Commands", "list get cancel retry"},
 	{"raft", "Available Commands", "list-peers delete-peer transfer-leader"},

@@ -29,8 +29,7 @@ const largestPage = 500;
  */
 export async function repair(job, path, body, stay) {
   const stayed = stays();
-  const address = `v1/executions/${path}`;
-  const { headers } = await (path.endsWith("retry") ? startOnce(address, body) : request("POST", address, { body }));
+  const { headers } = await startOnce(`v1/executions/${path}`, body);
   const id = headers.get("X-Orrery-Execution") ?? "";
   if (stay || !stayed()) (await import("../run.js")).follow(job, id);
   else go(`#/executions/${id}`);
@@ -76,6 +75,19 @@ export function retry(parts, o = {}) {
       does: "Retry",
       act: async () => repair(x.job_name, `${x.group}/retry`, changed ? changed.values() : undefined, o.stay)
     });
+}
+
+/**
+ * redo asks, and runs a success again with the results of its parents.
+ * @param {Execution} x
+ */
+export function redo(x) {
+  const changed = x.values && valueLines("Parameters to change");
+  return ask(`Redo execution ${x.group} of ${x.job_name}?`,
+    [
+      h("p", null, "It runs again with the same date and its parents’ results. So do all jobs after it."), changed?.node
+    ],
+    { does: "Redo", act: async () => repair(x.job_name, `${x.group}/redo`, changed?.values()) });
 }
 
 /**

@@ -2,7 +2,7 @@
 // removed or moved until the reader asks to see them.
 
 import {run} from "../actions.js";
-import {cureButton, kindBadge, mostUrgent, sentence} from "../attention.js";
+import {cureButton, kindBadge, sentence} from "../attention.js";
 import {h} from "../dom.js";
 import {team} from "../navigation.js";
 import {
@@ -252,3 +252,9 @@ export const first = () => h("div", {class: "first"}, h("h2", null, "There are n
     h("section", null, h("h3", null, "Move from Dkron"),
       h("p", null, "Differences are shown before anything is saved:"),
       h("pre", null, "curl http://dkron:8080/v1/jobs |\n  orrery job import dkron - --apply"))));
+
+/**
+ * mostUrgent returns the first reason that nobody has acknowledged, or else the first.
+ * @param {readonly import("../../api").Attention[] | null | undefined} all
+ */
+const mostUrgent = (all) => all?.find((a) => !a.acknowledged) ?? all?.[0];

@@ -112,7 +112,7 @@ export function needingAttention(signal) {
     const total = overview?.all_attention ?? 0;
     const fresh = (overview?.attention ?? []).filter((a) => !rows.has(keyOf(a)) && began(a) >= floor).length;
     const resolved = all.filter((row) => row.resolved).length;
-    const retried = open.filter((row) => ["retry", "retry_bookings"].includes(row.cure.action));
+    const retried = open.filter((row) => row.cure.action.startsWith("retry"));
     const retries = new Set(retried.map((row) => row.cure.execution ?? row.job)).size;
     const renew = () => {
       adopt();

@@ -322,6 +322,8 @@ function actions({ part, parts }, id) {
       class: failed && !part.progress?.awaited ? "primary" : "",
       act: async () => (await repairs()).retry(parts)
     }),
+    repairable && !failed && (part.parents || part.children)
+      && action({ label: "Redo in its chain", role: "run", act: async () => (await repairs()).redo(part) }),
     repairable && failed
       && action({ label: "Mark as done", role: "run", act: async () => (await repairs()).markDone(part) }),
     action({

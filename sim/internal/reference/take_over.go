@@ -1,0 +1,123 @@
+package reference
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A run that a person has asked for takes over from the retries of older runs for the same work, even while it waits.
+
+// takeOverRetries follows the admission of r. Among some open runs, a repair that has not started is skipped.
+func (s *Scheduler) takeOverRetries(r *Run, open []*Run) {
+	if s.CoarseWork || r.Phase == Closed || r.Cause == Repaired || !r.isAskedFor() {
+		return
+	}
+	older := where(open, r.repeats)
+	for _, old := range slices.Backward(older) {
+		if old.Phase < Started && (old.isUnlimited() || slices.ContainsFunc(old.plannedNames(), r.plans)) {
+			old.yieldedTo = r
+			if !s.recalling {
+				s.close(old, Skipped, "replaced")
+			}
+		}
+	}
+	for _, old := range older {
+		s.takeOverParts(r, old)
+	}
+}
+
+// takeOverParts ends the automatic retries of old. A part that waits for one ends as its last attempt did.
+func (s *Scheduler) takeOverParts(r, old *Run) {
+	taken := where(old.Parts, r.takesOver)
+	for _, p := range taken {
+		p.taker = r
+		if p.waits() {
+			p.State = Ended
+			p.reason = p.result.Reason
+		}
+	}
+	if taken != nil && !s.recalling {
+		s.moveOn(old)
+	}
+}
+
+// mayYield reports whether an open run has started, other than for a boot, or is a person's retry that has not.
+func (r *Run) mayYield() bool {
+	if r.Phase == Started {
+		return r.stopping == "" && r.Cause != Booted
+	}
+	return r.Cause == Repaired && !r.redoes && !r.repair.FollowUp
+}
+
+// repeats reports whether r does the same work as old, an open run that was created before the chain of r began. For
+// example, old waits for a retry, and a person starts r with the same date and values.
+func (r *Run) repeats(old *Run) bool {
+	if old.number >= r.tree.root.number || !old.mayYield() || old.Date != r.Date ||
+		old.Def.Scope != r.Def.Scope || old.FansOut() != r.FansOut() || old.hasItems() != r.hasItems() {
+		return false
+	}
+	u := undone{run: old, date: old.Date, owed: true, input: old.input()}
+	if old.FansOut() {
+		return u.sharesItems(r)
+	}
+	return r.does(old) || u.sawSameInput(r)
+}
+
+// takesOver reports whether a part has a retry left, for an item or member that r runs too. A first attempt that a
+// person has asked for keeps its retries.
+func (r *Run) takesOver(p *Part) bool {
+	old := p.Run
+	if p.State == Ended || p.N == 0 || p.N > old.Def.Retries || (p.N == 1 && !p.waits() && old.isAskedFor()) {
+		return false
+	}
+	return r.plans(p.name())
+}
+
+// plans reports whether a run without attempts would run an item, or may run on a member.
+func (r *Run) plans(name string) bool {
+	return r.isUnlimited() || slices.Contains(r.plannedNames(), name)
+}
+
+func (r *Run) isUnlimited() bool { return !r.hasItems() && r.pinned == nil }
+
+// plannedNames returns the items that a run would start with, or the members that it is pinned to.
+func (r *Run) plannedNames() (names []string) {
+	if !r.hasItems() {
+		return r.pinned
+	}
+	items, _, _ := r.items() // an invalid list runs nothing
+	for _, item := range items {
+		names = append(names, item.Text)
+	}
+	return names
+}
+
+// taker returns the manual run that has taken over the retries of every unsuccessful part of r, or nil. For example, a
+// person runs the job by hand while r waits for a retry. The later jobs then follow the manual run instead of r.
+func (r *Run) taker() *Run {
+	taker := r.yieldedTo
+	for _, p := range where(r.Parts, func(p *Part) bool { return !p.succeeded() }) {
+		if p.taker == nil || p.N == 0 || r.FansOut() {
+			return nil
+		}
+		taker = p.taker
+	}
+	return taker
+}
+
+// noteTakenOver records which work of r, a run that has just ended, is already done by the manual runs that took over
+// its retries. For example, a person runs the item acme by hand while r is busy with other items. If that manual run
+// has ended and acme has succeeded in it, r records acme as done elsewhere.
+func (r *Run) noteTakenOver() {
+	if taker := r.taker(); taker != nil && taker.Outcome == Succeeded {
+		r.doer = taker
+	}
+	for _, p := range r.Parts {
+		if p.taker == nil || p.taker.Phase != Closed || p.succeeded() || !r.FansOut() || r.former != Open {
+			continue
+		}
+		if done := cmp.Or(p.taker.rowNamed(p.name()), p); done.succeeded() {
+			r.noteDoneElsewhere(p.Item, done, done.result)
+		}
+	}
+}

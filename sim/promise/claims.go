@@ -1,0 +1,138 @@
+package promise
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store"
+)
+
+// The log does not show all values, so it cannot always tell whether two executions do the same work. Where that decides
+// which jobs follow, the replica names the other execution. The ledger believes it only if the log allows it, and the
+// reference scheduler works the answer out by itself.
+
+// Doer is the execution that has done the work of another one, according to the replica.
+type Doer struct {
+	ID   uint64
+	Kept []uint64 // the executions of its chain that the history still has
+}
+
+func recordOf(replica *store.State, id uint64) *orrerypb.ExecutionRecord {
+	get := &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: id}}
+	if found := replica.Answer(&orrerypb.Request{Body: get}).GetExecutions(); len(found) > 0 {
+		return found[0]
+	}
+	return nil
+}
+
+// askDoers asks the replica which execution has done the work of each execution that the commit marks as done. For
+// example, if execution 9 has done the work of the failed execution 7, c.Doers[7] holds 9 and the executions of its
+// chain that the replica still keeps. Call it before the replica applies the commit.
+func (c *Commit) askDoers(replica *store.State) {
+	for _, command := range c.Entry.GetCommands() {
+		mark := command.GetRepair()
+		if !mark.GetDone() {
+			continue
+		}
+		record := recordOf(replica, recordOf(replica, mark.Execution).GetDoneBy())
+		if record == nil {
+			continue
+		}
+		doer := Doer{ID: record.Id}
+		list := &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Date: record.Date}}
+		for _, x := range replica.Answer(&orrerypb.Request{Body: list}).GetExecutions() {
+			if x.Root == record.Root {
+				doer.Kept = append(doer.Kept, x.Id)
+			}
+		}
+		if c.Doers == nil {
+			c.Doers = map[uint64]Doer{}
+		}
+		c.Doers[mark.Execution] = doer
+	}
+}
+
+// askTakers fills in takers, after the replica has applied the commit.
+func (c *Commit) askTakers(replica *store.State) {
+	for _, e := range c.Events {
+		from := orrery.ExecutionID(e.GetExecution())
+		if e.GetKind() == store.EventSkipped && orrery.Reason(e.GetReason()) == orrery.ReasonReplaced {
+			if by := recordOf(replica, e.GetExecution()).GetTakenOverBy(); by != 0 {
+				c.takers = append(c.takers, taker{from, beforeSlots, orrery.ExecutionID(by)})
+			}
+		}
+		if e.GetKind() != store.EventExecutionClosed || orrery.Outcome(e.GetOutcome()) == orrery.OutcomeSucceeded {
+			continue
+		}
+		for i, slot := range recordOf(replica, e.GetExecution()).GetSlots() {
+			if slot.TakenOverBy != 0 {
+				c.takers = append(c.takers, taker{from, i, orrery.ExecutionID(slot.TakenOverBy)})
+			}
+		}
+	}
+}
+
+// taker says that the execution by has taken over from the retries of a slot.
+type taker struct {
+	from orrery.ExecutionID
+	slot int
+	by   orrery.ExecutionID
+}
+
+// beforeSlots stands in a taker for the whole of a repair that has no slots yet.
+const beforeSlots = -1
+
+// claimedTaker returns the execution that has just taken over a slot of x, or nil if the log allows none.
+func (r *reader) claimedTaker(x *execution, slot int) *execution {
+	i := slices.IndexFunc(r.commit.takers, func(t taker) bool { return t.from == x.id && t.slot == slot })
+	if i < 0 || x.cause == orrery.CauseBoot {
+		return nil
+	}
+	y := r.byID[r.commit.takers[i].by]
+	if y == nil || y.job != x.job || y.day != x.day || y.root <= x.id || !r.isAskedFor(y) {
+		return nil
+	}
+	return y
+}
+
+// takerOf returns the manual execution that has taken over the retries of every unsuccessful slot of x, or nil. For
+// example, x waits for a retry, and ends because a person runs the job by hand for the same work.
+func (r *reader) takerOf(x *execution) (y *execution) {
+	if x.cause == orrery.CauseRepair && len(x.attempts) == 0 {
+		return r.claimedTaker(x, beforeSlots)
+	}
+	if r.commit.takers == nil || x.version == nil || x.fansOut() {
+		return nil
+	}
+	last := x.lastAttempts()
+	for slot := range x.chosen {
+		a := last[slot]
+		if a != nil && a.outcome == orrery.OutcomeSucceeded {
+			continue
+		}
+		y = r.claimedTaker(x, slot)
+		if y == nil || a == nil || a.id.N > x.version.def.Retry.Max {
+			return nil
+		}
+	}
+	return y
+}
+
+// adoptedBy returns the ends in the chain that has done the work which x marks as done, latest first.
+func (r *reader) adoptedBy(x *execution) (ends []*execution) {
+	if !x.markedWhole() {
+		return nil
+	}
+	claim := r.commit.Doers[x.marked.Execution]
+	doer := r.byID[orrery.ExecutionID(claim.ID)]
+	if doer == nil || doer.job != x.job || doer.date != x.date || doer.outcome != orrery.OutcomeSucceeded {
+		return nil
+	}
+	for _, y := range slices.Backward(r.executions) {
+		if y.root == doer.root && y.countsInChain() && slices.Contains(claim.Kept, uint64(y.id)) {
+			ends = append(ends, y)
+		}
+	}
+	return ends
+}

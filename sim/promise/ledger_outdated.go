@@ -1,0 +1,82 @@
+package promise
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// trackOutdated lists the successes that lack what the repair of a parent has brought, in the chains that have ended.
+// An end's consequences come after its event, so call it before the next end, and after each commit.
+func (r *reader) trackOutdated() {
+	r.repaired = slices.DeleteFunc(r.repaired, func(root orrery.ExecutionID) bool {
+		if r.openIn[root] > 0 {
+			return false
+		}
+		for _, j := range r.jobs {
+			if x := j.endIn(root, r.point); x != nil && r.isOutdated(x) && !r.hasRedoUpstream(x, x.closed) {
+				j.backlog.leave(&undone{task: x.task, x: x, at: r.at, owed: x.owed, missed: true, outdated: true})
+				j.backlog.count(r.commit.Index)
+			}
+		}
+		return true
+	})
+}
+
+// endIn returns the end of a job that counted in the chain of root just before a point, or nil.
+func (j *job) endIn(root orrery.ExecutionID, p point) (last *execution) {
+	for _, x := range j.withFormerEnds() {
+		if x.root == root && x.closed.before(p) && x.countsInChain() && (last == nil || last.closed.before(x.closed)) {
+			last = x
+		}
+	}
+	return last
+}
+
+// hasRedoUpstream reports whether the redo of a job before x has first ended in its chain since a point.
+func (r *reader) hasRedoUpstream(x *execution, since point) bool {
+	chain := []*execution{x}
+	for i := 0; i < len(chain); i++ {
+		for y := chain[i]; y != nil; y = y.repairs {
+			first := cmp.Or(cmp.Or(y.formerEnds...), y)
+			if y.redoes && y.countsInChain() && since.before(first.closed) {
+				return true
+			}
+		}
+		if chain[i].version != nil {
+			isKnown := func(p *execution) bool { return slices.Contains(chain, p) }
+			chain = append(chain, slices.DeleteFunc(r.latestParents(chain[i]), isKnown)...)
+		}
+	}
+	return false
+}
+
+// isOutdated reports whether x has succeeded after the failure of a parent that now has items or results for it.
+func (r *reader) isOutdated(x *execution) bool {
+	v := x.job.current()
+	isAlways := func(n orrery.Need) bool { return n.On == orrery.NeedAlways }
+	if v == nil || x.version == nil || x.outcome != orrery.OutcomeSucceeded || x.marked != nil || x.dealtWith ||
+		x.original().cause != orrery.CauseChain || !slices.ContainsFunc(v.def.Needs, isAlways) {
+		return false
+	}
+	started := x.closed
+	for _, a := range slices.Concat(x.attempts, x.withdrawn) { // even a withdrawn attempt has fixed the values
+		if a.assigned.before(started) {
+			started = a.assigned
+		}
+	}
+	return slices.ContainsFunc(r.latestParents(x), func(now *execution) bool {
+		seen := cmp.Or(now.job.endIn(x.root, started), now)
+		if seen.outcome == orrery.OutcomeSucceeded || now.outcome != orrery.OutcomeSucceeded {
+			return false
+		}
+		has := func(path string) bool {
+			parent, _ := resultAmong([]*execution{now}, path)
+			return parent != nil
+		}
+		isHanded := func(name string) bool { return has(cmp.Or(v.def.Params[name].From, name)) }
+		return !followsItems(v.def, now.job.name) &&
+			(now.hasList() || has(v.def.Each.From) || slices.ContainsFunc(v.def.Params.Names(), isHanded))
+	})
+}

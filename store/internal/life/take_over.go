@@ -1,0 +1,73 @@
+package life
+
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/store/internal/attempts"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// takeOverRetries ends the retries that would repeat the work of x, which has just been admitted. A repair that has not
+// started is skipped. A slot that waits for an automatic retry ends as its last attempt did, and a running attempt is
+// the last of its slot.
+func takeOverRetries(tx *txn.Tx, x *txn.Execution) {
+	rivals := owed.RetryingSameWork(tx, x)
+	if len(rivals) == 0 || tx.Knob("retry-beside-manual") {
+		return
+	}
+	runs := partsOf(tx, x)
+	// Each end may close other rivals, or give slots to the next repair in the queue. So the newest repair goes first.
+	for _, old := range slices.Backward(rivals) {
+		if !old.Closed() && !facts.HasSlots(old.ExecutionRecord) && runs.sharesAny(partsOf(tx, old)) {
+			old.TakenOverBy = x.Id
+			Skip(tx, old, orrery.ReasonReplaced, x.Id)
+		}
+	}
+	for _, old := range rivals {
+		if !old.Closed() && facts.HasSlots(old.ExecutionRecord) {
+			takeOverSlots(tx, x, old, runs)
+		}
+	}
+}
+
+// takeOverSlots is takeOverRetries for one execution with slots. runs are the parts of x.
+func takeOverSlots(tx *txn.Tx, x, old *txn.Execution, runs parts) {
+	changed := false
+	for i, slot := range tx.Slots(old) {
+		name := pick.If(old.Progress.GetItems(), slot.Item.GetText(), slot.Member)
+		if (runs == nil || runs[name]) && owed.YieldsRetry(tx, old, slot) {
+			attempts.TakeOver(tx, old, i, x.Id)
+			changed = true
+		}
+	}
+	if changed {
+		CloseIfDone(tx, old)
+	}
+}
+
+// parts is a set of items or members. nil stands for all the members that a job chooses.
+type parts map[string]bool
+
+// partsOf returns the items that an execution without attempts would run, or the members to which it is limited.
+func partsOf(tx *txn.Tx, x *txn.Execution) parts {
+	if x.Def.Job.Each.IsZero() && len(x.Members) == 0 {
+		return nil
+	}
+	all := parts{}
+	for _, name := range plannedNames(tx, x) {
+		all[name] = true
+	}
+	return all
+}
+
+func (p parts) sharesAny(other parts) bool {
+	shares := p == nil || other == nil
+	for name := range p {
+		shares = shares || other[name]
+	}
+	return shares
+}

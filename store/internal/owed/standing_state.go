@@ -1,0 +1,218 @@
+package owed
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// stateOf returns the state of the work that old has not done, and the execution that the state is about, or 0.
+func (l *lookup) stateOf(old *txn.Execution) (work.State, uint64) {
+	x := old.ExecutionRecord
+	if x.RepairedBy != 0 {
+		return l.stateOfRepair(x)
+	}
+	if x.DoneBy != 0 {
+		return work.Done, x.DoneBy
+	}
+	asRecord := asOwedRecord(old)
+	u := l.recordOf(x)
+	if u == nil && x.Subject != 0 && isStartedByHand(load.Execution(l.KV, x.Root)) && len(x.Parents) == 0 && !items.HasRows(x) {
+		u = oldestWithInput(l.KV, l.job, old) // see retriesOtherWork
+		asRecord = cmp.Or(u, asRecord)
+	}
+	doesIt := func(other *orrerypb.ExecutionRecord) bool { return l.wouldDo(l.withDefinition(other), asRecord) }
+	isAtIt := func(open *orrerypb.ExecutionRecord) bool {
+		isForIt := x.Owed || open.Repairs != 0 || isStartedByHand(open) // the next due time is no retry of regular work
+		return isForIt && (doesIt(open) || l.runsLeftItem(open, old, asRecord) || l.runsLackingMember(open, old))
+	}
+	if open := l.firstOpen(x.Date, isAtIt); open != nil {
+		return work.UnderWay, open.Id
+	}
+	if id := l.followingElsewhere(x); id != 0 {
+		return work.UnderWay, id
+	}
+	if IsAllDoneElsewhere(x) {
+		return work.Done, x.DoneElsewhere[len(x.DoneElsewhere)-1].Execution
+	}
+	switch {
+	case u != nil && u.Execution > x.Id && u.Date == x.Date && items.HasRows(x) && (u.Chained || len(x.Parents) == 0):
+		return work.Continued, u.Execution
+	case u != nil:
+		coming := l.comingFromUpstream(x)
+		return pick.If(coming == 0, work.Undone, work.UnderWay), coming
+	case x.Dismissed:
+		return work.LetGo, 0
+	}
+	// DoneBy is missing in a state of version 8, and if the record named a later failure.
+	if success := l.successAfter(x, doesIt); success != 0 {
+		return work.Done, success
+	}
+	wasListed := facts.IsFailure(x.Outcome) || x.Missed || MissesMembers(x)
+	isForgotten := !l.job.UndoneKnown || l.job.UndoneDropped > 0 || l.hasFailedBooking(x)
+	if x.Owed && wasListed && !isForgotten {
+		return work.Done, 0
+	}
+	return work.Undone, 0
+}
+
+// followingElsewhere returns an open execution of a later job in a chain that has done items of x, or 0. Until it has
+// ended, a repair of x would hand those items to that job a second time.
+func (l *lookup) followingElsewhere(x *orrerypb.ExecutionRecord) uint64 {
+	roots := map[uint64]bool{}
+	for _, id := range slices.Sorted(maps.Keys(doersOfItems(x))) {
+		roots[load.Execution(l.KV, id).GetRoot()] = true
+	}
+	delete(roots, x.Root)
+	if len(roots) == 0 {
+		return 0
+	}
+	for _, later := range l.laterJobs() {
+		open := later.firstOpen(x.Date, func(open *orrerypb.ExecutionRecord) bool { return roots[open.Root] })
+		if open != nil && jobs.Followed(&later.def.Job) != "" {
+			return open.Id
+		}
+	}
+	return 0
+}
+
+// doersOfItems returns the ids of the other executions that have done items which x has left.
+func doersOfItems(x *orrerypb.ExecutionRecord) map[uint64]bool {
+	ids := map[uint64]bool{}
+	for _, row := range x.DoneElsewhere {
+		ids[row.Execution] = true
+	}
+	return ids
+}
+
+// stateOfRepair is stateOf for an execution that has a repair. The work stands as the last repair has left it.
+func (l *lookup) stateOfRepair(x *orrerypb.ExecutionRecord) (work.State, uint64) {
+	repair := load.Execution(l.KV, x.RepairedBy)
+	switch {
+	case repair.GetUid() != x.Uid || repair.Id <= x.Id: // the repair has left the history
+		if u := l.recordOf(x); u != nil {
+			return work.Continued, u.Execution
+		}
+		return work.Done, 0
+	case repair.Outcome == 0:
+		return work.UnderWay, repair.Id
+	case repair.Outcome == uint32(orrery.OutcomeSucceeded):
+		return work.Done, repair.Id
+	}
+	state, by := l.stateOf(l.withDefinition(repair))
+	if state == work.Undone {
+		return work.Continued, repair.Id
+	}
+	return state, by
+}
+
+// asOwedRecord describes the work of an execution in the form of an undone record, to compare other runs with it.
+func asOwedRecord(x *txn.Execution) *orrerypb.Undone {
+	return &orrerypb.Undone{
+		Owed: true, Date: x.Date, Subject: x.Subject, Occurrence: x.Occurrence, Origin: x.Origin,
+		Booking: facts.BookingKeyOf(x.ExecutionRecord), Input: inputOf(x),
+	}
+}
+
+// comingFromUpstream returns an open execution of a job before that of x, in a chain that a person has started anew for
+// the work of x or has redone, or 0. That chain is on its way to the job of x.
+func (l *lookup) comingFromUpstream(x *orrerypb.ExecutionRecord) uint64 {
+	key := work.KeyOf(x)
+	key.Origin = 0
+	isAnew := func(open *orrerypb.ExecutionRecord) bool {
+		if open.Root == x.Root {
+			return open.Redoes || !slices.Contains(load.BriefTree(l.KV, x.Root).GetDecided(), x.Uid)
+		}
+		return open.Root > x.Id && work.KeyOf(open).Covers(key) && l.Sees(open.Scope) && l.isAskedFor(open)
+	}
+	before := []*lookup{l}
+	for i := 0; i < min(len(before), txn.MaxLinked); i++ {
+		for _, need := range before[i].def.Job.Needs {
+			uid, _ := load.UID(l.KV, need.Job)
+			parent, ok := l.lookUp(uid)
+			if !ok || slices.ContainsFunc(before, func(known *lookup) bool { return known.job.Uid == uid }) {
+				continue
+			}
+			if open := parent.firstOpen(x.Date, isAnew); open != nil {
+				return open.Id
+			}
+			before = append(before, parent)
+		}
+	}
+	return 0
+}
+
+// recordOf returns the undone record for the work of x, or nil. The record may name a later execution.
+func (l *lookup) recordOf(x *orrerypb.ExecutionRecord) *orrerypb.Undone {
+	if x.Owed {
+		return load.Undone(l.KV, l.job.Uid, WorkKey(work.KeyOf(x)))
+	}
+	for _, name := range []string{sharedFailure, SharedMiss} {
+		if u := load.Undone(l.KV, l.job.Uid, name); u != nil && u.SinceNs <= x.ClosedNs {
+			return u
+		}
+	}
+	return nil
+}
+
+// hasFailedBooking reports whether the booking of x still shows its failure, which it does even without a record.
+func (l *lookup) hasFailedBooking(x *orrerypb.ExecutionRecord) bool {
+	key := facts.BookingKeyOf(x)
+	return key != "" && HasOpenFailure(load.Booking(l.KV, l.job.Uid, key))
+}
+
+// wouldDo reports whether a success of x would do the owed work u.
+func (l *lookup) wouldDo(x *txn.Execution, u *orrerypb.Undone) bool {
+	if work.KeyOf(x).Covers(work.KeyOf(u)) {
+		return true
+	}
+	return !l.def.Job.FansOut() && l.isAskedFor(x.ExecutionRecord) && hasSameInput(x, inputOf(x), u)
+}
+
+// isAskedFor is the function of that name, for a query.
+func (l *lookup) isAskedFor(x *orrerypb.ExecutionRecord) bool {
+	if x.Root == x.Id {
+		return isStartedByHand(x)
+	}
+	return isStartedByHand(load.Execution(l.KV, x.Root))
+}
+
+// runsLeftItem reports whether an open execution of another chain is to run one of the items that old has left. u
+// describes the work of old.
+func (l *lookup) runsLeftItem(open *orrerypb.ExecutionRecord, old *txn.Execution, u *orrerypb.Undone) bool {
+	if !items.HasRows(old.ExecutionRecord) || !sharesItems(l.withDefinition(open), old, u, l.isAskedFor(open)) {
+		return false
+	}
+	return l.runsAnyOf(open, items.Filter(items.CurrentRows(old.ExecutionRecord), items.State.Left))
+}
+
+// runsAnyOf reports whether an execution has done one of some items, or is to run one.
+func (l *lookup) runsAnyOf(x *orrerypb.ExecutionRecord, rows []*orrerypb.ItemRow) bool {
+	if x.Outcome == 0 {
+		x = txn.LoadSlots(l.KV, proto.CloneOf(x)) // the lookup shares its records
+	}
+	toRun := map[string]bool{}
+	for _, item := range x.Rerun {
+		toRun[item.Text] = true
+	}
+	for _, member := range x.Members {
+		toRun[member] = true
+	}
+	for i, slot := range x.Slots { // an item that has succeeded counts too, until the end of its execution says so
+		row := items.RowOf(x, i, slot)
+		toRun[row.Text] = !items.StateOf(row).Left()
+	}
+	return slices.ContainsFunc(rows, func(row *orrerypb.ItemRow) bool { return toRun[row.Text] })
+}

@@ -1,0 +1,103 @@
+package owed
+
+import (
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/items"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/history"
+	"github.com/orrery-scheduler/orrery/store/internal/txn"
+)
+
+// An attempt has failed, and its retry is due in an hour. A person does not want to wait, and runs the job by hand. The
+// new execution then takes the work over, and the retry does not start. The retry need not be held for the case that
+// the new execution fails, because that execution has retries of its own, and the work stays listed until it is done.
+
+// RetryingSameWork returns the older open executions that may try the work of the new execution x again: those that have
+// automatic retries, and the repairs that have not started. It returns none unless a person has started the chain of x.
+func RetryingSameWork(tx *txn.Tx, x *txn.Execution) (all []*txn.Execution) {
+	if tx.Job(x.Uid).Open < 2 || x.Repairs != 0 || !tx.Has(feature.TakenRetries) || !isAskedFor(tx, x) {
+		return nil
+	}
+	for _, id := range firstOpenIDs(tx.KV, x.Uid) {
+		if id >= x.Root {
+			continue
+		}
+		if old := tx.Execution(id); mayRetry(old) && doesSameWork(x, old) {
+			all = append(all, old)
+		}
+	}
+	return all
+}
+
+// mayRetry reports whether an open execution has automatic retries, or is a person's retry that has not started. The
+// work of a boot is that of no other run.
+func mayRetry(x *txn.Execution) bool {
+	if !facts.HasSlots(x.ExecutionRecord) {
+		return x.Repairs != 0 && !x.Redoes && !x.FollowUp
+	}
+	return x.Def.Job.Retry.Max > 0 && x.Cancelling == "" && orrery.CauseKind(x.Cause) != orrery.CauseBoot
+}
+
+// doesSameWork reports whether x, which a person has asked for, does the work of the open execution old. If they have
+// items, that applies to the items of the same name.
+func doesSameWork(x, old *txn.Execution) bool {
+	switch {
+	case old.Date != x.Date, old.Scope != x.Scope:
+		return false
+	case old.FansOut() != x.FansOut(), old.Def.Job.Each.IsZero() != x.Def.Job.Each.IsZero():
+		return false
+	case old.FansOut():
+		return sharesItems(x, old, asOwedRecord(old), true)
+	}
+	return work.KeyOf(x).Covers(work.KeyOf(old)) || hasSameInput(x, inputOf(x), asOwedRecord(old))
+}
+
+// YieldsRetry reports whether a slot of old has an automatic retry left, and gives it up for a new run of the same work.
+// A first attempt that a person has asked for keeps its retries: a script that starts a job twice wants two runs.
+func YieldsRetry(tx *txn.Tx, old *txn.Execution, slot *orrerypb.SlotRecord) bool {
+	hasRetry := slot.N > 0 && int(slot.N) <= old.Def.Job.Retry.Max && slot.State != uint32(orrery.StateClosed)
+	return hasRetry && (hasFailedBefore(slot) || !isAskedFor(tx, old))
+}
+
+// hasFailedBefore reports whether a slot has got a retry, or waits for one.
+func hasFailedBefore(slot *orrerypb.SlotRecord) bool {
+	isWaiting := slot.State == uint32(orrery.StateBackoff) || slot.State == uint32(orrery.StateQueued)
+	return slot.N > 1 || (slot.N > 0 && isWaiting)
+}
+
+// NoteTakenOver records in the closing execution x what the executions that took over from it have done already. If
+// such an execution ends after x, its success finds the undone record of x instead.
+func NoteTakenOver(tx *txn.Tx, x *txn.Execution) {
+	id := work.TakerOf(x.ExecutionRecord)
+	if id != 0 && ExecutionRecord(tx, id).GetOutcome() == uint32(orrery.OutcomeSucceeded) {
+		x.DoneBy = id
+	}
+	if x.Progress == nil || facts.IsReopened(x.ExecutionRecord) || !tx.Has(feature.TakenRetries) {
+		return
+	}
+	takers := map[uint64]itemRun{}
+	note := func(row *orrerypb.ItemRow, taker *txn.Execution) {
+		if taker == nil || !taker.Closed() || items.StateOf(row).Settled() {
+			return
+		}
+		if _, known := takers[taker.Id]; !known {
+			takers[taker.Id] = newItemRun(taker)
+		}
+		if done := takers[taker.Id].succeeded[row.Text]; done != nil {
+			noteDoneElsewhere(x, row, done, takers[taker.Id].results[items.Key(taker.ExecutionRecord, done)])
+		}
+	}
+	for i, slot := range x.Slots {
+		if slot.TakenOverBy != 0 {
+			note(items.RowOf(x.ExecutionRecord, i, slot), tx.Execution(slot.TakenOverBy))
+		}
+	}
+	for _, row := range x.Others { // an item that was taken over in the parent job may have passed this job too
+		if root := handedOverTo(tx, x, row); root != 0 && root != x.Root {
+			note(row, history.LatestInChain(tx, x.Uid, root))
+		}
+	}
+}
