@@ -83,7 +83,7 @@ func TestRepairedItemsReachTheNextJobs_long(t *testing.T) {
 	s.do("job retry 'etl-*' --all")
 	s.untilFile("loaded", "a:10", "b:0", "c:12", "d:13", "report")
 
-	s.do("job run etl-load --item new -p rows=7 --wait", "only these items, in etl-index")
+	s.do("job run etl-load --item new -p rows=7 --wait", "from etl-index on, gets only these items")
 }
 
 func TestAnItemKeepsItsCorrectedValue_long(t *testing.T) {

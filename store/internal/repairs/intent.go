@@ -51,7 +51,7 @@ func withoutRefused(
 	}
 	for _, old := range broken {
 		asked := proto.CloneOf(command)
-		if old.Owed || old.Dismissed { // the person has not named this execution, and so has not asked to repeat it
+		if old.Owed && !old.Dismissed { // the person has not named this execution, and so has not asked to repeat it
 			asked.Intent = uint32(work.Finish)
 		}
 		refused := refuseIntent(tx, old, asked)
