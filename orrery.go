@@ -773,6 +773,8 @@ const (
 	NeedFailure = job.NeedFailure
 	NeedLost    = job.NeedLost
 	NeedAlways  = job.NeedAlways
+
+	NeedFailureOrLoss = job.NeedFailureOrLoss
 )
 
 // CheckJobName checks the name of a job. See [job.CheckName].

@@ -17,6 +17,10 @@ const (
 	// with few requests.
 	ArchiveEvery = time.Hour
 
+	// promptEvery is the shortest time between two files for accepted work. The first booking is written at once, and a
+	// steady stream of them makes at most 8,640 files a day.
+	promptEvery = 10 * time.Second
+
 	// ArchiveTimeout is how long the Archiver waits for a write before it tries again: a file is below 1 MB.
 	ArchiveTimeout = time.Minute
 
@@ -76,7 +80,7 @@ func archiverKinds() []any {
 //
 //	       ┌──────────────── applied: CopyHistory, Seal, Archived ───────────┐
 //	       ▼                                                                 │
-//	──▶ waiting ──history to copy; rows are old, many or flushed──────▶ proposing
+//	──▶ waiting ──history to copy; rows are old, many or urgent───────▶ proposing
 //	     │   ▲                                                           ▲   │
 //	     │   └───────────── pausing ◀──── the write or the command failed ───┘
 //	     └──a file is sealed──▶ reading ──rows──▶ writing ──done, timeout──┘
@@ -91,9 +95,9 @@ type Archiver struct {
 	ref   uint64 // grows with each step; other answers and timers are stale
 	stop  func() // the step's timer
 
-	file      *orrerypb.Archived // being written
-	failures  int                // in a row
-	hasSealed bool               // in this leadership; only for a knob
+	file     *orrerypb.Archived // being written
+	failures int                // in a row
+	sealedAt time.Time          // of the latest file of this leadership; zero: there was none
 }
 
 type archiverStep uint8
@@ -126,7 +130,7 @@ func (a *Archiver) Receive(msg any) {
 	case LeadershipLost:
 		a.begin(archiverWaiting)
 		a.term = 0
-		a.hasSealed = false
+		a.sealedAt = time.Time{}
 	case ClockSet:
 		a.clock.Clock = m.Clock
 	case ArchiveWorkChanged:
@@ -188,6 +192,8 @@ func (a *Archiver) workChanged(w store.ArchiveWork) {
 
 func locationOf(w store.ArchiveWork) *orrerypb.ArchiveLocation {
 	l := &orrerypb.ArchiveLocation{Url: w.URL, Endpoint: w.Endpoint, Region: w.Region, Addressing: w.Addressing}
+	l.Sse = w.SSE
+	l.SseKmsKeyId = w.SSEKMSKeyID
 	if w.ID != "" {
 		l.Identity = &orrerypb.ArchiveIdentity{Id: w.ID, Writer: w.Writer, Term: w.Term}
 	}
@@ -204,23 +210,36 @@ func (a *Archiver) wake() {
 
 // decide takes the next step. The history is copied first, as it expires.
 func (a *Archiver) decide() {
-	w, age := a.work, a.clock.Now().Sub(a.work.Waiting)
+	w, patience := a.work, a.patience()
 	a.file = nil
 	switch {
 	case w.Copy:
 		a.propose(&orrerypb.Command{Body: &orrerypb.Command_CopyHistory{CopyHistory: &orrerypb.CopyHistory{}}})
-	case w.Sealed != "" && (a.hasSealed || !a.env.Knob(KnobSealAgain)):
+	case w.Sealed != "" && (!a.sealedAt.IsZero() || !a.env.Knob(KnobSealAgain)):
 		a.begin(archiverReading)
 		a.env.Send(Address{Actor: StoreName}, ReadSealed{ReplyTo: ArchiverName, Ref: a.ref})
 	case w.Waiting.IsZero():
 		a.begin(archiverWaiting)
-	case w.Sealed != "", w.Flush != 0, w.Full, age.Abs() >= ArchiveEvery, a.env.Chance("archiver-seals-early"):
-		a.hasSealed = true
+	case w.Sealed != "", w.Flush != 0, w.Full, patience <= 0, a.env.Chance("archiver-seals-early"):
+		a.sealedAt = a.clock.Now()
 		a.propose(&orrerypb.Command{Body: &orrerypb.Command_Seal{Seal: &orrerypb.Seal{}}})
 	default:
 		a.begin(archiverWaiting)
-		a.wakeAfter(min(ArchiveEvery-age, ArchiveEvery))
+		a.wakeAfter(patience)
 	}
+}
+
+// patience returns how much longer the waiting rows may wait for others. A step of the time does not prolong that.
+func (a *Archiver) patience() time.Duration {
+	since, limit := a.work.Waiting, ArchiveEvery
+	if a.work.Prompt {
+		since, limit = a.sealedAt, promptEvery
+	}
+	age := a.clock.Now().Sub(since)
+	if age.Abs() >= limit {
+		return 0
+	}
+	return min(limit-age, limit)
 }
 
 func (a *Archiver) write(m SealedRead) {

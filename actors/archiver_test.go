@@ -67,6 +67,23 @@ func TestArchiverSealsWhatIsOldManyOrFlushed(t *testing.T) {
 	}
 }
 
+func TestArchiverSealsAcceptedWorkAtOnceAndThenPauses(t *testing.T) {
+	accepted := store.ArchiveWork{Waiting: actortest.Epoch, Prompt: true}
+	env, _ := newTestArchiver(accepted)
+	first := asked[Propose](t, env)
+	env.Give(ArchiveWorkChanged{}, Proposed{Ref: first.Ref, Fate: FateApplied, Answer: &orrerypb.Answer{Changed: true}})
+
+	env.Give(ArchiveWorkChanged{accepted})
+	env.Pass(promptEvery - 1)
+	if sent := env.Taken(); len(sent) > 0 {
+		t.Fatalf("it did not wait: %v", sent)
+	}
+	env.Pass(1)
+	if second := asked[Propose](t, env); first.Command.GetSeal() == nil || second.Command.GetSeal() == nil {
+		t.Errorf("it proposed %+v and %+v", first, second)
+	}
+}
+
 func TestANewLeaderWritesTheSealedFile(t *testing.T) {
 	env, port := newTestArchiver(sealedWork)
 	former := port.beginWrite(t, env, sealedWork)

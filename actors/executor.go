@@ -78,10 +78,11 @@ type ExecutorBoot struct {
 	NoOffers  bool             // it behaves like a release that answers no offers, and knows no items
 	Watcher   bool             // the member has a Watcher
 
-	DenseCalls    bool // a slot holds 128 calls instead of 32
+	DenseCalls    bool // Slots is the default: a slot holds 128 calls instead of 32, and no job can keep others out
 	PreparesCalls bool // the host handles CallsExpected
 
 	RunAs  string            // the users that it runs jobs as, comma-separated; "": the agent's
+	OnlySu string            // see [orrery.Candidate]
 	Tags   map[string]string // until the Roster reports others
 	Scoped bool              // as in the last ScopesChanged
 }
@@ -92,7 +93,8 @@ const MaxLineage = 32
 
 // overload is the multiple of its capacity that an Executor accepts before it refuses. The
 // Dispatcher respects the capacity, but may briefly know too few attempts after a change of leader.
-// More than twice is a bug somewhere, which the machine must survive.
+// It also uses spare capacity, which is less than the regular one. More than twice is a bug
+// somewhere, which the machine must survive.
 const overload = 2
 
 // fastRetry is the factor by which a member retries faster if it asked for a session before the leader
@@ -381,6 +383,7 @@ func (x *Executor) heartbeat() {
 		Watching:      x.watching,
 		WatchProblems: x.problems,
 		RunAs:         x.boot.RunAs,
+		OnlySu:        x.boot.OnlySu,
 		AcceptsOffers: !x.boot.NoOffers,
 		KnowsItems:    !x.boot.NoOffers,
 		Lags:          x.lag.lags,

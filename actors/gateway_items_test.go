@@ -2,6 +2,7 @@ package actors
 
 import (
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -38,6 +39,8 @@ func TestAWriteThroughAnOlderMemberKeepsTheKeysOfPipelines(t *testing.T) {
 	stored.Canary = []*orrerypb.CanaryStep{{N: 1}}
 	stored.StopAfterPercent = 10
 	stored.MemberOf = "split"
+	stored.LatestOnly = true
+	stored.Notify = &orrerypb.Notify{AlertAfterFailures: 3, AlertAfterNs: int64(time.Hour)}
 	var edit jobEdit
 	edit.Definition = store.Define(&orrerypb.JobRecord{Job: stored}, orrery.ClusterConfig{})
 	for name, c := range map[string]struct {
@@ -46,9 +49,14 @@ func TestAWriteThroughAnOlderMemberKeepsTheKeysOfPipelines(t *testing.T) {
 	}{
 		"all of them": {&orrerypb.PutJobRequest{Job: sent}, stored},
 		"those that still fit": {
-			&orrerypb.PutJobRequest{Job: &orrerypb.Job{}}, &orrerypb.Job{Approval: stored.Approval},
+			&orrerypb.PutJobRequest{Job: &orrerypb.Job{}},
+			&orrerypb.Job{Approval: stored.Approval, LatestOnly: true, Notify: stored.Notify},
 		},
-		"a newer one removes": {&orrerypb.PutJobRequest{Job: sent, KnowsRules: true}, sent},
+		"one of 1.2.0 removes only what it knows": {
+			&orrerypb.PutJobRequest{Job: &orrerypb.Job{}, KnowsRules: true},
+			&orrerypb.Job{LatestOnly: true, Notify: stored.Notify},
+		},
+		"a newer one removes": {&orrerypb.PutJobRequest{Job: sent, KnowsRules: true, KnowsVersion9: true}, sent},
 	} {
 		if got := edit.withDroppedKeys(c.request, &orrerypb.Author{Member: "m1"}).Job; !proto.Equal(got, c.want) {
 			t.Errorf("%s: %v", name, got)

@@ -89,12 +89,16 @@ func (e jobEdit) steppedBack() bool {
 // that it does not know, such as rules and approval. The result is a copy with those keys taken from the stored job.
 // Any other request is returned unchanged.
 func (e jobEdit) withDroppedKeys(request *orrerypb.PutJobRequest, author *orrerypb.Author) *orrerypb.PutJobRequest {
-	if request.GetKnowsRules() || author.GetMember() == "" || e.Definition == nil || request.GetJob() == nil {
+	knowsAll := request.GetKnowsRules() && request.GetKnowsVersion9()
+	if knowsAll || author.GetMember() == "" || e.Definition == nil || request.GetJob() == nil {
 		return request
 	}
 	stored := wire.ToJob(e.Definition.Record.GetJob())
-	job := jobs.WithNewerKeys(wire.ToJob(request.Job), stored)
-	job.Rules = cmp.Or(job.Rules, stored.Rules)
+	job := jobs.WithVersion9Keys(wire.ToJob(request.Job), stored)
+	if !request.KnowsRules {
+		job = jobs.WithNewerKeys(job, stored)
+		job.Rules = cmp.Or(job.Rules, stored.Rules)
+	}
 	request = codec.Clone(request)
 	request.Job = wire.FromJob(job)
 	return request

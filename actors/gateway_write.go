@@ -360,6 +360,8 @@ func versionWanted(r *orrerypb.Request) bool {
 		*orrerypb.Request_CancelBackfill,
 		*orrerypb.Request_CancelBooking,
 		*orrerypb.Request_SettleHeld,
+		*orrerypb.Request_Learn,
+		*orrerypb.Request_RecordTold,
 		*orrerypb.Request_SetArchive,
 		*orrerypb.Request_FlushArchive,
 		*orrerypb.Request_WriteWorker,
@@ -433,6 +435,12 @@ func (g *Gateway) versionRead(m VersionRead) {
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_SetArchive:
 		command.Body = &orrerypb.Command_SetArchive{SetArchive: b.SetArchive}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_RecordTold:
+		command.Body = &orrerypb.Command_RecordTold{RecordTold: b.RecordTold}
+		err = g.checkRaised(command, m.Version)
+	case *orrerypb.Request_Learn:
+		command.Body = &orrerypb.Command_Learn{Learn: b.Learn}
 		err = g.checkRaised(command, m.Version)
 	case *orrerypb.Request_FlushArchive:
 		command.Body = &orrerypb.Command_FlushArchive{FlushArchive: b.FlushArchive}

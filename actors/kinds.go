@@ -115,6 +115,7 @@ func Kinds() []any {
 		ProcessStarted{},
 		ProcessEnded{},
 		NotifyDone{},
+		message.Routed{},
 		Offer{},
 
 		// Between members.

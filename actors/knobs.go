@@ -54,7 +54,7 @@ const (
 	KnobDropBeforeWrite             = "drop-before-write"
 	KnobSealAgain                   = "seal-again"
 	KnobDrainBeforeEffect           = "drain-before-effect"
-	KnobTellEndEarly                = "tell-end-early"
+	KnobTellEndEarly                = actor.KnobTellEndEarly
 	KnobAckBeforeCommitWrite        = "ack-before-commit-write"
 	KnobAnswerUnavailableForUnknown = "answer-unavailable-for-unknown"
 	KnobRetryAsNew                  = "retry-as-new"

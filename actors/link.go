@@ -156,6 +156,7 @@ func checkHeartbeat(h *orrerypb.Heartbeat, mayBeServer bool) error {
 	texts := proto.Size(&orrerypb.Heartbeat{
 		Executors: h.Executors,
 		RunAs:     h.RunAs,
+		OnlySu:    h.OnlySu,
 		Resources: h.Resources,
 		Lineage:   h.Lineage,
 	})
@@ -176,6 +177,7 @@ func boundResult(reported *orrerypb.Result) *orrerypb.Result {
 	if !execution.IsPossibleCost(wire.ToCost(r.Cost)) {
 		r.Cost = nil // nothing depends on it, so the attempt need not fail
 	}
+	r.Excerpt = r.Excerpt[:min(len(r.Excerpt), orrery.MaxOutputTail)]
 	err := job.CheckReportedResults(r.Results)
 	longest := max(len(r.Output), len(r.Handed.GetOutput()), len(r.Handed.GetStdout()))
 	if size := proto.Size(r); size > maxWorkerResult || longest > 2*orrery.MaxChainOutput {

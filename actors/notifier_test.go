@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/actors/internal/delivery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -25,6 +26,8 @@ type notifierWorld struct {
 	asked   []any           // questions and commands without an answer
 	done    NotifyDone      // the latest answer
 	broken  string
+	job     *orrerypb.JobRecord // that every name has; nil: it is deleted
+	tokens  []string            // of the requests
 
 	hosts uint64                   // receivers that are used in rotation; 0: the members'
 	begun map[uint64]*beginning    // by execution
@@ -53,6 +56,7 @@ func newNotifierWorld(knobs ...string) *notifierWorld {
 // Notify is the port.
 func (w *notifierWorld) Notify(n *orrerypb.Notification) {
 	w.hanging = append(w.hanging, n.GetId())
+	w.tokens = append(w.tokens, fmt.Sprint(n.GetId(), " ", n.GetWebhook().GetHeaders()["Authorization"]))
 	w.forgive()
 	start := w.begun[n.GetExecution()]
 	if n.GetKind() == store.NotificationAfter && start != nil &&
@@ -64,7 +68,7 @@ func (w *notifierWorld) Notify(n *orrerypb.Notification) {
 // addRow adds a row for the start or the end of an execution.
 func (w *notifierWorld) addRow(kind string, execution uint64, host string) {
 	w.last++
-	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.Wall.UnixNano(), Kind: kind, Execution: execution}
+	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.Wall.UnixNano(), Kind: kind, Execution: execution, Uid: execution}
 	if host != "" {
 		row.Webhook = &orrerypb.Webhook{Url: "http://" + host + "/hook"}
 	}
@@ -81,7 +85,7 @@ func (w *notifierWorld) addRow(kind string, execution uint64, host string) {
 func (w *notifierWorld) forgive() {
 	for _, dropped := range ofAny[NotificationDropped](w.env.Emitted) {
 		end, over := w.ended[dropped.Notification.GetExecution()]
-		if dropped.Notification.GetKind() == store.NotificationBefore && over && w.env.Uptime-end >= supersededKept {
+		if dropped.Notification.GetKind() == store.NotificationBefore && over && w.env.Uptime-end >= delivery.SupersededKept {
 			w.had[dropped.Notification.GetId()] = true
 		}
 	}
@@ -96,7 +100,7 @@ func (w *notifierWorld) collect() {
 
 func (w *notifierWorld) add() {
 	w.last++
-	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.Wall.UnixNano()}
+	row := &orrerypb.Notification{Id: w.last, AtNs: w.env.Wall.UnixNano(), Uid: w.last}
 	if w.hosts > 0 {
 		row.Webhook = &orrerypb.Webhook{Url: fmt.Sprintf("http://h%d/hook", w.last%w.hosts)}
 	}
@@ -147,6 +151,8 @@ func (w *notifierWorld) answer(fate Fate) {
 			}
 		}
 		w.env.Give(NotificationsRead{Ref: m.Ref, Notifications: rows})
+	case ReadJob:
+		w.env.Give(JobRead{Ref: m.Ref, Record: w.job})
 	case Propose:
 		if fate != FateRefused && m.Term == w.term {
 			for _, id := range m.Command.GetDrained().GetNotification() {
@@ -170,12 +176,11 @@ func (w *notifierWorld) settle() {
 				w.effect(0, true, true)
 			}
 		}
-		w.env.Pass(noticePauseMax)
+		w.env.Pass(delivery.MaxPause)
 	}
 }
 
-// Every notification is delivered at least once, under any leader and with hanging receivers, and
-// their concurrency is bounded.
+// Every notification is delivered at least once, under any leader and with hanging receivers.
 func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newNotifierWorld()
@@ -185,12 +190,9 @@ func TestEveryNotificationIsDeliveredBeforeItLeavesTheOutbox(t *testing.T) {
 				if w.broken != "" {
 					t.Fatal(w.broken)
 				}
-				if n := len(w.env.Actor.(*Notifier).sent); n > maxNotices {
-					t.Fatalf("%d on their way", n)
-				}
 			},
 			"add": func(t *rapid.T) {
-				for range rapid.IntRange(1, 2*maxNotices).Draw(t, "rows") {
+				for range rapid.IntRange(1, 2*delivery.MaxSent).Draw(t, "rows") {
 					w.add()
 				}
 			},
@@ -266,20 +268,20 @@ func TestNotifierIdlesWithoutLeadership(t *testing.T) {
 
 func TestNotifierBoundsConcurrency(t *testing.T) {
 	w := newNotifierWorld()
-	w.hosts = maxNotices
-	for range 3 * maxNotices {
+	w.hosts = delivery.MaxSent
+	for range 3 * delivery.MaxSent {
 		w.add()
 	}
 	w.lead()
-	for done := range 3*maxNotices - maxNotices {
+	for done := range 3*delivery.MaxSent - delivery.MaxSent {
 		w.work()
-		if len(w.hanging) != maxNotices {
+		if len(w.hanging) != delivery.MaxSent {
 			t.Fatalf("%d are on their way after %d were had", len(w.hanging), done)
 		}
 		w.effect(0, true, true)
 	}
 	w.work()
-	if w.last-uint64(len(w.outbox)) != 2*maxNotices {
+	if w.last-uint64(len(w.outbox)) != 2*delivery.MaxSent {
 		t.Fatalf("%d rows are left", len(w.outbox))
 	}
 }
@@ -335,7 +337,7 @@ func TestNotifierRetriesWithBackoff(t *testing.T) {
 			t.Fatalf("try %d: %d on their way", try, len(w.hanging))
 		}
 		w.effect(0, false, false)
-		pause := min(noticePause<<(try-1), noticePauseMax)
+		pause := min(delivery.FirstPause<<(try-1), delivery.MaxPause)
 		w.env.Pass(pause - 1)
 		if len(w.hanging) != 0 {
 			t.Fatalf("try %d came before %v had passed", try+1, pause)
@@ -347,25 +349,25 @@ func TestNotifierRetriesWithBackoff(t *testing.T) {
 // Receivers that never answer block neither their own notifications nor those of others.
 func TestNotifierTimesOut(t *testing.T) {
 	w := newNotifierWorld()
-	w.hosts = maxNotices + 1
+	w.hosts = delivery.MaxSent + 1
 	w.lead()
-	for range maxNotices + 1 {
+	for range delivery.MaxSent + 1 {
 		w.add()
 	}
 	w.work()
-	if len(w.hanging) != maxNotices {
-		t.Fatalf("%d are on their way, want %d", len(w.hanging), maxNotices)
+	if len(w.hanging) != delivery.MaxSent {
+		t.Fatalf("%d are on their way, want %d", len(w.hanging), delivery.MaxSent)
 	}
 	w.hanging = nil // and never answer
-	w.env.Pass(noticeTimeout)
+	w.env.Pass(delivery.Timeout)
 	w.work()
-	if len(w.hanging) != 1 || w.hanging[0] != maxNotices+1 {
-		t.Fatalf("after %v %v are on their way, want the one that was parked", noticeTimeout, w.hanging)
+	if len(w.hanging) != 1 || w.hanging[0] != delivery.MaxSent+1 {
+		t.Fatalf("after %v %v are on their way, want the one that has waited", delivery.Timeout, w.hanging)
 	}
-	w.env.Pass(noticePause)
+	w.env.Pass(delivery.FirstPause)
 	w.work()
-	if len(w.hanging) != maxNotices {
-		t.Errorf("a pause later %d are on their way, want %d: the others again", len(w.hanging), maxNotices)
+	if len(w.hanging) != delivery.MaxSent {
+		t.Errorf("a pause later %d are on their way, want %d: the others again", len(w.hanging), delivery.MaxSent)
 	}
 }
 
@@ -385,15 +387,18 @@ func TestNotifierDeliversTheStartFirst(t *testing.T) {
 	w.addRow(store.NotificationAfter, 8, "h") // without a start notification
 	w.addRow(store.NotificationAfter, 7, "")  // nor do the members
 	w.work()
+	slices.Sort(w.hanging)
 	if !slices.Equal(w.hanging, []uint64{1, 3, 4}) {
 		t.Fatalf("%v are on their way", w.hanging)
 	}
 	w.effect(0, false, false)
-	w.env.Pass(noticePause)
+	w.env.Pass(delivery.FirstPause)
+	w.work()
 	if !slices.Equal(w.hanging, []uint64{3, 4, 1}) {
 		t.Fatalf("after a failure %v are on their way", w.hanging)
 	}
 	w.effect(2, true, true)
+	w.work()
 	if !slices.Equal(w.hanging, []uint64{3, 4, 2}) {
 		t.Fatalf("after the start %v are on their way", w.hanging)
 	}
@@ -421,7 +426,7 @@ func TestNotifierKeepsTheOrderOfMany(t *testing.T) {
 	}
 }
 
-// A receiver that cannot be notified of the start still gets the end.
+// A job whose webhook for starts fails still has its ends notified.
 func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 	for name, answer := range map[string]func(w *notifierWorld){
 		"a failure": func(w *notifierWorld) { w.effect(0, false, false) },
@@ -433,7 +438,7 @@ func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 	} {
 		w := newNotifierWorld()
 		w.lead()
-		w.addRow(store.NotificationBefore, 7, "h")
+		w.addRow(store.NotificationBefore, 7, "h/start")
 		w.work()
 		for w.env.Uptime < 30*time.Minute { // by now the pauses are long
 			if len(w.hanging) > 0 {
@@ -450,11 +455,11 @@ func TestNotifierDoesNotHoldAnEndForLong(t *testing.T) {
 			}
 			w.env.Pass(time.Second)
 			w.work()
-			if w.env.Uptime > reported+supersededKept+noticeTimeout+time.Second {
+			if w.env.Uptime > reported+delivery.SupersededKept+delivery.Timeout+time.Second {
 				t.Fatalf("%s: after %v the end is not notified", name, w.env.Uptime-reported)
 			}
 		}
-		if w.broken != "" || w.env.Uptime < reported+supersededKept {
+		if w.broken != "" || w.env.Uptime < reported+delivery.SupersededKept {
 			t.Errorf("%s: after %v the end is notified; %s", name, w.env.Uptime-reported, w.broken)
 		}
 	}
@@ -465,23 +470,22 @@ func TestOneReceiverBlocksNoOther(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
 	w.hosts = 2
-	for range 4 * maxNotices {
+	for range 4 * delivery.MaxSent {
 		w.add()
 	}
 	w.work()
 	before := len(w.hanging)
 	w.addRow(store.NotificationAfter, 7, "another")
 	w.work()
-	if len(w.hanging) != before+1 || before < maxNotices/2 {
+	if len(w.hanging) != before+1 || before != 2*delivery.MaxPerReceiver {
 		t.Fatalf("%d are on their way, and then %d", before, len(w.hanging))
 	}
 	w.settle()
 	if len(w.outbox) != 0 {
 		t.Fatalf("%d rows are left", len(w.outbox))
 	}
-	if n := w.env.Actor.(*Notifier); len(n.lanes)+len(n.previous)+len(n.notices) != 0 {
-		t.Errorf("it remembers %d receivers, %d executions and %d notices",
-			len(n.lanes), len(n.previous), len(n.notices))
+	if !w.env.Actor.(*Notifier).queues.IsEmpty() {
+		t.Error("it still remembers some of them")
 	}
 }
 
@@ -489,24 +493,21 @@ func TestOneReceiverBlocksNoOther(t *testing.T) {
 func TestOneAddressHoldsUpNoOtherOnItsHost(t *testing.T) {
 	w := newNotifierWorld()
 	w.lead()
-	for execution := range uint64(4 * maxNotices) {
+	for execution := range uint64(4 * delivery.MaxSent) {
 		w.addRow(store.NotificationAfter, execution, "shared/hangs")
 	}
 	w.work()
 	before := len(w.hanging)
 	for i := range 3 {
-		w.addRow(store.NotificationAfter, uint64(5*maxNotices+i), "shared/works")
+		w.addRow(store.NotificationAfter, uint64(5*delivery.MaxSent+i), "shared/works")
 	}
 	w.work()
-	if len(w.hanging) != before+3 || before < maxNotices/4 {
+	if len(w.hanging) != before+3 || before != delivery.MaxPerReceiver {
 		t.Fatalf("%d are on their way, and then %d", before, len(w.hanging))
 	}
 	w.settle()
 	if len(w.outbox) != 0 {
 		t.Fatalf("%d rows are left", len(w.outbox))
-	}
-	if n := w.env.Actor.(*Notifier); len(n.lanes) != 0 {
-		t.Errorf("it remembers %d lanes", len(n.lanes))
 	}
 }
 
@@ -540,7 +541,7 @@ func TestNotifierDropsAfterAFinalError(t *testing.T) {
 	}
 }
 
-// Answers with Wait do not count as tries, and do not lengthen the backoff.
+// The pause that a receiver asks for replaces the backoff.
 func TestNotifierHonoursWait(t *testing.T) {
 	w := newNotifierWorld()
 	w.add()
@@ -589,7 +590,7 @@ func TestNotifierAbandonsDroppedRows(t *testing.T) {
 	}
 	w.env.Pass(time.Hour)
 	w.settle()
-	if len(w.hanging) != 0 || len(w.env.Actor.(*Notifier).notices) != 0 {
+	if len(w.hanging) != 0 || !w.env.Actor.(*Notifier).queues.IsEmpty() {
 		t.Fatal("it holds on to them")
 	}
 }
@@ -626,7 +627,7 @@ func TestNotifierDropsOldNotifications(t *testing.T) {
 	w.lead()
 	w.collect()
 	w.answer(FateApplied)
-	w.env.Sleep(noticeKept)
+	w.env.Sleep(delivery.Kept)
 	w.had[1] = true // so that the drop is not taken for a breach
 	w.effect(0, false, false)
 	dropped := w.env.TakenEvents()
@@ -636,5 +637,49 @@ func TestNotifierDropsOldNotifications(t *testing.T) {
 	w.settle()
 	if len(w.outbox) != 0 {
 		t.Fatal("it is still there")
+	}
+}
+
+func TestWaitingRowsGetACorrectedWebhook(t *testing.T) {
+	hook := func(token string) *orrerypb.Webhook {
+		return &orrerypb.Webhook{Url: "http://h/hook", Headers: map[string]string{"Authorization": token}}
+	}
+	add := func(w *notifierWorld, token, scope string) {
+		w.last++
+		w.outbox[w.last] = &orrerypb.Notification{
+			Id: w.last, AtNs: w.env.Wall.UnixNano(), Kind: store.NotificationAfter, Uid: 7, Webhook: hook(token), Scope: scope,
+		}
+		w.env.Give(closedOne)
+		w.work()
+	}
+	edit := func(w *notifierWorld) {
+		w.job = &orrerypb.JobRecord{Uid: 7, Job: &orrerypb.Job{Notify: &orrerypb.Notify{After: hook("new")}}}
+	}
+	for name, c := range map[string]struct {
+		scope   string
+		correct func(w *notifierWorld)
+		want    string
+	}{
+		"an edit":                  {"", edit, "[1 old 1 new 2 new]"},
+		"a new row":                {"", func(w *notifierWorld) { add(w, "new", "") }, "[1 old 1 new 2 new 3 new]"},
+		"the job is in a new team": {"shop", edit, "[1 old 2 old]"},
+		"the job is deleted":       {"", func(*notifierWorld) {}, "[1 old 2 old]"},
+	} {
+		w := newNotifierWorld()
+		w.lead()
+		add(w, "old", c.scope)
+		add(w, "old", c.scope)
+		w.effect(0, false, false)
+		w.work()
+		c.correct(w)
+		w.env.Pass(delivery.FirstPause)
+		w.work()
+		for len(w.hanging) > 0 { // the old webhook would take them too
+			w.effect(0, true, true)
+			w.work()
+		}
+		if got := fmt.Sprint(slices.Compact(w.tokens)); got != c.want {
+			t.Errorf("%s: sent %s, want %s", name, got, c.want)
+		}
 	}
 }

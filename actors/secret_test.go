@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/delivery"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -119,7 +120,8 @@ func TestAWebhookGetsCurrentSecrets(t *testing.T) {
 			t.Errorf("sent %v", last)
 		}
 		env.Give(NotifyDone{ID: 1, Err: "no answer"})
-		env.Pass(noticePause)
+		env.Pass(2 * delivery.FirstPause)
+		env.Give(JobRead{Ref: asked[ReadJob](t, env).Ref})
 	}
 	if row.Secrets != nil {
 		t.Error("the row has them now")

@@ -532,6 +532,9 @@ func (s *Store) readJob(m ReadJob) JobRead {
 	if m.UUID != "" {
 		m.Name = s.state.NameOfUUID(m.UUID)
 	}
+	if m.UID != 0 {
+		m.Name = s.state.NameOfUID(m.UID)
+	}
 	def, state := s.state.InForce(m.Name)
 	if s.state.Hides(m.Author, state.GetScope()) {
 		def, state = nil, nil

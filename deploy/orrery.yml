@@ -257,10 +257,10 @@
 
 # ---- Cluster-wide settings: use the same values on all servers
 
-# time zone of jobs that set none, such as Europe/Berlin; the leader's value applies to the cluster
+# time zone of jobs that set none, such as Europe/Berlin; a changed value applies to the cluster
 #timezone: UTC
 
-# dkron: use Dkron's behaviour where it differs; a job's own compat takes precedence; the leader's value applies to the cluster
+# dkron: use Dkron's behaviour where it differs; a job's own compat takes precedence; a changed value applies to the cluster
 #compat: ""
 
 # place jobs as Dkron does (part of compat: dkron): on all members that match their tags, unless the tags give a count
@@ -299,7 +299,7 @@
 
 # ---- Notifications by mail and through other services
 
-# service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks, cronitor or webhook (reloadable)
+# service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, mail, pagerduty, alertmanager, healthchecks, cronitor, heartbeat or webhook, and a chat or webhook gets incidents with -incidents after its NAME (reloadable)
 #notify: []
 
 # events to notify about for jobs that do not set notify.when: failure, recovery, missed, slow or late (default: all but slow) (reloadable)
@@ -308,7 +308,7 @@
 # same as cronitor in notify: https://cronitor.link/p/KEY (reloadable)
 #cronitor-endpoint: ""
 
-# mail server for messages to the owner_email of jobs (reloadable)
+# mail server for the service mail, and for messages to the owner_email of jobs (reloadable)
 #mail-host: ""
 
 # port of the mail server; 465 uses TLS, others STARTTLS if offered; 0 is 587 with mail-username, else 25 (reloadable)
@@ -331,6 +331,9 @@
 
 # send mail only over TLS, to a mail server with a valid certificate (reloadable)
 #mail-require-tls: false
+
+# mail the owner_email of a job its incidents, instead of its executions (reloadable)
+#mail-incidents: false
 
 # send mail only about failures and recoveries (reloadable)
 #mail-only-on-failure: false

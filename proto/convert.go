@@ -283,8 +283,13 @@ func fromNotify(n orrery.Notify) *orrerypb.Notify {
 		SlowAfterNs: int64(n.SlowAfter),
 		Before:      fromWebhook(n.Before),
 		After:       fromWebhook(n.After),
+
+		AlertAfterFailures: int64(n.AlertAfterFailures),
+		AlertAfterNs:       int64(n.AlertAfter),
+		Output:             n.Output,
 	}
-	if w.On == 0 && w.When == 0 && w.SlowAfterNs == 0 && w.Before == nil && w.After == nil {
+	if w.On == 0 && w.When == 0 && w.SlowAfterNs == 0 && w.Before == nil && w.After == nil &&
+		w.AlertAfterFailures == 0 && w.AlertAfterNs == 0 && !w.Output {
 		return nil
 	}
 	return w
@@ -297,6 +302,10 @@ func toNotify(w *orrerypb.Notify) orrery.Notify {
 		SlowAfter: time.Duration(w.GetSlowAfterNs()),
 		Before:    ToWebhook(w.GetBefore()),
 		After:     ToWebhook(w.GetAfter()),
+
+		AlertAfterFailures: int(w.GetAlertAfterFailures()),
+		AlertAfter:         time.Duration(w.GetAlertAfterNs()),
+		Output:             w.GetOutput(),
 	}
 }
 
@@ -363,10 +372,13 @@ func FromResult(r orrery.Result) *orrerypb.Result {
 		StartedNs:  Nanos(r.Started),
 		FinishedNs: Nanos(r.Finished),
 		Output:     r.Output,
+		Excerpt:    r.Excerpt,
 		Truncated:  r.Truncated,
 		Results:    r.Results,
 		Handed:     fromHanded(r.Handed),
 		Cost:       FromCost(r.Cost),
+
+		RetryAfterNs: int64(r.RetryAfter),
 	}
 }
 
@@ -379,10 +391,13 @@ func ToResult(w *orrerypb.Result) orrery.Result {
 		Started:   Time(w.GetStartedNs()),
 		Finished:  Time(w.GetFinishedNs()),
 		Output:    w.GetOutput(),
+		Excerpt:   w.GetExcerpt(),
 		Truncated: w.GetTruncated(),
 		Results:   w.GetResults(),
 		Handed:    toHanded(w.GetHanded()),
 		Cost:      ToCost(w.GetCost()),
+
+		RetryAfter: time.Duration(w.GetRetryAfterNs()),
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/health"
@@ -74,6 +73,7 @@ func (l *modelAgent) start(model model) {
 			Processes:    m.supervisor.Found(),
 			Former:       m.supervisor.Former(l.incarnation),
 			Slots:        m.slots,
+			DenseCalls:   m.hasSpare,
 			Executors:    []string{"shell", "http"},
 			Server:       m.server,
 			Resources:    m.resources,
@@ -426,32 +426,6 @@ func (l *modelAgent) onLane(done func(err string)) func(err string) {
 			done(err)
 		})
 	}
-}
-
-// notifyPort simulates the receivers of notifications. They take a while, sometimes fail,
-// sometimes report a failure although they succeeded, and sometimes never answer. The
-// final heal ends that too.
-type notifyPort struct{ agent *modelAgent }
-
-func (p notifyPort) Notify(n *orrerypb.Notification) {
-	l, w := p.agent, p.agent.member.world
-	took := netsim.Between(w.chance("notify"), time.Millisecond, 50*time.Millisecond)
-	now := func(what string) bool { return !w.nemesis.Stopped() && w.buggify(what) }
-	w.after(took, func() {
-		done := actors.NotifyDone{ID: n.GetId()}
-		if now("notify-fails") {
-			done.Err = "the receiver answers 503"
-		}
-		w.history.Effects = append(w.history.Effects, promise.Effect{
-			Had: done.Err == "" || now("notify-fails-late"),
-			At:  w.now, ID: n.GetId(), Execution: orrery.ExecutionID(n.GetExecution()),
-			Job: n.GetJob(), Kind: n.GetKind(), Own: n.GetWebhook() != nil,
-			Corrects: n.GetKind() == store.NotificationAfter && n.GetRecord().GetFormerOutcome() != 0,
-		})
-		if !now("notify-hangs") {
-			l.lane.run(func() { l.host.post(actors.NotifierName, done) })
-		}
-	})
 }
 
 // lane is an operating-system process: a member's agent or its supervisor. All its work is scheduled on

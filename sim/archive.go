@@ -11,6 +11,9 @@ import (
 	"github.com/orrery-scheduler/orrery/sim/script"
 )
 
+// bucketURL is the address of the archive.
+const bucketURL = "s3://bucket/cluster"
+
 // archivePort simulates a bucket. Until the final heal, two writes in five go wrong: they fail, their answer is lost or
 // says that they failed, or they are applied minutes later, whatever has become of their server.
 type archivePort struct{ agent *modelAgent }
@@ -33,10 +36,11 @@ func (p archivePort) Write(file actors.WriteArchive) {
 	hang := func() { w.whenHealed(func() { answer("the connection was reset") }) }
 	const failure = "the bucket answers 503"
 	w.after(netsim.Between(chance, time.Millisecond, 200*time.Millisecond), func() {
-		away, fate := w.scenario.Cluster.ArchiveAway, netsim.Below(chance, 40)
-		switch isAway := away.Lo <= w.now && w.now < away.Hi; {
+		fate := netsim.Below(chance, 40)
+		switch isAway := w.isBucketAway(); {
 		case w.nemesis.Stopped(), !isAway && fate >= 16:
 			apply()
+			w.history.Archive.Writes[n].Confirmed = true
 			answer("")
 		case isAway && fate < 10:
 			hang()
@@ -94,7 +98,7 @@ func (c *client) askForArchive(done func(*orrerypb.Response)) {
 
 // archiveSetting returns the command that a member computes from the bucket. Each new cluster takes it over.
 func (w *World) archiveSetting() *orrerypb.SetArchive {
-	set := &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: "s3://bucket/cluster"}}
+	set := &orrerypb.SetArchive{Location: &orrerypb.ArchiveLocation{Url: bucketURL}}
 	if !feature.Has(w.replica.Meta().GetVersion(), feature.ArchiveID) {
 		return set
 	}

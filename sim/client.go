@@ -75,6 +75,10 @@ func (c *client) ask(r *orrerypb.Request, patience time.Duration, done func(*orr
 // try sends the request to a random member that has an API.
 func (c *client) try(a *pendingRequest) {
 	w := c.world
+	if w.keepsClientsAway() {
+		w.after(operatorPolls, func() { c.try(a) })
+		return
+	}
 	h := &w.history.Requests[a.record]
 	m := w.named[w.gossiping[netsim.Below(c.chance, uint64(len(w.gossiping)))]]
 	a.tries++

@@ -32,6 +32,7 @@ func (x executor) clone(of *member, d time.Duration) {
 	r.copies++
 	m := x.newNamesake(fmt.Sprintf("copy-%d-of-%s", r.copies, of.name), of)
 	m.slots = of.slots
+	m.hasSpare = of.hasSpare
 	m.resources = of.resources
 	m.runAs = of.runAs
 	r.copy = m

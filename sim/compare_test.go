@@ -85,9 +85,10 @@ func TestADivergedServerIsRebuilt(t *testing.T) {
 		lines  string
 		within time.Duration // of the start, it is rebuilt
 	}{
-		"any server":            {"at 20s put skipped-by-m1 manually", 30 * time.Second},
-		"the leader":            {"at 20s put skipped-by-leader manually", 35 * time.Second},
-		"while another is down": {"at 10s crash m3 for 30s\nat 20s put skipped-by-m1 manually", 55 * time.Second},
+		"any server": {"at 20s put skipped-by-m1 manually", 30 * time.Second},
+		"the leader": {"at 20s put skipped-by-leader manually", 35 * time.Second},
+		// After a longer time it would get a snapshot, and a copied state has no vote.
+		"while another is down": {"at 15s crash m3 for 15s\nat 20s put skipped-by-m1 manually", 45 * time.Second},
 		"while it replays":      {"at 15s crash m1 for 15s\nat 20s put skipped-by-m1 manually", 37 * time.Second},
 		"while leadership passes": {
 			"at 20s put skipped-by-m1 manually\nat 21s..40s transfer-leader every 1s", time.Minute,

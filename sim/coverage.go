@@ -18,6 +18,9 @@ const (
 	probeEndedItself    = "agent-ended-itself"
 	probeClockBack      = "leader-clock-set-back"
 	probeClockAhead     = "leader-clock-set-ahead"
+	probeSlowRestore    = "restore-refused-for-its-clock"
+	probeFastRestore    = "restore-by-a-fast-clock"
+	probeLateArchive    = "archive-read-after-restore"
 	probePausedLeader   = "leader-paused"
 	probeStaleFrame     = "former-life-spoke"
 	probeMixedReleases  = "releases-mixed"
@@ -64,6 +67,9 @@ var ownProbes = orrery.Probes{
 	{Name: probeEndedItself, Component: "agent", Marks: "an agent exited by itself and was restarted"},
 	{Name: probeClockBack, Component: "clock", Marks: "the leader's wall clock was set back"},
 	{Name: probeClockAhead, Component: "clock", Marks: "the leader's wall clock was set ahead"},
+	{Name: probeSlowRestore, Component: "clock", Marks: "a leader whose time was behind refused a restore"},
+	{Name: probeFastRestore, Component: "clock", Marks: "a leader whose time was ahead restored a snapshot"},
+	{Name: probeLateArchive, Component: "agent", Marks: "the archive that a restore could not read was read later"},
 	{Name: probePausedLeader, Component: "agent", Marks: "the leader was paused"},
 	{Name: probeStaleFrame, Component: "network", Marks: "a frame arrived for an earlier incarnation of its receiver"},
 	{Name: probeMixedReleases, Component: "agent", Marks: "servers of two releases were up at the same time"},

@@ -17,8 +17,10 @@ import (
 var notDrawn = map[string]string{
 	"command-note":          "the API sends it, and it only adds a row to the audit log",
 	"command-stuck":         "the status service sends it, which the model does not run",
+	"command-record-told":   "the leader sends it after a survey of the status, which the model does not run",
 	"command-count-calls":   "the API sends it, and it only counts",
 	"command-hold-for-test": "orrery job test sends it, whose process runs outside the cluster's attempts",
+	"command-learn":         "it needs a rebuild while the bucket is away, which is too rare; swarm-restore-owed has it",
 }
 
 // TestTheGeneratorDrawsEveryCommandAndKey_heavy runs generated scenarios until their logs have had every command, every

@@ -138,6 +138,9 @@ func (s *Site) Chance(what string) bool { return s.world.buggify(what) }
 // Healed reports whether the last fault is over. Harmful rare choices must not be made after that.
 func (s *Site) Healed() bool { return s.world.nemesis.Stopped() }
 
+// Leader returns the name of the leader in the highest term, or "" if there is none.
+func (s *Site) Leader() string { return s.world.leaderName() }
+
 // Knob reports whether the scenario sets a knob, which breaks a rule on purpose.
 func (s *Site) Knob(name string) bool { return s.world.knobs[name] }
 
@@ -170,6 +173,29 @@ func (s *Site) OverAPI() { s.world.overAPI = true }
 func (s *Site) Notified(e promise.Effect) {
 	e.At = s.world.now
 	s.world.history.Effects = append(s.world.history.Effects, e)
+}
+
+// AddReceiver declares a receiver of incidents. The engine must report its messages with [Site.Alerted], and from the
+// last fault on the status with [Site.StatusRead].
+func (s *Site) AddReceiver(r promise.Receiver) {
+	all := &s.world.history.Incidents
+	all.Receivers = append(all.Receivers, r)
+}
+
+// Alerted records a message that a receiver of incidents has taken now.
+func (s *Site) Alerted(m promise.IncidentMessage) {
+	all := &s.world.history.Incidents
+	m.At = s.world.now
+	all.Messages = append(all.Messages, m)
+	s.world.note(Noted, m.Sender, "incidents", nil, "%s got: %s %s (%s)", m.Receiver, m.Event, m.Incident, m.Key)
+}
+
+// StatusRead records what the status lists now.
+func (s *Site) StatusRead(r promise.StatusReading) {
+	all := &s.world.history.Incidents
+	r.At = s.world.now
+	all.Readings = append(all.Readings, r)
+	s.world.note(Noted, "", "incidents", nil, "the status lists the problems %v and the jobs %v", r.Problems, r.Jobs)
 }
 
 // Deprecated: use [Site.Notified].

@@ -119,6 +119,11 @@ var storedKeys = map[string]string{
 	"job-executor":        "actors: TestAMemberOffersOtherExecutors, TestRunAttemptSetsEveryField",
 	"job-executor-config": "actors: TestRunAttemptSetsEveryField; executor: the tests of each executor",
 	"job-processors":      "actors: TestRunAttemptSetsEveryField; executor: TestLogProcessor, TestFilesProcessor",
+
+	"notify-output": "orrerytest: TestOutputIsMailedAsByCron_long",
+
+	"notify-alert-after-failures": "the simulator has no incidents: see TestAJobChoosesItsIncidents",
+	"notify-alert-after":          "the simulator has no incidents: see TestAJobChoosesItsIncidents",
 }
 
 // TestAnIgnoredKeyIsNoticed_heavy ignores each key of a job and each setting of the cluster singly, and expects a
@@ -173,6 +178,7 @@ func writeAndReadBack(t *testing.T, s *scenario.Scenario) *Result {
 	}
 	defer l.Close()
 	put := script.Put(orrery.Job{
+		Notify:         orrery.Notify{AlertAfterFailures: 3, AlertAfter: time.Hour, Output: true},
 		Name:           "a",
 		Schedule:       "@manually",
 		DisplayName:    "A",

@@ -17,12 +17,14 @@ import (
 
 // The knobs of the simulator itself.
 const (
-	knobCanary        = "canary"
-	knobAcceptCorrupt = "accept-corrupt"
-	knobAcceptForeign = "accept-foreign"
-	knobForgetSync    = "forget-sync"
-	knobHearNamesake  = "hear-namesake"
-	knobIgnoreArchive = "restore-ignores-archive"
+	knobCanary            = "canary"
+	knobAddressPerServer  = "address-per-server"
+	knobAcceptCorrupt     = "accept-corrupt"
+	knobAcceptForeign     = "accept-foreign"
+	knobForgetSync        = "forget-sync"
+	knobHearNamesake      = "hear-namesake"
+	knobIgnoreArchive     = "restore-ignores-archive"
+	knobIgnoreLateArchive = "restore-ignores-late-archive"
 
 	knobTrustCopy         = "trust-copy"
 	knobHideClosedLink    = "hide-closed-link"
@@ -39,6 +41,11 @@ var ownKnobs = orrery.Knobs{
 		Component: "simulator",
 		Breaks:    "the history has one due time decided twice; if no promise catches this, no other result can be trusted",
 	},
+	{
+		Name:      knobAddressPerServer,
+		Component: "agent",
+		Breaks:    "each server has another URL for a receiver of incidents, so a new leader does not know what was sent",
+	},
 	{Name: knobAcceptCorrupt, Component: "codec", Breaks: "frames with a wrong checksum are accepted"},
 	{Name: knobAcceptForeign, Component: "codec", Breaks: "frames sealed for another cluster are accepted"},
 	{
@@ -51,6 +58,7 @@ var ownKnobs = orrery.Knobs{
 	{Name: knobHideClosedLink, Component: "link", Breaks: "the Roster does not learn that a remote worker is away"},
 	{Name: knobHideLeftOut, Component: "Store", Breaks: "a due run on all members does not record whom it has left out"},
 	{Name: knobIgnoreArchive, Component: "agent", Breaks: "a restore does not ask the archive what has run"},
+	{Name: knobIgnoreLateArchive, Component: "agent", Breaks: "the leader learns nothing from an archive that is back"},
 	{
 		Name:      knobForgetSync,
 		Component: "disk",

@@ -26,6 +26,7 @@ type member struct {
 	remote     *remote // nil unless it is a remote worker
 	tags       map[string]string
 	slots      int
+	hasSpare   bool // slots is the agent's default
 	resources  map[string]int64
 	runAs      string // comma-separated
 
@@ -79,6 +80,7 @@ func (w *World) addMember(name string, server bool) error {
 	for _, s := range w.scenario.Slots {
 		if s.Member == name {
 			m.slots, m.resources = s.N, script.Amounts(s.Resources)
+			m.hasSpare = s.Default
 		}
 	}
 	for _, u := range w.scenario.Users {

@@ -65,6 +65,7 @@ func (m *member) describe() promise.Member {
 		Server:    m.server,
 		Tags:      m.gossipTags(),
 		Slots:     m.slots,
+		HasSpare:  m.hasSpare && m.world.isModel, // the agents of other engines are given the number as a limit
 		Resources: m.resources,
 		RunAs:     m.runAs,
 	}

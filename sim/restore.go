@@ -23,16 +23,19 @@ import (
 
 // operator has the latest saved snapshot, and restores one at a time.
 type operator struct {
-	cluster  int    // how often the cluster was lost
-	snapshot []byte // nil: none was saved yet
-	savedAt  time.Duration
-	job      *restoreJob // nil: none is in progress
+	cluster    int    // how often the cluster was lost
+	snapshot   []byte // nil: none was saved yet
+	savedAt    time.Duration
+	savedIndex uint64
+	job        *restoreJob // nil: none is in progress
 }
 
 // restoreJob is a restore that has not been committed yet. The operator repeats it until then.
 type restoreJob struct {
-	fault scenario.Fault
-	ends  []func() // of its fault in the history, and of those that it has superseded
+	fault     scenario.Fault
+	ends      []func()  // of its fault in the history, and of those that it has superseded
+	asked     time.Time // by the operator's clock, which is right; zero: no request waits at a leader
+	isDelayed bool      // a leader's time was behind
 
 	// Of the latest try, which is an entry in a leader's log.
 	index, term uint64 // 0: none yet
@@ -68,6 +71,7 @@ func (w *World) saveSnapshot(done func(*orrerypb.Response)) {
 	must(snapshotfile.NameCluster(&named, bytes.NewReader(bytesOf(l.state)), clusterID(w.operator.cluster)))
 	w.operator.snapshot = named.Bytes()
 	w.operator.savedAt = w.now
+	w.operator.savedIndex = l.state.Index()
 	w.note(Noted, l.member.name, "snapshot", restoredNote{}, "a snapshot is saved")
 	if done != nil {
 		done(&orrerypb.Response{})
@@ -117,12 +121,45 @@ func (w *World) pursue(job *restoreJob) {
 	if w.operator.job != job {
 		return
 	}
-	if l := w.workingLeader(); l != nil && w.replica.Index() >= job.index {
+	if l := w.workingLeader(); l != nil && w.replica.Index() >= job.index && l.hasTimeFor(job) {
 		if last, applied := l.raft.Freeze(); applied && last == w.replica.Index() {
 			l.lane.run(func() { l.adapt(job, last+1) })
 		}
 	}
 	w.after(operatorPolls, func() { w.pursue(job) })
+}
+
+// restoreTime returns the time that a restore would have now.
+func (l *modelAgent) restoreTime() time.Time {
+	return restore.Time(l.member.wall(), l.clock.At(l.member.boot()))
+}
+
+// hasTimeFor reports whether the leader's time has reached that of the operator's request. If the leader refuses to
+// wait for that, the operator asks again.
+func (l *modelAgent) hasTimeFor(job *restoreJob) bool {
+	w := l.member.world
+	if job.asked.IsZero() {
+		job.asked = w.wall()
+	}
+	wait, err := restore.Wait(l.restoreTime(), job.asked, "the operator's clock")
+	if err != nil {
+		w.probe(probeSlowRestore)
+		job.asked = time.Time{}
+	}
+	isReady := err == nil && wait == 0
+	job.isDelayed = job.isDelayed || !isReady
+	return isReady
+}
+
+// keepsClientsAway reports whether a new cluster waits for its clocks before it gets the snapshot. The operator lets
+// nobody use it meanwhile: a job that is written to an empty cluster would know nothing of what has run.
+func (w *World) keepsClientsAway() bool {
+	job := w.operator.job
+	if job == nil || job.fault.Verb != scenario.Rebuild {
+		return false
+	}
+	isSlow := func(m *member) bool { return w.wall().Sub(m.wall()) > time.Second }
+	return job.isDelayed || slices.ContainsFunc(w.members, isSlow)
 }
 
 // adapt adapts the saved snapshot to the leader's state, and appends it to the log at an index.
@@ -136,21 +173,31 @@ func (l *modelAgent) adapt(job *restoreJob, index uint64) {
 	is, err := store.ReadReplaced(bytes.NewReader(bytesOf(l.state)))
 	must(err)
 	job.record = promise.Restore{
-		Saved:     w.operator.savedAt,
-		Snapshot:  promise.BookingsOf(backup),
-		RunMissed: job.fault.RunMissed,
-		Archived:  w.readArchive(),
+		Saved:      w.operator.savedAt,
+		SavedIndex: w.operator.savedIndex,
+		RunMissed:  job.fault.RunMissed,
+		Archived:   w.readArchive(),
 	}
+	job.record.Restores(backup)
 	with := restore.Options{Cluster: clusterID(w.operator.cluster)}
 	if w.scenario.UsesArchive() && !w.knobs[knobIgnoreArchive] {
 		with.Archived = restore.NewEvidence(backup.Meta(), backup.OpenIDs())
 		for _, row := range job.record.Archived {
 			with.Archived.Add(row)
 		}
+		if w.isBucketAway() {
+			restore.MarkUnread(with.Archived, &orrerypb.ArchiveLocation{Url: bucketURL})
+		} else if unread := backup.Meta().GetRestored().GetUnread(); unread != nil {
+			with.Unread = w.readUnread(unread)
+		}
 	}
 	job.index = index
 	job.term = l.raft.Term()
-	now := restore.Time(l.member.wall(), l.clock.At(l.member.boot()))
+	now := l.restoreTime()
+	job.record.Time = now
+	if now.Sub(w.wall()) > l.state.Config().MaxClockSkew {
+		w.probe(probeFastRestore)
+	}
 	done := backup.Adapt(store.Raised{
 		Index: job.index, Term: job.term, Floor: now, SkipMissed: !job.fault.RunMissed, With: with,
 		Above: is.Counters, Audit: is.Audit, Pauses: is.Pauses, Work: is.Work,
@@ -176,7 +223,7 @@ func (l *modelAgent) noteClock(msg any) {
 
 // readArchive returns the rows that the bucket has now; none while it is away.
 func (w *World) readArchive() (rows []*orrerypb.ArchiveRow) {
-	if away := w.scenario.Cluster.ArchiveAway; away.Lo <= w.now && w.now < away.Hi {
+	if w.isBucketAway() {
 		return nil
 	}
 	for _, file := range w.history.Archive.Writes {
@@ -205,7 +252,11 @@ func (w *World) stateDelivered(index, term uint64) {
 		Clock(job.record.Saved), planText(job.record.Plan))
 	isOff := w.replica.Meta().GetArchive().GetLocation() == nil // as in every new cluster
 	if isOff && w.scenario.UsesArchive() && w.now >= w.scenario.Cluster.ArchiveAt {
-		w.after(0, func() { w.nemesis.user.askForArchive(nil) })
+		w.after(0, func() { w.whenBucketIsBack(job, func() { w.nemesis.user.askForArchive(nil) }) })
+	}
+	if w.replica.Meta().GetRestored().GetUnread() != nil {
+		reader := w.newClient("archive-reader-"+strconv.Itoa(len(w.history.Breaks)), 2*time.Second)
+		w.after(unreadCheckEvery, func() { w.whenBucketIsBack(job, func() { w.learnFromArchive(job, reader) }) })
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/sim/promise"
 )
@@ -35,6 +36,7 @@ func TestWhatRunsAcrossARestore(t *testing.T) {
 	const (
 		ranSince = "at 5s run charge key k due 15s\n"
 		rebuild  = "at 30s rebuild for 5s\n"
+		archive  = "cluster archive-at 1s\n"
 		again    = "at 45s save snapshot\nat 50s rebuild for 5s\n"
 	)
 	for name, c := range map[string]struct {
@@ -54,6 +56,9 @@ func TestWhatRunsAcrossARestore(t *testing.T) {
 		"a key is asked for again":   {"at 15s run charge key k\n" + rebuild + "at 40s run charge key k", 2, "asked again"},
 		"a key is lost":              {"at 15s run charge key k due 60s\n" + rebuild, 0, "keys that only a lost cluster knew, and that never ran"},
 		"a cancellation is lost":     {"at 5s run charge key k due 60s\nat 15s cancel booking charge key k\n" + rebuild, 1, "were cancelled"},
+		"the archive has a key":      {archive + "at 15s run charge key k due 60s\n" + rebuild, 1, ""},
+		"it has a key that has run":  {archive + "at 15s run charge key k\n" + rebuild + "at 40s run charge key k", 1, ""},
+		"it has a cancellation":      {archive + "at 5s run charge key k due 60s\nat 15s cancel booking charge key k\n" + rebuild, 0, ""},
 		"a message is lost":          {"resource db capacity 1\njob hog at 3s takes 1m uses db=1\njob pack manually listens parcels uses db=1\nat 15s put message parcels\n" + rebuild, 1, "from the broker"},
 		"a held file is lost":        {"at 32s put file /in/a on m1\n" + rebuild + "at 55s delete file /in/a on m1\nat 60s rebuild", 0, "were gone"},
 		"a rebuilt cluster is lost":  {rebuild + "at 42s put message orders\nat 50s rebuild for 5s", 1, ""},
@@ -74,6 +79,23 @@ func TestWhatRunsAcrossARestore(t *testing.T) {
 	}
 }
 
+func TestAcceptedWorkMustBeArchivedSoon(t *testing.T) {
+	const text = "members 1 server\nlasts 5m\ncluster archive-at 1s\njob charge manually\n" +
+		"at 100s..200s run charge key k-* due 1h every 7s\n"
+	r := run(t, load(t, text), 1, Options{})
+	if v := verdictOf(t, r, "archived"); !v.Kept() {
+		t.Fatalf("%+v", v)
+	}
+	for i := range r.History.Archive.Writes {
+		r.History.Archive.Writes[i].At += 10 * time.Second
+	}
+	archived, _ := promise.Find("archived")
+	v := archived.Check(r.History, promise.Params{})
+	if v.Kept() || !strings.Contains(v.Evidence[0].Text, "was not in the healthy bucket") {
+		t.Errorf("files that come 10 s later are not noticed: %+v", v)
+	}
+}
+
 // A rule that is broken only after a restore must be noticed by the checkers that go on.
 func TestCheckersGoOnAfterARestore(t *testing.T) {
 	const text = "members 3 servers\nlasts 1m\njob beat every 10s\nat 4s save snapshot\nat 5s rebuild\n"
@@ -81,7 +103,7 @@ func TestCheckersGoOnAfterARestore(t *testing.T) {
 	if v := verdictOf(t, r, "every-due-decided-once"); v.Kept() {
 		t.Errorf("a due time that is decided twice in the new cluster is not noticed: %+v", v)
 	}
-	if v := verdictOf(t, r, "timely"); len(v.Notes) == 0 {
-		t.Error("timely stops at the rebuild without a word")
+	if v := verdictOf(t, r, "timely"); v.Kept() {
+		t.Errorf("the reference scheduler does not notice it: %+v", v)
 	}
 }

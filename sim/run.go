@@ -90,6 +90,9 @@ func (w *World) healAndSettle(stop func() bool) bool {
 	}
 	bound := promise.CalmBound(w.history.Config, w.jobs.Params(w.scenario, string(scenario.Calm)))
 	settled, end := w.now+bound, w.now+bound+calmMargin
+	if len(w.history.Incidents.Receivers) > 0 {
+		end = max(end, w.now+promise.IncidentsBound+calmMargin)
+	}
 	for w.now < end {
 		if w.now >= settled {
 			w.dropCutOffFromCore()

@@ -35,6 +35,7 @@ type World struct {
 	jobs     *script.Jobs
 
 	usesRestores bool // see [scenario.Scenario.UsesRestores]
+	isModel      bool // the engine is Model, or Watched
 
 	now            time.Duration
 	queue          queue
@@ -144,6 +145,7 @@ func newWorld(s *scenario.Scenario, seed uint64, opts Options) (*World, error) {
 		w.dropping = w.dropping || dropKnobs.Has(k.Name)
 		w.ignoring = w.ignoring || ignoredKnobs.Has(k.Name) || k.Name == knobHideLeftOut
 	}
+	_, w.isModel = opts.engine().(model)
 	w.usesRestores = s.UsesRestores()
 	w.applyKnobs(replica)
 	w.pick = w.stream("pick")
@@ -317,6 +319,9 @@ func (w *World) buggify(what string) bool {
 
 func (w *World) probabilityOf(what string) uint32 {
 	const usual = 50_000
+	if what == "raft/brief-leadership" && w.nemesis.Stopped() { // the loss of a leader is a fault
+		return 0
+	}
 	if !w.swarming {
 		return usual
 	}

@@ -80,6 +80,9 @@ func (s *storing) restoreInto(r *restoring, cluster string, replaced *script) {
 func linesOf(rows []*orrerypb.ArchiveRow) (lines []string) {
 	since := func(at int64) string { return pick.If(at == 0, "", time.Duration(at-ns(0)).String()) }
 	for i, row := range rows {
+		if row.GetAccepted() != nil { // it is no history
+			continue
+		}
 		line := describeRows(rows[i : i+1])
 		if g := row.GetGap(); g != nil {
 			line = fmt.Sprintf("%s %s/%s %d %s..%s",
@@ -127,15 +130,17 @@ func TestAMoveKeepsTheLinksAndCopiesTheHistory(t *testing.T) {
 	stale := &orrerypb.Archived{Name: second, Url: "s3://one", Location: located("")}
 	s.apply(&orrerypb.Command{Body: &orrerypb.Command_Archived{Archived: stale}})
 	s.wantWritten("a 3 succeeded", "a 1 succeeded")
+	files := slices.DeleteFunc(slices.Clone(s.rows), func(row *orrerypb.ArchiveRow) bool { return row.Link == nil })
 	for i, previous := range []string{"", first, second} {
-		if link := s.rows[i].Link; link.GetPrevious() != previous || link.GetSettledNs() != ns(time.Second) {
+		if link := files[i].Link; link.GetPrevious() != previous || link.GetSettledNs() != ns(time.Second) {
 			t.Errorf("file %d has the link %v, want one to %q", i, link, previous)
 		}
 	}
 	s.setTo(&orrerypb.SetArchive{Location: located("copy"), LastRow: 100})
+	written := len(s.rows)
 	s.ran("a")
 	s.wantWritten("a 4 succeeded")
-	if n := s.rows[3].Number; n != 101 {
+	if n := s.rows[written].Number; n != 101 {
 		t.Errorf("the row after 100 is %d", n)
 	}
 }

@@ -102,6 +102,8 @@ func describeRows(rows []*orrerypb.ArchiveRow) string {
 		switch x := row.GetExecution(); {
 		case row.GetGap() != nil:
 			all = append(all, fmt.Sprintf("gap of %d", row.GetGap().Executions))
+		case row.GetAccepted() != nil:
+			all = append(all, "accepted "+row.GetAccepted().Job)
 		case x == nil:
 			all = append(all, row.GetAudit().Action)
 		case x.Skips > 0:
@@ -350,4 +352,33 @@ func TestAnArchiveNeedsVersion7AndAnAdmin(t *testing.T) {
 		}
 	}
 	s.wantFiles("01/01: set_archive")
+}
+
+func TestTheFirstFailureAfterAFlushIsAudited(t *testing.T) {
+	const url = "s3://history"
+	for version, audited := range map[int]int{8: 0, 9: 1} {
+		s := newArchiving(t, fmt.Sprint("raise-version ", version))
+		flush := func() {
+			s.apply(&orrerypb.Command{
+				Author: &orrerypb.Author{Who: "ann", Admin: true},
+				Body:   &orrerypb.Command_FlushArchive{FlushArchive: &orrerypb.FlushArchive{}},
+			})
+		}
+		failsTwice := func(when string, want int) {
+			before := s.state.Meta().LastAudit
+			s.report(s.seal(), url, "the bucket is full")
+			s.report(s.seal(), url, "the bucket is full")
+			if got := int(s.state.Meta().LastAudit - before); got != want {
+				t.Errorf("version %d, %s: %d audit entries, want %d", version, when, got, want)
+			}
+		}
+		s.set(url)
+		flush()
+		s.drain()
+		s.do(t, "put a")
+		s.succeed("a")
+		failsTwice("after a good flush", 0)
+		flush()
+		failsTwice("during a flush", audited)
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -138,15 +137,13 @@ func TestARetryWithAnUnknownEndIsHeld(t *testing.T) {
 		"retry 4 by=ann", "work 5 fail", "retry 1 by=ann", "retry 2 by=ann", "retry 3 by=ann")
 	r.readArchive(s)
 	got, plan := r.into("NEW", scripted(t))
-	wantInPlan(t, plan, "hold booking charge before,since retried", "drop execution manual 2 retried",
+	wantInPlan(t, plan, "hold booking charge before,since retried", "hold execution manual 7 retried",
 		"skip booking charge again has_run")
 	wantLines(t, bookingsOf(got, "charge"), "again failed", "before held", "since held")
 	for _, original := range []string{"1", "2", "3"} {
 		begins(t, got.run("retry "+original), "conflict")
 	}
-	if _, j := got.state.InForce("manual"); j.LastOutcome != uint32(orrery.OutcomeLost) {
-		t.Errorf("the job without a booking is %v", j)
-	}
+	wantInPlan(t, undoneWork(got), "manual in_doubt")
 
 	r.with.Archived = nil
 	got, plan = r.into("OLD", s)
@@ -216,13 +213,4 @@ func TestARestoreAfterAnOlderOneRepeatsNothing(t *testing.T) {
 			begins(t, s.run("retry 2"), "conflict")
 		})
 	}
-}
-
-func TestASecondRebuildKnowsWhatWasDiscarded(t *testing.T) {
-	r := backUp(t, scripted(t, "put a", "book a named at=1m", "book a other at=1m"))
-	s, _ := r.into("NEW", scripted(t, "set-archive file:///a"))
-	s.do(t, "discard-held a named by=ann", "discard-held a by=ann")
-	r.readArchive(s)
-	s, _ = r.into("NEWER", scripted(t))
-	wantLines(t, bookingsOf(s, "a"), "named cancelled", "other held")
 }

@@ -51,11 +51,19 @@ func backUp(t *testing.T, s *script) *restoring {
 // readArchive lets the restore know the rows that a state has for its archive.
 func (r *restoring) readArchive(s *script) {
 	r.with.Archived = restore.NewEvidence(r.meta, r.open)
+	for _, row := range slices.Backward(waitingRows(s)) {
+		r.with.Archived.Add(row)
+	}
+}
+
+// waitingRows returns the rows that a state has for its archive, in order.
+func waitingRows(s *script) (rows []*orrerypb.ArchiveRow) {
 	s.state.data.KV.View(func(t *kv.Tx) {
-		for _, id := range slices.Backward(records.AllIDs(t, records.Archive.Prefix)) {
-			r.with.Archived.Add(records.Load[orrerypb.ArchiveRow](t, records.Archive.Key(id)))
+		for _, id := range records.AllIDs(t, records.Archive.Prefix) {
+			rows = append(rows, records.Load[orrerypb.ArchiveRow](t, records.Archive.Key(id)))
 		}
 	})
+	return rows
 }
 
 // into restores the backup into a cluster with an id, and returns that cluster with the lines of the plan.
@@ -198,10 +206,11 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		r.readArchive(s)
 		got, plan := r.into("NEW", scripted(t))
 		wantLines(t, plan,
-			"run booking charge future not_due", "hold booking charge late",
+			"run booking charge future,planned not_due", "hold booking charge late",
 			"skip booking charge cancelled cancelled", "skip booking charge open,new,ran has_run", "skip execution charge 1,3 has_run",
-			"drop booking charge planned since", "revive job charge")
-		wantLines(t, bookingsOf(got, "charge"), "future waits", "late held", "new failed", "open succeeded", "ran succeeded")
+			"revive job charge")
+		wantLines(t, bookingsOf(got, "charge"),
+			"future waits", "late held", "new failed", "open succeeded", "planned waits", "ran succeeded")
 	})
 	t.Run("a new cluster holds what is overdue, also after a second restore", func(t *testing.T) {
 		r, _ := charges(t)
@@ -216,7 +225,8 @@ func TestARestoreRunsNoBookingThatMayHaveRun(t *testing.T) {
 		r.readArchive(s)
 		r.runMissed = true
 		got, _ := r.into("NEW", scripted(t))
-		wantLines(t, bookingsOf(got, "charge"), "future waits", "late waits", "new failed", "open succeeded", "ran succeeded")
+		wantLines(t, bookingsOf(got, "charge"),
+			"future waits", "late waits", "new failed", "open succeeded", "planned waits", "ran succeeded")
 	})
 	t.Run("a failure that was retried since is not offered again", func(t *testing.T) {
 		s := scripted(t, "put charge", "book charge k", "work 1 fail")
@@ -249,14 +259,14 @@ func TestARestoreRepeatsTheEndsThatAreKnown(t *testing.T) {
 			"book hook z1 source=call", "work 7 ok", "delete hook", "chain 6 leaf", "assign 8 on=m1", "run manual by=ann")
 		return r, s
 	}
-	check := func(got *script) {
+	check := func(got *script, want ...string) {
 		t.Helper()
 		var problems []string
 		request := &orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{}}}
 		for _, c := range got.state.Answer(request).Concerns {
 			problems = append(problems, c.Job+" "+c.Kind)
 		}
-		wantLines(t, problems, "breaks failed", "stranded stranded")
+		wantLines(t, problems, want...)
 		begins(t, got.run("retry 1"), "conflict")
 		wantLines(t, bookingsOf(got, "hook"), "z1 succeeded")
 		got.state.data.KV.View(func(tx *kv.Tx) {
@@ -267,7 +277,7 @@ func TestARestoreRepeatsTheEndsThatAreKnown(t *testing.T) {
 	}
 	r, s := prepare()
 	got, _ := r.into("OLD", s)
-	check(got)
+	check(got, "breaks failed", "manual missed", "stranded stranded")
 	if x := got.wholeExecution(8); x.Root != 2 || x.Outcome != 0 {
 		t.Errorf("the last job of the chain is %v", x)
 	}
@@ -275,8 +285,8 @@ func TestARestoreRepeatsTheEndsThatAreKnown(t *testing.T) {
 	r, s = prepare()
 	r.readArchive(s)
 	got, plan := r.into("NEW", scripted(t))
-	check(got)
-	for _, line := range []string{"drop execution leaf 6 follows", "drop execution manual 9 since"} {
+	check(got, "leaf missed", "breaks failed", "manual missed", "stranded stranded")
+	for _, line := range []string{"drop execution leaf 6 follows", "hold execution manual 9 since"} {
 		if !slices.Contains(plan, line) {
 			t.Errorf("%q is not in %q", line, plan)
 		}
@@ -302,7 +312,12 @@ func TestThePlanNamesWhatComesBackInAnotherForm(t *testing.T) {
 	})
 	r := backUp(t, s)
 	s.do(t, "book a moved at=3h by=ann")
-	r.readArchive(s)
+	r.with.Archived = restore.NewEvidence(r.meta, r.open)
+	for _, row := range waitingRows(s) {
+		if row.GetAccepted() == nil { // as in an archive of release 1.2.0
+			r.with.Archived.Add(row)
+		}
+	}
 	r.with.Opens = func(string, []byte) bool { return false }
 	_, plan := r.into("NEW", scripted(t, "put a disabled"))
 	wantLines(t, plan, "run booking a secret not_due", "hold booking a moved rebooked", "unreadable booking a secret",
@@ -366,8 +381,11 @@ func TestHeldBookingsAreSettledInBatchesAndLeaveWithTheirJob(t *testing.T) {
 	}
 	s.do(t, "delete a")
 	s.within(func(tx *txn.Tx) {
-		for tx.Job(1) != nil {
+		for range starts.SettledAtOnce + 2 {
 			bookings.DropOldest(tx, tx.Job(1))
+		}
+		if left := tx.KV.Count(records.Bookings.Prefix); left > 0 {
+			t.Errorf("%d bookings are left", left)
 		}
 	})
 }

@@ -47,6 +47,20 @@ func TestNothingSucceedsTwiceThroughRestoresAndStepsOfTheTime_heavy(t *testing.T
 	}
 }
 
+func TestNothingSucceedsTwiceIfTheArchiveIsReadLate_heavy(t *testing.T) {
+	heavytest.Only(t)
+	for seed := range uint64(200) {
+		play := func(t *testing.T) {
+			s := newShop(t, seed)
+			s.readsLate = true
+			s.play(100)
+		}
+		if !t.Run(fmt.Sprint(seed), play) {
+			return
+		}
+	}
+}
+
 // shop is a cluster whose bookings begin a chain with a join, and that is restored and rebuilt at random.
 type shop struct {
 	*script
@@ -59,6 +73,7 @@ type shop struct {
 	succeeded map[string]bool   // by job and key
 	story     []string
 	timeSteps bool
+	readsLate bool // a new cluster reads the archive only after its restore
 	recovers  bool // a lost cluster continues from the backup, as from the state of a survivor
 }
 
@@ -194,11 +209,7 @@ func (s *shop) advance(x *orrerypb.ExecutionRecord) {
 
 // restore restores the backup into this cluster, or into a new one. Both read the archive, which lacks nothing.
 func (s *shop) restore(isLost bool) {
-	s.state.data.KV.View(func(t *kv.Tx) {
-		for _, id := range records.AllIDs(t, records.Archive.Prefix) {
-			s.archived = append(s.archived, records.Load[orrerypb.ArchiveRow](t, records.Archive.Key(id)))
-		}
-	})
+	s.archived = append(s.archived, waitingRows(s.script)...)
 	s.saved.at = s.now
 	s.saved.with.Archived = restore.NewEvidence(s.saved.meta, s.saved.open)
 	for _, row := range slices.Backward(s.archived) {
@@ -208,6 +219,10 @@ func (s *shop) restore(isLost bool) {
 		s.recover()
 		return
 	}
+	var unread *restore.Evidence
+	if isLost && s.readsLate {
+		unread = s.saved.leaveUnread()
+	}
 	if isLost {
 		s.cluster = fmt.Sprint("NEW", len(s.story))
 		s.script = scripted(s.test, "set-archive file:///a")
@@ -216,4 +231,8 @@ func (s *shop) restore(isLost bool) {
 	var plan []string
 	s.script, plan = s.saved.into(s.cluster, s.script)
 	s.story = append(s.story, "\t"+strings.Join(plan, "; "))
+	if unread != nil {
+		s.state.SkipIDs(restore.LastIDIn(unread) + restore.IDGap) // as setting the archive would
+		s.learn(s.test, unread)
+	}
 }

@@ -54,7 +54,11 @@ func TestARestoreEndsAMonthUnderTheRulesThatBeganIt(t *testing.T) {
 			ran := wire.Nanos(payday[c.to])
 			backup.with.Archived = restore.NewEvidence(backup.meta, nil)
 			x := &orrerypb.ExecutionRecord{
-				Id: 1, Root: 1, Uid: 1, JobName: "pay", Cause: uint32(orrery.CauseScheduled), Slots: []*orrerypb.SlotRecord{{N: 1}},
+				Id: 1, Root: 1, Uid: 1, JobName: "pay", Cause: uint32(orrery.CauseScheduled),
+				Slots: []*orrerypb.SlotRecord{{
+					N: 1, State: uint32(orrery.StateClosed), Outcome: uint32(orrery.OutcomeSucceeded),
+					Attempts: []*orrerypb.AttemptRecord{{N: 1, EndedNs: ran, Outcome: uint32(orrery.OutcomeSucceeded)}},
+				}},
 				DueNs: ran, CreatedNs: ran, Outcome: uint32(orrery.OutcomeSucceeded),
 			}
 			backup.with.Archived.Add(&orrerypb.ArchiveRow{AtNs: ran, Body: &orrerypb.ArchiveRow_Execution{Execution: x}})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -12,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/archive"
 	"github.com/orrery-scheduler/orrery/store/internal/audit"
+	"github.com/orrery-scheduler/orrery/store/internal/backup"
 	"github.com/orrery-scheduler/orrery/store/internal/edits"
 	"github.com/orrery-scheduler/orrery/store/internal/forecast"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
@@ -41,6 +43,7 @@ var commands = apply.NewTable(
 		retention.ForgetCommand,
 		retention.ClearHistoryCommand,
 		upgrade.RaiseVersionCommand,
+		backup.LearnCommand,
 	},
 	apply.Through((*txn.Tx).AccessWriter, access.Commands...),
 	apply.Through((*txn.Tx).SecretsWriter, secrets.Commands...),
@@ -84,6 +87,9 @@ func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	}
 	if refused := tx.Authorize(row, body); refused != nil {
 		return refused
+	}
+	if tx.Meta.Restored.GetDrill() && reachesOut(command) {
+		return apply.Refusal(restore.ErrDrill)
 	}
 	if refused := checkRevision(tx, command.Revision, row.Basis(body)); refused != nil {
 		return refused

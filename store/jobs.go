@@ -32,6 +32,9 @@ func (s *State) Job(name string) (record *orrerypb.JobRecord, state *orrerypb.Jo
 // outside Orrery can identify itself by that UUID when it reports a run.
 func (s *State) NameOfUUID(hash string) (name string) { return leader.NameOfUUID(&s.data, hash) }
 
+// NameOfUID returns the current name of the job with a uid, or "" if that job is deleted.
+func (s *State) NameOfUID(uid uint64) (name string) { return leader.NameOfUID(&s.data, uid) }
+
 // HadName reports whether a job had the given name before it was renamed. The job's state may be nil.
 func HadName(state *orrerypb.JobState, name string) bool { return facts.HadName(state, name) }
 

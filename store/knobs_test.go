@@ -14,6 +14,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 
 		waiting  = "raise-version 6\n put a\n put b waits=a next=10s\n"
 		booked   = "raise-version 8\n put a\n book a k at=1m\n"
+		archived = "raise-version 9\n set-archive file:///a\n put a\n back-up\n "
 		filling  = "raise-version 6\n put a schedule=@daily\n at 100h\n fill a from=2 to=4\n"
 		promised = "raise-version 6\n put a schedule=0_2_*_*_* finish_by=07:00\n usually a 1h\n check\n"
 	)
@@ -198,9 +199,12 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"snapshot-of-now":           {"put a\n snapshot\n put b\n restore\n jobs", script},
 		"restore-keeps-old-rows":    {"put a\n snapshot\n put b\n restore", invariants},
 
-		"restore-holds-nothing": {booked + "back-up\n at 1h\n rebuild\n bookings a", script},
-		"restore-drops-held":    {booked + "back-up\n at 1h\n rebuild\n release-held a k", script},
-		"restore-forgets-keys":  {booked + "back-up\n book a new at=2h\n roll-back\n bookings a", script},
+		"restore-holds-nothing":     {booked + "back-up\n at 1h\n rebuild\n bookings a", script},
+		"restore-drops-held":        {booked + "back-up\n at 1h\n rebuild\n release-held a k", script},
+		"restore-forgets-due-times": {"raise-version 9\n put a schedule=@daily next=24h\n back-up\n at 30h\n rebuild\n attention", script},
+		"restore-forgets-failures":  {archived + "run a\n work 1 fail\n rebuild archive\n attention", script},
+		"restore-forgets-accepted":  {archived + "book a k at=1h\n rebuild archive\n bookings a", script},
+		"restore-forgets-keys":      {booked + "back-up\n book a new at=2h\n roll-back\n bookings a", script},
 	}
 	for _, knob := range Knobs {
 		if _, ok := tests[knob.Name]; !ok {

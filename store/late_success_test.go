@@ -24,7 +24,7 @@ func TestARepairOnSeveralMembersLeavesOutALateSuccess(t *testing.T) {
 	p := newPipeline(t, "put sweep everywhere", "run sweep", "assign 1 on=m1,m2", "done 1 fail slot=1", "lost 1", "retry 1")
 	p.expect("done 1 ok", "sweep@m2")
 	question := &orrerypb.Request_Work{Work: &orrerypb.WorkRequest{Retry: &orrerypb.Repair{Execution: 2}}}
-	if s := p.state.Answer(&orrerypb.Request{Body: question}).Standing; work.Doubt(s.GetDoubt()) != work.LateSuccess {
+	if s := p.state.Answer(&orrerypb.Request{Body: question}).Standing; !work.HasDoubt(s, work.LateSuccess) {
 		t.Errorf("the repair stands as %v, want a doubt for the late success", s)
 	}
 }

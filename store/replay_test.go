@@ -98,3 +98,14 @@ func TestTheAuditRowOfACancelIsThatOfItsVersion(t *testing.T) {
 		_ = s.state.Close()
 	}
 }
+
+func TestADelayOfIncidentsIsRefusedBeforeVersion9(t *testing.T) {
+	for _, notify := range []*orrerypb.Notify{{AlertAfterFailures: 3}, {AlertAfterNs: 1}} {
+		put := &orrerypb.Command{
+			Body: &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{Job: &orrerypb.Job{Notify: notify}}},
+		}
+		if CheckRaised(put, 8) == nil || CheckRaised(put, 9) != nil {
+			t.Errorf("%v needs version %d, want 9", notify, NeedsVersion(put))
+		}
+	}
+}

@@ -138,6 +138,19 @@ func TestTheOutboxOfNotificationsIsBounded(t *testing.T) {
 	}
 }
 
+func TestARowKeepsWhoIsDoneWithIt(t *testing.T) {
+	s := newScript()
+	defer func() { _ = s.state.Close() }()
+	s.runAll("put a", "run a", "cancel 1", "raise-version 8", "drained slack:1")
+	if got := s.state.Notifications(0, 1)[0].Settled; got != nil {
+		t.Errorf("version 8 keeps %q", got)
+	}
+	s.runAll("raise-version 9", "drained slack:1 slack:2", "drained slack:1 mail:1")
+	if got := s.state.Notifications(0, 2); len(got) != 1 || fmt.Sprint(got[0].Settled) != "[slack mail]" {
+		t.Errorf("the outbox has %v", got)
+	}
+}
+
 // A year of days is counted, and the newest are kept, also under a clock that jumps.
 func TestTheDaysAreBounded(t *testing.T) {
 	s := newScript()

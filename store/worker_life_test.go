@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -40,4 +41,18 @@ func TestACopiedKeyIsRecordedOnceAnHour(t *testing.T) {
 	begins(t, s.send(nil, workerCommand(copied)), "unchanged")
 	s.run("at 25h")
 	begins(t, s.send(nil, workerCommand(copied)), "done")
+}
+
+func TestTheUnsentOutputOfTheLatestWorkersIsRecorded(t *testing.T) {
+	s := withWorker(t)
+	archiving{s, t}.set("s3://history")
+	for n := range uint32(13) {
+		ref := &orrerypb.WorkerRef{Name: "w1", Admission: s.state.Workers("w1")[0].Admission, Unsent: 12 - n}
+		s.send(nil, workerCommand(&orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Resign{Resign: ref}}))
+		begins(t, s.run(fmt.Sprintf("admit w1 k%d token=1", n+2)), "done")
+	}
+	all := s.state.Meta().Archive.Unsent
+	if len(all) != 10 || all[0].Attempts != 10 || all[9].Attempts != 1 || all[9].Scope != "shop" {
+		t.Errorf("the state has %v", all)
+	}
 }

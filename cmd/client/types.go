@@ -121,7 +121,7 @@ type Retry struct {
 // Need is a job that starts this one, or that this one waits for.
 type Need struct {
 	Job string `json:"job,omitzero"` // name of the job
-	On  string `json:"on,omitzero"`  // outcome that the job must have (success, failure, lost, always)
+	On  string `json:"on,omitzero"`  // outcome that the job must have. An alarm or a clean-up wants 'failure_or_loss', which includes the loss of the job's member (success, failure, lost, always, failure_or_loss)
 }
 
 // Param declares a parameter of a job.
@@ -148,11 +148,14 @@ type Trigger struct {
 
 // Notify configures the notifications of a job.
 type Notify struct {
-	On        string   `json:"on,omitzero"`         // notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings (default, always, failure, never)
-	When      []string `json:"when,omitzero"`       // notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met. It cannot be combined with on (failure, recovery, missed, slow, late)
-	SlowAfter Duration `json:"slow_after,omitzero"` // an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes
-	Before    *Webhook `json:"before,omitzero"`     // called when an execution starts
-	After     *Webhook `json:"after,omitzero"`      // called when an execution ends, is missed, or is slow
+	On                 string   `json:"on,omitzero"`                   // notify always, only on failure, or never. By default the job's own webhooks get everything, and other receivers follow the cluster's settings (default, always, failure, never)
+	When               []string `json:"when,omitzero"`                 // notify only when an execution fails, the job recovers, an execution is missed or slow, or finish_by cannot be met. It cannot be combined with on (failure, recovery, missed, slow, late)
+	SlowAfter          Duration `json:"slow_after,omitzero"`           // an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes
+	Before             *Webhook `json:"before,omitzero"`               // called when an execution starts
+	After              *Webhook `json:"after,omitzero"`                // called when an execution ends, is missed, or is slow
+	AlertAfterFailures int      `json:"alert_after_failures,omitzero"` // open an incident only after this many failed executions in a row. Events are not delayed. Default: 1, unless alert_after is set
+	AlertAfter         Duration `json:"alert_after,omitzero"`          // open an incident for failed or missed executions only after this long without a success, at most 30 days. With alert_after_failures, either one opens it
+	Output             bool     `json:"output,omitzero"`               // mail the owner every execution that has output, as cron does, and no other success except a recovery
 }
 
 // ApprovalRule makes each run of a job wait until a person approves it. The zero value has the defaults.
@@ -217,7 +220,8 @@ type Execution struct {
 	LeftOut         []string          `json:"left_out,omitzero"`          // with targets: all, the first 100 matching members that were not available when it started. A roll lists them as items instead
 	LeftOutCount    int               `json:"left_out_count,omitzero"`    // number of all such members
 	Lacking         []string          `json:"lacking,omitzero"`           // the first 100 members that were left out and have not caught up. Once the execution has succeeded, its retry runs on them
-	Failure         string            `json:"failure,omitzero"`           // with the reasons start_failed and restarted, and for an HTTP call without a response: the cause in the words of its member, if that has reported one
+	Failure         string            `json:"failure,omitzero"`           // with the reasons start_failed and restarted, and for an HTTP call: the cause in the words of its member, such as 'HTTP 500', if that has reported one
+	Excerpt         string            `json:"excerpt,omitzero"`           // plain text that explains a failure better than the end of output: the last lines of stdout and then of stderr, or the status and the start of an HTTP response
 	OutputHasReason bool              `json:"output_has_reason,omitzero"` // the first line of output says why it failed, and the job's own output follows
 	JobVersion      uint64            `json:"job_version,omitzero"`       // version of the job that it runs; it follows edits until it has members
 	Wait            string            `json:"wait,omitzero"`              // the condition that it waits for (wait_for, disabled, pause, schedule_paused, overlap, backfill, resources, scope, member, retry, ping, turn, approval)
@@ -356,10 +360,12 @@ type Mistake struct {
 
 // ArchiveLocation says where an archive is. Credentials are in the servers' environment.
 type ArchiveLocation struct {
-	URL        string `json:"url,omitzero"`        // s3://BUCKET/PREFIX, or file:///FOLDER for a folder that all servers share
-	Endpoint   string `json:"endpoint,omitzero"`   // address of the S3 server, such as https://s3.example.com. Default: Amazon S3
-	Region     string `json:"region,omitzero"`     // region of the bucket. Default: the servers' AWS_REGION, or what the S3 server says
-	Addressing string `json:"addressing,omitzero"` // where requests name the bucket: path, or virtual for the host name. Default: by the endpoint
+	URL         string `json:"url,omitzero"`            // s3://BUCKET/PREFIX, or file:///FOLDER for a folder that all servers share
+	Endpoint    string `json:"endpoint,omitzero"`       // address of the S3 server, such as https://s3.example.com. Default: Amazon S3
+	Region      string `json:"region,omitzero"`         // region of the bucket. Default: the servers' AWS_REGION, or what the S3 server says
+	Addressing  string `json:"addressing,omitzero"`     // where requests name the bucket: path, or virtual for the host name. Default: by the endpoint
+	SSE         string `json:"sse,omitzero"`            // server-side encryption that each write asks for: AES256 or aws:kms. Default: the bucket decides
+	SSEKMSKeyID string `json:"sse_kms_key_id,omitzero"` // with aws:kms: id, alias or ARN of the key. Default: the S3 server chooses
 }
 
 // Archive is the archive's setting, and how far it is written.
@@ -368,6 +374,8 @@ type Archive struct {
 	Endpoint      string       `json:"endpoint,omitzero"`
 	Region        string       `json:"region,omitzero"`
 	Addressing    string       `json:"addressing,omitzero"`
+	SSE           string       `json:"sse,omitzero"`
+	SSEKMSKeyID   string       `json:"sse_kms_key_id,omitzero"`
 	ID            string       `json:"id,omitzero"`             // of the history, which the storage must show; it stays when the archive moves or the cluster is rebuilt
 	Waiting       uint64       `json:"waiting,omitzero"`        // number of executions and audit entries that are not written yet
 	WaitingBytes  int64        `json:"waiting_bytes,omitzero"`  // their size in the servers' memory

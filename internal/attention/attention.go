@@ -33,6 +33,10 @@ const (
 	Notification Kind = "notification" // a notification cannot be delivered
 )
 
+// Slow is the kind of an execution that takes longer than it should. It needs no attention, and is not among [Kinds]. It
+// is only an incident, of the jobs that ask for that.
+const Slow Kind = "slow"
+
 // Kinds lists all kinds, the most urgent first.
 var Kinds = []Kind{
 	Late, Paused, Held, Stuck, Failed, Missed, Unplaced, Stranded, Disabled, Waiting, Approval,

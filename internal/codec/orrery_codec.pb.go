@@ -444,6 +444,14 @@ func sizeCommand(m *orrerypb.Command) int {
 		if o != nil {
 			n += 2 + protowire.SizeBytes(Size(o.Approve))
 		}
+	case *orrerypb.Command_Learn:
+		if o != nil {
+			n += 2 + protowire.SizeBytes(Size(o.Learn))
+		}
+	case *orrerypb.Command_RecordTold:
+		if o != nil {
+			n += 2 + protowire.SizeBytes(Size(o.RecordTold))
+		}
 	}
 	return n
 }
@@ -663,6 +671,14 @@ func putCommand(w field.Writer, m *orrerypb.Command) field.Writer {
 	case *orrerypb.Command_Approve:
 		if o != nil {
 			w = PutNested(w, o.Approve).Wrap(2882, w.Free())
+		}
+	case *orrerypb.Command_Learn:
+		if o != nil {
+			w = PutNested(w, o.Learn).Wrap(3282, w.Free())
+		}
+	case *orrerypb.Command_RecordTold:
+		if o != nil {
+			w = PutNested(w, o.RecordTold).Wrap(3522, w.Free())
 		}
 	}
 	if m.Revision != 0 {
@@ -1221,6 +1237,26 @@ func mergeCommand(m *orrerypb.Command, b []byte, depth int) bool {
 				o.Approve = new(orrerypb.Approve)
 			}
 			r.Require(MergeNested(o.Approve, r.Bytes(), depth-1))
+		case 3282:
+			o, ok := m.Body.(*orrerypb.Command_Learn)
+			if !ok {
+				o = new(orrerypb.Command_Learn)
+				m.Body = o
+			}
+			if o.Learn == nil {
+				o.Learn = new(orrerypb.Learn)
+			}
+			r.Require(MergeNested(o.Learn, r.Bytes(), depth-1))
+		case 3522:
+			o, ok := m.Body.(*orrerypb.Command_RecordTold)
+			if !ok {
+				o = new(orrerypb.Command_RecordTold)
+				m.Body = o
+			}
+			if o.RecordTold == nil {
+				o.RecordTold = new(orrerypb.RecordTold)
+			}
+			r.Require(MergeNested(o.RecordTold, r.Bytes(), depth-1))
 		default:
 			return false
 		}
@@ -1448,6 +1484,14 @@ func cloneCommand(m *orrerypb.Command) *orrerypb.Command {
 	case *orrerypb.Command_Approve:
 		if o != nil {
 			c.Body = &orrerypb.Command_Approve{Approve: field.OrNew(Clone(o.Approve))}
+		}
+	case *orrerypb.Command_Learn:
+		if o != nil {
+			c.Body = &orrerypb.Command_Learn{Learn: field.OrNew(Clone(o.Learn))}
+		}
+	case *orrerypb.Command_RecordTold:
+		if o != nil {
+			c.Body = &orrerypb.Command_RecordTold{RecordTold: field.OrNew(Clone(o.RecordTold))}
 		}
 	}
 	if b := *unknownCommand.In(m); len(b) > 0 {
@@ -3314,6 +3358,12 @@ func sizeResult(m *orrerypb.Result) int {
 	if m.Cost != nil {
 		n += 2 + protowire.SizeBytes(sizeCost(m.Cost))
 	}
+	if len(m.Excerpt) > 0 {
+		n += 2 + protowire.SizeBytes(len(m.Excerpt))
+	}
+	if m.RetryAfterNs != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.RetryAfterNs))
+	}
 	return n
 }
 
@@ -3323,6 +3373,12 @@ func putResult(w field.Writer, m *orrerypb.Result) field.Writer {
 	}
 	if b := *unknownResult.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.RetryAfterNs != 0 {
+		w = w.Varint(744, uint64(m.RetryAfterNs))
+	}
+	if len(m.Excerpt) > 0 {
+		w = w.Bytes(738, m.Excerpt)
 	}
 	if m.Cost != nil {
 		w = putCost(w, m.Cost).Wrap(730, w.Free())
@@ -3402,6 +3458,10 @@ func mergeResult(m *orrerypb.Result, b []byte, depth int) bool {
 				m.Cost = new(orrerypb.Cost)
 			}
 			r.Require(mergeCost(m.Cost, r.Bytes(), depth-1))
+		case 738:
+			m.Excerpt = append([]byte(nil), r.Bytes()...)
+		case 744:
+			m.RetryAfterNs = int64(r.Varint())
 		default:
 			return false
 		}
@@ -3435,6 +3495,10 @@ func cloneResult(m *orrerypb.Result) *orrerypb.Result {
 	if m.Cost != nil {
 		c.Cost = field.OrNew(cloneCost(m.Cost))
 	}
+	if len(m.Excerpt) > 0 {
+		c.Excerpt = append([]byte{}, m.Excerpt...)
+	}
+	c.RetryAfterNs = m.RetryAfterNs
 	if b := *unknownResult.In(m); len(b) > 0 {
 		*unknownResult.In(c) = append([]byte{}, b...)
 	}
@@ -3657,6 +3721,11 @@ func sizeStateMeta(m *orrerypb.StateMeta) int {
 	if m.Unapproved != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.Unapproved))
 	}
+	if len(m.Configured) > 0 {
+		for _, v := range m.Configured {
+			n += 2 + protowire.SizeBytes(sizeConfiguredSettings(v))
+		}
+	}
 	return n
 }
 
@@ -3666,6 +3735,11 @@ func putStateMeta(w field.Writer, m *orrerypb.StateMeta) field.Writer {
 	}
 	if b := *unknownStateMeta.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.Configured) > 0 {
+		for i := len(m.Configured) - 1; i >= 0; i-- {
+			w = putConfiguredSettings(w, m.Configured[i]).Wrap(3362, w.Free())
+		}
 	}
 	if m.Unapproved != 0 {
 		w = w.Varint(2880, uint64(m.Unapproved))
@@ -3879,6 +3953,10 @@ func mergeStateMeta(m *orrerypb.StateMeta, b []byte, depth int) bool {
 			r.Require(MergeNested(m.Restored, r.Bytes(), depth-1))
 		case 2880:
 			m.Unapproved = uint64(r.Varint())
+		case 3362:
+			v := new(orrerypb.ConfiguredSettings)
+			r.Require(mergeConfiguredSettings(v, r.Bytes(), depth-1))
+			m.Configured = append(m.Configured, v)
 		default:
 			return false
 		}
@@ -3943,6 +4021,12 @@ func cloneStateMeta(m *orrerypb.StateMeta) *orrerypb.StateMeta {
 		c.Restored = field.OrNew(Clone(m.Restored))
 	}
 	c.Unapproved = m.Unapproved
+	if len(m.Configured) > 0 {
+		c.Configured = make([]*orrerypb.ConfiguredSettings, len(m.Configured))
+		for i, v := range m.Configured {
+			c.Configured[i] = field.OrNew(cloneConfiguredSettings(v))
+		}
+	}
 	if b := *unknownStateMeta.In(m); len(b) > 0 {
 		*unknownStateMeta.In(c) = append([]byte{}, b...)
 	}
@@ -4130,6 +4214,90 @@ func cloneClusterConfig(m *orrerypb.ClusterConfig) *orrerypb.ClusterConfig {
 	c.Compat = m.Compat
 	if b := *unknownClusterConfig.In(m); len(b) > 0 {
 		*unknownClusterConfig.In(c) = append([]byte{}, b...)
+	}
+	return c
+}
+
+var unknownConfiguredSettings = field.UnknownOf[orrerypb.ConfiguredSettings]()
+
+type hotConfiguredSettings orrerypb.ConfiguredSettings
+
+func (m *hotConfiguredSettings) CodecSize() int {
+	return sizeConfiguredSettings((*orrerypb.ConfiguredSettings)(m))
+}
+
+func (m *hotConfiguredSettings) CodecPut(w field.Writer) field.Writer {
+	return putConfiguredSettings(w, (*orrerypb.ConfiguredSettings)(m))
+}
+
+func (m *hotConfiguredSettings) CodecMerge(b []byte, depth int) bool {
+	return mergeConfiguredSettings((*orrerypb.ConfiguredSettings)(m), b, depth)
+}
+
+func (m *hotConfiguredSettings) CodecClone() proto.Message {
+	return cloneConfiguredSettings((*orrerypb.ConfiguredSettings)(m))
+}
+
+func sizeConfiguredSettings(m *orrerypb.ConfiguredSettings) int {
+	if m == nil {
+		return 0
+	}
+	n := len(*unknownConfiguredSettings.In(m))
+	if len(m.Server) > 0 {
+		n += 1 + protowire.SizeBytes(len(m.Server))
+	}
+	if m.Config != nil {
+		n += 1 + protowire.SizeBytes(sizeClusterConfig(m.Config))
+	}
+	return n
+}
+
+func putConfiguredSettings(w field.Writer, m *orrerypb.ConfiguredSettings) field.Writer {
+	if m == nil {
+		return w
+	}
+	if b := *unknownConfiguredSettings.In(m); len(b) > 0 {
+		w = w.Raw(b)
+	}
+	if m.Config != nil {
+		w = putClusterConfig(w, m.Config).Wrap(18, w.Free())
+	}
+	if len(m.Server) > 0 {
+		w = w.Text(10, m.Server)
+	}
+	return w
+}
+
+func mergeConfiguredSettings(m *orrerypb.ConfiguredSettings, b []byte, depth int) bool {
+	r := field.NewReader(b)
+	r.Require(depth > 0)
+	for r.More() {
+		switch r.Varint() {
+		case 10:
+			m.Server = r.Text()
+		case 18:
+			if m.Config == nil {
+				m.Config = new(orrerypb.ClusterConfig)
+			}
+			r.Require(mergeClusterConfig(m.Config, r.Bytes(), depth-1))
+		default:
+			return false
+		}
+	}
+	return r.Done()
+}
+
+func cloneConfiguredSettings(m *orrerypb.ConfiguredSettings) *orrerypb.ConfiguredSettings {
+	if m == nil {
+		return nil
+	}
+	c := new(orrerypb.ConfiguredSettings)
+	c.Server = m.Server
+	if m.Config != nil {
+		c.Config = field.OrNew(cloneClusterConfig(m.Config))
+	}
+	if b := *unknownConfiguredSettings.In(m); len(b) > 0 {
+		*unknownConfiguredSettings.In(c) = append([]byte{}, b...)
 	}
 	return c
 }
@@ -5199,6 +5367,15 @@ func sizeNotify(m *orrerypb.Notify) int {
 	if m.SlowAfterNs != 0 {
 		n += 1 + protowire.SizeVarint(uint64(m.SlowAfterNs))
 	}
+	if m.AlertAfterFailures != 0 {
+		n += 1 + protowire.SizeVarint(uint64(m.AlertAfterFailures))
+	}
+	if m.AlertAfterNs != 0 {
+		n += 1 + protowire.SizeVarint(uint64(m.AlertAfterNs))
+	}
+	if m.Output {
+		n += 1 + protowire.SizeVarint(protowire.EncodeBool(m.Output))
+	}
 	return n
 }
 
@@ -5208,6 +5385,15 @@ func putNotify(w field.Writer, m *orrerypb.Notify) field.Writer {
 	}
 	if b := *unknownNotify.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.Output {
+		w = w.Varint(64, protowire.EncodeBool(m.Output))
+	}
+	if m.AlertAfterNs != 0 {
+		w = w.Varint(56, uint64(m.AlertAfterNs))
+	}
+	if m.AlertAfterFailures != 0 {
+		w = w.Varint(48, uint64(m.AlertAfterFailures))
 	}
 	if m.SlowAfterNs != 0 {
 		w = w.Varint(40, uint64(m.SlowAfterNs))
@@ -5248,6 +5434,12 @@ func mergeNotify(m *orrerypb.Notify, b []byte, depth int) bool {
 			m.When = uint32(r.Varint())
 		case 40:
 			m.SlowAfterNs = int64(r.Varint())
+		case 48:
+			m.AlertAfterFailures = int64(r.Varint())
+		case 56:
+			m.AlertAfterNs = int64(r.Varint())
+		case 64:
+			m.Output = r.Varint() != 0
 		default:
 			return false
 		}
@@ -5269,6 +5461,9 @@ func cloneNotify(m *orrerypb.Notify) *orrerypb.Notify {
 	}
 	c.When = m.When
 	c.SlowAfterNs = m.SlowAfterNs
+	c.AlertAfterFailures = m.AlertAfterFailures
+	c.AlertAfterNs = m.AlertAfterNs
+	c.Output = m.Output
 	if b := *unknownNotify.In(m); len(b) > 0 {
 		*unknownNotify.In(c) = append([]byte{}, b...)
 	}
@@ -9700,6 +9895,23 @@ func sizeArchiveState(m *orrerypb.ArchiveState) int {
 	if m.ForeignRow != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.ForeignRow))
 	}
+	if m.Prompt != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.Prompt))
+	}
+	if m.Undecided {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.Undecided))
+	}
+	if m.ChangedNs != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.ChangedNs))
+	}
+	if m.Awaited != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.Awaited))
+	}
+	if len(m.Unsent) > 0 {
+		for _, v := range m.Unsent {
+			n += 2 + protowire.SizeBytes(Size(v))
+		}
+	}
 	return n
 }
 
@@ -9709,6 +9921,23 @@ func putArchiveState(w field.Writer, m *orrerypb.ArchiveState) field.Writer {
 	}
 	if b := *unknownArchiveState.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.Unsent) > 0 {
+		for i := len(m.Unsent) - 1; i >= 0; i-- {
+			w = PutNested(w, m.Unsent[i]).Wrap(3370, w.Free())
+		}
+	}
+	if m.Awaited != 0 {
+		w = w.Varint(3360, uint64(m.Awaited))
+	}
+	if m.ChangedNs != 0 {
+		w = w.Varint(3296, uint64(m.ChangedNs))
+	}
+	if m.Undecided {
+		w = w.Varint(3288, protowire.EncodeBool(m.Undecided))
+	}
+	if m.Prompt != 0 {
+		w = w.Varint(3280, uint64(m.Prompt))
 	}
 	if m.ForeignRow != 0 {
 		w = w.Varint(3256, uint64(m.ForeignRow))
@@ -9870,8 +10099,20 @@ func mergeArchiveState(m *orrerypb.ArchiveState, b []byte, depth int) bool {
 			m.Recovered = r.Varint() != 0
 		case 3248:
 			m.BehindNs = int64(r.Varint())
+		case 3280:
+			m.Prompt = uint64(r.Varint())
+		case 3296:
+			m.ChangedNs = int64(r.Varint())
+		case 3288:
+			m.Undecided = r.Varint() != 0
 		case 3256:
 			m.ForeignRow = uint64(r.Varint())
+		case 3360:
+			m.Awaited = uint64(r.Varint())
+		case 3370:
+			v := new(orrerypb.UnsentOutput)
+			r.Require(MergeNested(v, r.Bytes(), depth-1))
+			m.Unsent = append(m.Unsent, v)
 		default:
 			return false
 		}
@@ -9926,6 +10167,16 @@ func cloneArchiveState(m *orrerypb.ArchiveState) *orrerypb.ArchiveState {
 	c.Recovered = m.Recovered
 	c.BehindNs = m.BehindNs
 	c.ForeignRow = m.ForeignRow
+	c.Prompt = m.Prompt
+	c.Undecided = m.Undecided
+	c.ChangedNs = m.ChangedNs
+	c.Awaited = m.Awaited
+	if len(m.Unsent) > 0 {
+		c.Unsent = make([]*orrerypb.UnsentOutput, len(m.Unsent))
+		for i, v := range m.Unsent {
+			c.Unsent[i] = field.OrNew(Clone(v))
+		}
+	}
 	if b := *unknownArchiveState.In(m); len(b) > 0 {
 		*unknownArchiveState.In(c) = append([]byte{}, b...)
 	}
@@ -9972,6 +10223,12 @@ func sizeArchiveLocation(m *orrerypb.ArchiveLocation) int {
 	if m.Identity != nil {
 		n += 2 + protowire.SizeBytes(sizeArchiveIdentity(m.Identity))
 	}
+	if len(m.Sse) > 0 {
+		n += 2 + protowire.SizeBytes(len(m.Sse))
+	}
+	if len(m.SseKmsKeyId) > 0 {
+		n += 2 + protowire.SizeBytes(len(m.SseKmsKeyId))
+	}
 	return n
 }
 
@@ -9981,6 +10238,12 @@ func putArchiveLocation(w field.Writer, m *orrerypb.ArchiveLocation) field.Write
 	}
 	if b := *unknownArchiveLocation.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.SseKmsKeyId) > 0 {
+		w = w.Text(3370, m.SseKmsKeyId)
+	}
+	if len(m.Sse) > 0 {
+		w = w.Text(3362, m.Sse)
 	}
 	if m.Identity != nil {
 		w = putArchiveIdentity(w, m.Identity).Wrap(3210, w.Free())
@@ -10018,6 +10281,10 @@ func mergeArchiveLocation(m *orrerypb.ArchiveLocation, b []byte, depth int) bool
 				m.Identity = new(orrerypb.ArchiveIdentity)
 			}
 			r.Require(mergeArchiveIdentity(m.Identity, r.Bytes(), depth-1))
+		case 3362:
+			m.Sse = r.Text()
+		case 3370:
+			m.SseKmsKeyId = r.Text()
 		default:
 			return false
 		}
@@ -10037,6 +10304,8 @@ func cloneArchiveLocation(m *orrerypb.ArchiveLocation) *orrerypb.ArchiveLocation
 	if m.Identity != nil {
 		c.Identity = field.OrNew(cloneArchiveIdentity(m.Identity))
 	}
+	c.Sse = m.Sse
+	c.SseKmsKeyId = m.SseKmsKeyId
 	if b := *unknownArchiveLocation.In(m); len(b) > 0 {
 		*unknownArchiveLocation.In(c) = append([]byte{}, b...)
 	}
@@ -10263,6 +10532,10 @@ func sizeArchiveRow(m *orrerypb.ArchiveRow) int {
 		if o != nil {
 			n += 1 + protowire.SizeBytes(Size(o.Gap))
 		}
+	case *orrerypb.ArchiveRow_Accepted:
+		if o != nil {
+			n += 1 + protowire.SizeBytes(Size(o.Accepted))
+		}
 	}
 	return n
 }
@@ -10286,6 +10559,10 @@ func putArchiveRow(w field.Writer, m *orrerypb.ArchiveRow) field.Writer {
 	case *orrerypb.ArchiveRow_Gap:
 		if o != nil {
 			w = PutNested(w, o.Gap).Wrap(50, w.Free())
+		}
+	case *orrerypb.ArchiveRow_Accepted:
+		if o != nil {
+			w = PutNested(w, o.Accepted).Wrap(58, w.Free())
 		}
 	}
 	if m.Link != nil {
@@ -10344,6 +10621,16 @@ func mergeArchiveRow(m *orrerypb.ArchiveRow, b []byte, depth int) bool {
 				o.Gap = new(orrerypb.ArchiveGap)
 			}
 			r.Require(MergeNested(o.Gap, r.Bytes(), depth-1))
+		case 58:
+			o, ok := m.Body.(*orrerypb.ArchiveRow_Accepted)
+			if !ok {
+				o = new(orrerypb.ArchiveRow_Accepted)
+				m.Body = o
+			}
+			if o.Accepted == nil {
+				o.Accepted = new(orrerypb.Accepted)
+			}
+			r.Require(MergeNested(o.Accepted, r.Bytes(), depth-1))
 		case 3202:
 			if m.Link == nil {
 				m.Link = new(orrerypb.ArchiveLink)
@@ -10379,6 +10666,10 @@ func cloneArchiveRow(m *orrerypb.ArchiveRow) *orrerypb.ArchiveRow {
 	case *orrerypb.ArchiveRow_Gap:
 		if o != nil {
 			c.Body = &orrerypb.ArchiveRow_Gap{Gap: field.OrNew(Clone(o.Gap))}
+		}
+	case *orrerypb.ArchiveRow_Accepted:
+		if o != nil {
+			c.Body = &orrerypb.ArchiveRow_Accepted{Accepted: field.OrNew(Clone(o.Accepted))}
 		}
 	}
 	if b := *unknownArchiveRow.In(m); len(b) > 0 {
@@ -10638,6 +10929,9 @@ func sizeHeartbeat(m *orrerypb.Heartbeat) int {
 	if len(m.Trouble) > 0 {
 		n += 2 + protowire.SizeBytes(len(m.Trouble))
 	}
+	if len(m.OnlySu) > 0 {
+		n += 2 + protowire.SizeBytes(len(m.OnlySu))
+	}
 	return n
 }
 
@@ -10647,6 +10941,9 @@ func putHeartbeat(w field.Writer, m *orrerypb.Heartbeat) field.Writer {
 	}
 	if b := *unknownHeartbeat.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.OnlySu) > 0 {
+		w = w.Text(3682, m.OnlySu)
 	}
 	if len(m.Trouble) > 0 {
 		w = w.Text(3202, m.Trouble)
@@ -10859,6 +11156,8 @@ func mergeHeartbeat(m *orrerypb.Heartbeat, b []byte, depth int) bool {
 			m.Admission = uint64(r.Varint())
 		case 2400:
 			m.Features = uint64(r.Varint())
+		case 3682:
+			m.OnlySu = r.Text()
 		case 3202:
 			m.Trouble = r.Text()
 		default:
@@ -10924,6 +11223,7 @@ func cloneHeartbeat(m *orrerypb.Heartbeat) *orrerypb.Heartbeat {
 	c.Admission = m.Admission
 	c.Features = m.Features
 	c.Trouble = m.Trouble
+	c.OnlySu = m.OnlySu
 	if b := *unknownHeartbeat.In(m); len(b) > 0 {
 		*unknownHeartbeat.In(c) = append([]byte{}, b...)
 	}
@@ -11486,6 +11786,9 @@ func sizeRunAttempt(m *orrerypb.RunAttempt) int {
 	if m.KeepsHistory {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.KeepsHistory))
 	}
+	if m.CreatedNs != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.CreatedNs))
+	}
 	return n
 }
 
@@ -11495,6 +11798,9 @@ func putRunAttempt(w field.Writer, m *orrerypb.RunAttempt) field.Writer {
 	}
 	if b := *unknownRunAttempt.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.CreatedNs != 0 {
+		w = w.Varint(3360, uint64(m.CreatedNs))
 	}
 	if m.KeepsHistory {
 		w = w.Varint(3200, protowire.EncodeBool(m.KeepsHistory))
@@ -11721,6 +12027,8 @@ func mergeRunAttempt(m *orrerypb.RunAttempt, b []byte, depth int) bool {
 			m.Admission = uint64(r.Varint())
 		case 3200:
 			m.KeepsHistory = r.Varint() != 0
+		case 3360:
+			m.CreatedNs = int64(r.Varint())
 		default:
 			return false
 		}
@@ -11794,6 +12102,7 @@ func cloneRunAttempt(m *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 		c.SlashParams = append(c.SlashParams, m.SlashParams...)
 	}
 	c.KeepsHistory = m.KeepsHistory
+	c.CreatedNs = m.CreatedNs
 	if b := *unknownRunAttempt.In(m); len(b) > 0 {
 		*unknownRunAttempt.In(c) = append([]byte{}, b...)
 	}
@@ -12615,6 +12924,14 @@ func sizeRequest(m *orrerypb.Request) int {
 		if o != nil {
 			n += 2 + protowire.SizeBytes(Size(o.Work))
 		}
+	case *orrerypb.Request_Learn:
+		if o != nil {
+			n += 2 + protowire.SizeBytes(Size(o.Learn))
+		}
+	case *orrerypb.Request_RecordTold:
+		if o != nil {
+			n += 2 + protowire.SizeBytes(Size(o.RecordTold))
+		}
 	}
 	return n
 }
@@ -12890,6 +13207,14 @@ func putRequest(w field.Writer, m *orrerypb.Request) field.Writer {
 	case *orrerypb.Request_Work:
 		if o != nil {
 			w = PutNested(w, o.Work).Wrap(3202, w.Free())
+		}
+	case *orrerypb.Request_Learn:
+		if o != nil {
+			w = PutNested(w, o.Learn).Wrap(3282, w.Free())
+		}
+	case *orrerypb.Request_RecordTold:
+		if o != nil {
+			w = PutNested(w, o.RecordTold).Wrap(3522, w.Free())
 		}
 	}
 	if m.Role != 0 {
@@ -13588,6 +13913,26 @@ func mergeRequest(m *orrerypb.Request, b []byte, depth int) bool {
 				o.Work = new(orrerypb.WorkRequest)
 			}
 			r.Require(MergeNested(o.Work, r.Bytes(), depth-1))
+		case 3282:
+			o, ok := m.Body.(*orrerypb.Request_Learn)
+			if !ok {
+				o = new(orrerypb.Request_Learn)
+				m.Body = o
+			}
+			if o.Learn == nil {
+				o.Learn = new(orrerypb.Learn)
+			}
+			r.Require(MergeNested(o.Learn, r.Bytes(), depth-1))
+		case 3522:
+			o, ok := m.Body.(*orrerypb.Request_RecordTold)
+			if !ok {
+				o = new(orrerypb.Request_RecordTold)
+				m.Body = o
+			}
+			if o.RecordTold == nil {
+				o.RecordTold = new(orrerypb.RecordTold)
+			}
+			r.Require(MergeNested(o.RecordTold, r.Bytes(), depth-1))
 		default:
 			return false
 		}
@@ -13872,6 +14217,14 @@ func cloneRequest(m *orrerypb.Request) *orrerypb.Request {
 		if o != nil {
 			c.Body = &orrerypb.Request_Work{Work: field.OrNew(Clone(o.Work))}
 		}
+	case *orrerypb.Request_Learn:
+		if o != nil {
+			c.Body = &orrerypb.Request_Learn{Learn: field.OrNew(Clone(o.Learn))}
+		}
+	case *orrerypb.Request_RecordTold:
+		if o != nil {
+			c.Body = &orrerypb.Request_RecordTold{RecordTold: field.OrNew(Clone(o.RecordTold))}
+		}
 	}
 	if b := *unknownRequest.In(m); len(b) > 0 {
 		*unknownRequest.In(c) = append([]byte{}, b...)
@@ -13917,6 +14270,9 @@ func sizePutJobRequest(m *orrerypb.PutJobRequest) int {
 	if m.KnowsRules {
 		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.KnowsRules))
 	}
+	if m.KnowsVersion9 {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.KnowsVersion9))
+	}
 	return n
 }
 
@@ -13926,6 +14282,9 @@ func putPutJobRequest(w field.Writer, m *orrerypb.PutJobRequest) field.Writer {
 	}
 	if b := *unknownPutJobRequest.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.KnowsVersion9 {
+		w = w.Varint(3200, protowire.EncodeBool(m.KnowsVersion9))
 	}
 	if m.KnowsRules {
 		w = w.Varint(2240, protowire.EncodeBool(m.KnowsRules))
@@ -13966,6 +14325,8 @@ func mergePutJobRequest(m *orrerypb.PutJobRequest, b []byte, depth int) bool {
 			r.Require(MergeNested(m.Tally, r.Bytes(), depth-1))
 		case 2240:
 			m.KnowsRules = r.Varint() != 0
+		case 3200:
+			m.KnowsVersion9 = r.Varint() != 0
 		default:
 			return false
 		}
@@ -13987,6 +14348,7 @@ func clonePutJobRequest(m *orrerypb.PutJobRequest) *orrerypb.PutJobRequest {
 		c.Tally = field.OrNew(Clone(m.Tally))
 	}
 	c.KnowsRules = m.KnowsRules
+	c.KnowsVersion9 = m.KnowsVersion9
 	if b := *unknownPutJobRequest.In(m); len(b) > 0 {
 		*unknownPutJobRequest.In(c) = append([]byte{}, b...)
 	}
@@ -14293,6 +14655,24 @@ func sizeResponse(m *orrerypb.Response) int {
 			n += 2 + protowire.SizeBytes(Size(v))
 		}
 	}
+	if m.Restored != nil {
+		n += 2 + protowire.SizeBytes(Size(m.Restored))
+	}
+	if len(m.Configured) > 0 {
+		for _, v := range m.Configured {
+			n += 2 + protowire.SizeBytes(sizeConfiguredSettings(v))
+		}
+	}
+	if len(m.ToldReceivers) > 0 {
+		for _, v := range m.ToldReceivers {
+			n += 2 + protowire.SizeBytes(len(v))
+		}
+	}
+	if len(m.Told) > 0 {
+		for _, v := range m.Told {
+			n += 2 + protowire.SizeBytes(Size(v))
+		}
+	}
 	return n
 }
 
@@ -14302,6 +14682,24 @@ func putResponse(w field.Writer, m *orrerypb.Response) field.Writer {
 	}
 	if b := *unknownResponse.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.Told) > 0 {
+		for i := len(m.Told) - 1; i >= 0; i-- {
+			w = PutNested(w, m.Told[i]).Wrap(3530, w.Free())
+		}
+	}
+	if len(m.ToldReceivers) > 0 {
+		for i := len(m.ToldReceivers) - 1; i >= 0; i-- {
+			w = w.Text(3522, m.ToldReceivers[i])
+		}
+	}
+	if len(m.Configured) > 0 {
+		for i := len(m.Configured) - 1; i >= 0; i-- {
+			w = putConfiguredSettings(w, m.Configured[i]).Wrap(3362, w.Free())
+		}
+	}
+	if m.Restored != nil {
+		w = PutNested(w, m.Restored).Wrap(3282, w.Free())
 	}
 	if len(m.AskedItems) > 0 {
 		for i := len(m.AskedItems) - 1; i >= 0; i-- {
@@ -14650,6 +15048,18 @@ func mergeResponse(m *orrerypb.Response, b []byte, depth int) bool {
 			m.OrderedFrom = uint64(r.Varint())
 		case 3216:
 			m.RestoredNs = int64(r.Varint())
+		case 3282:
+			if m.Restored == nil {
+				m.Restored = new(orrerypb.Restored)
+			}
+			r.Require(MergeNested(m.Restored, r.Bytes(), depth-1))
+		case 3522:
+			v := r.Text()
+			m.ToldReceivers = append(m.ToldReceivers, v)
+		case 3530:
+			v := new(orrerypb.Told)
+			r.Require(MergeNested(v, r.Bytes(), depth-1))
+			m.Told = append(m.Told, v)
 		case 3226:
 			if m.Standing == nil {
 				m.Standing = new(orrerypb.Standing)
@@ -14659,6 +15069,10 @@ func mergeResponse(m *orrerypb.Response, b []byte, depth int) bool {
 			v := new(orrerypb.ItemValues)
 			r.Require(MergeNested(v, r.Bytes(), depth-1))
 			m.AskedItems = append(m.AskedItems, v)
+		case 3362:
+			v := new(orrerypb.ConfiguredSettings)
+			r.Require(mergeConfiguredSettings(v, r.Bytes(), depth-1))
+			m.Configured = append(m.Configured, v)
 		default:
 			return false
 		}
@@ -14854,6 +15268,24 @@ func cloneResponse(m *orrerypb.Response) *orrerypb.Response {
 			c.AskedItems[i] = field.OrNew(Clone(v))
 		}
 	}
+	if m.Restored != nil {
+		c.Restored = field.OrNew(Clone(m.Restored))
+	}
+	if len(m.Configured) > 0 {
+		c.Configured = make([]*orrerypb.ConfiguredSettings, len(m.Configured))
+		for i, v := range m.Configured {
+			c.Configured[i] = field.OrNew(cloneConfiguredSettings(v))
+		}
+	}
+	if len(m.ToldReceivers) > 0 {
+		c.ToldReceivers = append(c.ToldReceivers, m.ToldReceivers...)
+	}
+	if len(m.Told) > 0 {
+		c.Told = make([]*orrerypb.Told, len(m.Told))
+		for i, v := range m.Told {
+			c.Told[i] = field.OrNew(Clone(v))
+		}
+	}
 	if b := *unknownResponse.In(m); len(b) > 0 {
 		*unknownResponse.In(c) = append([]byte{}, b...)
 	}
@@ -15037,6 +15469,8 @@ func generatedFor(m proto.Message) generated {
 		return (*hotStateMeta)(m)
 	case *orrerypb.ClusterConfig:
 		return (*hotClusterConfig)(m)
+	case *orrerypb.ConfiguredSettings:
+		return (*hotConfiguredSettings)(m)
 	case *orrerypb.HistoryCut:
 		return (*hotHistoryCut)(m)
 	case *orrerypb.Job:

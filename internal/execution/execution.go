@@ -125,10 +125,13 @@ type Result struct {
 	Finished  time.Time
 	Output    []byte // the tail, at most MaxChainOutput bytes; records keep MaxOutputTail of it
 	Truncated bool   // the output was longer
+	Excerpt   []byte // of a failure: at most MaxOutputTail bytes of output that explain it; nil: Output serves as that
 
 	Results map[string]string // see ParseResults; nil: none
 	Handed  *Handed           // nil: no job runs after it, or its member is of an earlier release
 	Cost    Cost              // zero unless it ran a command
+
+	RetryAfter time.Duration // that the server of a failed HTTP call has asked for; 0: none
 }
 
 // Handed is what only the jobs after an attempt get.

@@ -191,4 +191,28 @@ const (
 	QueuedBoots     // a run for a boot waits for its turn instead of being skipped
 	ReadDates       // a date is owed if a command reads it
 	DroppedWork     // dropped work stays undone unless its reason lets it go; a drop by overlap is notified
+	RestoredWork    // what a restore cannot prove done is undone work; accepted work is archived; an archive is read late
+	DelayedAlerts   // a job can delay its incidents with notify.alert_after_failures and notify.alert_after
+	ServerSettings  // the state remembers the settings in each server's configuration, so that only a change applies
+	AuditSettings   // the audit row of a change of the settings has their names and values
+	ScopeNotes      // the admin of a scope can record an action in it, such as the test of a receiver
+	SSE             // the setting of the archive can ask for server-side encryption
+	FailedFlushes   // a write that fails after a flush of the archive is audited
+	UnsentOutput    // the output that a remote worker gives up with its key is recorded
+	Sightings       // the leader records the problems that only it can find
+	Drills          // a cluster that has restored a snapshot for practice starts nothing and sends nothing
+	ArchiveChoice   // a restore that leaves the archive off asks for a decision; deleting the archive is one
+	RedatedRestores // after a step back of the time, a restore under the former time refuses no new requests
+	ArchivedRepairs // an execution that only the archive has can be retried or marked as done
+	Excerpts        // the excerpt of a failure gives way in a full record
+	StuckAlways     // only notify.on: never turns off the notification of a stuck execution
+	AwayAlerts      // a roll that succeeds without members that were away is notified as missed
+	QuietMarks      // a repair that runs nothing and leaves items undone is not notified as another failure
+	Incidents       // what each receiver of incidents was last sent is stored
+	Piles           // the report of a stuck execution counts those that run beside it
+	RetryAfter      // the server of a failed call can prolong its back-off
+	LongHistories   // a job that keeps at least the default number of runs also keeps its older failures
+	FailureOrLoss   // a need can have on: failure_or_loss
+	OutputMail      // a job can have notify.output
+	Positions       // a row of the outbox keeps which of its receivers are done with it
 )

@@ -25,8 +25,8 @@ const (
 
 	NewsAll = 1<<iota - 1
 
-	// NewsStuck says that an execution is not expected to end by itself. No list can name it: only the members'
-	// receivers get it, and only while neither the job nor the cluster has a When.
+	// NewsStuck says that an execution is not expected to end by itself. No list can name it or leave it out. Only
+	// the members' receivers get it, unless the job has NotifyNever.
 	NewsStuck News = NewsAll + 1
 
 	// defaultNews applies if neither the job nor the cluster says otherwise.
@@ -178,13 +178,34 @@ func (n Notify) warnWhen() string {
 	return ""
 }
 
-// Receivers is [Notify.Receivers] with the defaults for missed runs, which apply from version 7 of Apply on. j must
-// have its defaults. A When of the job or the cluster keeps its meaning. Without one:
+// Receivers reports whether the job's own webhook hears of an occasion, and which of the receivers that all jobs share do. It
+// adds two rules to [Notify.Receivers]: the defaults for missed runs, and that the shared receivers hear of a stuck run unless
+// the job has NotifyNever. j must have its defaults.
+func (j Job) Receivers(c ClusterNotify, o Occasion) (own bool, members Audience) {
+	own, members = FormerReceivers(j, c, o)
+	if (o.News|o.Recovers)&NewsStuck == 0 {
+		return own, members
+	}
+	if j.Notify.When != 0 {
+		j.Notify.When |= NewsStuck
+	}
+	if c.When != 0 {
+		c.When |= NewsStuck
+	}
+	if j.Notify.On == NotifyFailure && o.News == NewsStuck {
+		j.Notify.On = NotifyDefault
+	}
+	_, members = FormerReceivers(j, c, o)
+	return own, members
+}
+
+// FormerReceivers is [Job.Receivers] in versions 7 and 8 of Apply, where a When of the job or the cluster leaves out
+// NewsStuck. Without a When:
 //
 //   - NewsMissed and NewsStuck are among the cluster's events.
 //   - A job with a StartDeadline has said that a missed run is as bad as a failure. So its own webhook is
 //     notified too, and NotifyFailure includes it.
-func (j Job) Receivers(c ClusterNotify, o Occasion) (own bool, members Audience) {
+func FormerReceivers(j Job, c ClusterNotify, o Occasion) (own bool, members Audience) {
 	n := j.Notify
 	c.When = cmp.Or(c.When, defaultNews|NewsMissed|NewsStuck)
 	if o != (Occasion{News: NewsMissed}) || j.StartDeadline == 0 || n.When != 0 || n.On == NotifyNever {

@@ -1,6 +1,9 @@
 package job
 
 import (
+	"cmp"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/internal/schedule"
@@ -50,6 +53,43 @@ func (c ClusterConfig) WithDefaults() ClusterConfig {
 	setDefault(&c.RequestsKept, defaultRequestsKept)
 	setDefault(&c.RequestsMaxAge, time.Hour)
 	return c
+}
+
+// DescribeSettingChanges lists the settings that differ, as in "lost_after from 30s to 1m0s". The audit log stores the
+// text, so another wording needs a feature of the state.
+func DescribeSettingChanges(before, after ClusterConfig) string {
+	var changes []string
+	former := before.namedSettings()
+	for i, s := range after.namedSettings() {
+		if s.value != former[i].value {
+			changes = append(changes, fmt.Sprintf("%s from %v to %v", s.name, former[i].value, s.value))
+		}
+	}
+	return strings.Join(changes, ", ")
+}
+
+type namedSetting struct {
+	name  string // as in `orrery setting`
+	value any    // comparable
+}
+
+func (c ClusterConfig) namedSettings() []namedSetting {
+	return []namedSetting{
+		{"timezone", c.Zone},
+		{"history_max_age", c.HistoryMaxAge},
+		{"history_max_bytes", c.HistoryMaxBytes},
+		{"misfire_after", c.MisfireAfter},
+		{"lost_after", c.LostAfter},
+		{"heartbeat_every", c.HeartbeatEvery},
+		{"max_clock_skew", c.MaxClockSkew},
+		{"requests_max_age", c.RequestsMaxAge},
+		{"requests_kept", c.RequestsKept},
+		{"compat", cmp.Or(c.Compat, schedule.CompatNone)},
+		{"dkron_placement", c.DkronPlacement},
+		{"notify_before", c.Notify.Before},
+		{"notify_after", c.Notify.After},
+		{"notify_when", cmp.Or(strings.Join(c.Notify.When.Names(), "+"), "default")},
+	}
 }
 
 func setDefault[T comparable](field *T, value T) {

@@ -9,9 +9,9 @@ import (
 
 // What an attempt uses of its member's capacity.
 const (
-	ProcessCost = 128 // a whole slot
-	CallCost    = 4   // a connection and a few pages of memory
-	PodCost     = 1   // it mostly idles, but for hours: 500 must fit into the four slots of a single core
+	ProcessCost = placement.SlotCost
+	CallCost    = 4 // a connection and a few pages of memory
+	PodCost     = 1 // it mostly idles, but for hours: 500 must fit into the four slots of a single core
 )
 
 // CostOf returns the cost of an attempt that asks for no slots. pods is as in [RunsPods].

@@ -46,7 +46,10 @@ func (w Join) MarshalText() ([]byte, error) { return joinNames.Marshal(w) }
 
 func (w *Join) UnmarshalText(b []byte) error { return joinNames.Unmarshal(w, b) }
 
-var needOnNames = check.Enum[NeedOn]{Field: "needs.on", Names: []string{"success", "failure", "lost", "always"}}
+var needOnNames = check.Enum[NeedOn]{
+	Field: "needs.on",
+	Names: []string{"success", "failure", "lost", "always", "failure_or_loss"},
+}
 
 func (w NeedOn) String() string { return needOnNames.Text(w) }
 

@@ -58,7 +58,7 @@ func TestEnumNames(t *testing.T) {
 	testWords(t, DeliveryAtLeastOnce)
 	testWords(t, placement.TargetsAll)
 	testWords(t, JoinAny)
-	testWords(t, NeedAlways)
+	testWords(t, NeedFailureOrLoss)
 	testWords(t, RetryOnLost)
 	testWords(t, RetryDifferent)
 	testWords(t, NotifyNever)
@@ -115,5 +115,18 @@ func TestEnumsInJSON(t *testing.T) {
 	}
 	if _, err := json.Marshal(Need{On: 9}); check.CodeOf(err) != check.Invalid {
 		t.Errorf("a need on 9: error %v; want invalid", err)
+	}
+}
+
+func TestANeedForAFailureOrALoss(t *testing.T) {
+	for outcome, want := range map[execution.Outcome]bool{
+		execution.OutcomeFailed:    true,
+		execution.OutcomeLost:      true,
+		execution.OutcomeSucceeded: false,
+		execution.OutcomeCancelled: false,
+	} {
+		if got := NeedFailureOrLoss.Matches(outcome); got != want {
+			t.Errorf("the outcome %v meets it: %t, want %t", outcome, got, want)
+		}
 	}
 }

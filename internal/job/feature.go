@@ -8,10 +8,11 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// optionFeatures has the options that the first release ignores, by executor or processor. A whole processor has the
+// optionFeatures has the options that an earlier release ignores, by executor or processor. A whole processor has the
 // option "".
 var optionFeatures = map[[2]string]placement.Features{
 	{option.ExecutorShell, "keep_children"}: placement.EarlyOptions,
+	{option.ExecutorShell, "success_codes"}: placement.Scripts,
 	{"syslog", ""}:                          placement.EarlyOptions,
 	{"fluent", ""}:                          placement.EarlyOptions,
 	{option.ExecutorHTTP, "idempotencyKey"}: placement.DeliveryOptions,
@@ -43,6 +44,9 @@ func (j Job) needs() (needs placement.Features) {
 	if RunsPods(&j) {
 		needs |= placement.Pods
 	}
+	if runsScript(j) {
+		needs |= placement.Scripts
+	}
 	if j.HasArguments() {
 		needs |= placement.Arguments
 	}
@@ -62,6 +66,11 @@ func (j Job) needs() (needs placement.Features) {
 		}
 	}
 	return needs
+}
+
+// runsScript reports whether a job's command is run by the interpreter in its #! line.
+func runsScript(j Job) bool {
+	return j.Executor == option.ExecutorShell && j.ExecutorConfig["shell"] == option.ShellScript
 }
 
 // variablesIn returns the features of the variables that a text names.

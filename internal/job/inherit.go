@@ -66,8 +66,8 @@ func InheritsLegacy(j, stored Job) bool {
 // copied if j lacks the setting that the key depends on: for example, "canary" needs "parallel". WithNewerKeys does not
 // modify j's maps.
 func WithNewerKeys(j, stored Job) Job {
+	j = WithVersion9Keys(j, stored)
 	j.Approval = cmp.Or(j.Approval, stored.Approval)
-	j.LatestOnly = j.LatestOnly || stored.LatestOnly
 	if len(j.Uses) > 0 {
 		j.ResourceQueue = cmp.Or(j.ResourceQueue, stored.ResourceQueue)
 	}
@@ -87,5 +87,15 @@ func WithNewerKeys(j, stored Job) Job {
 	if slices.Contains(j.neededJobs(), stored.MemberOf) {
 		j.MemberOf = cmp.Or(j.MemberOf, stored.MemberOf)
 	}
+	return j
+}
+
+// WithVersion9Keys is like [WithNewerKeys], for a job that came through a client or member of release 1.2.0. It copies
+// only the keys that this release does not know.
+func WithVersion9Keys(j, stored Job) Job {
+	j.LatestOnly = j.LatestOnly || stored.LatestOnly
+	j.Notify.Output = j.Notify.Output || stored.Notify.Output
+	j.Notify.AlertAfterFailures = cmp.Or(j.Notify.AlertAfterFailures, stored.Notify.AlertAfterFailures)
+	j.Notify.AlertAfter = cmp.Or(j.Notify.AlertAfter, stored.Notify.AlertAfter)
 	return j
 }

@@ -89,7 +89,7 @@ type Job struct {
 	Executor       string
 	ExecutorConfig map[string]string
 	Processors     map[string]map[string]string
-	History        int // latest runs kept, or NoHistory; 0 is 100, and also keeps older failures, misses and repairs
+	History        int // latest runs kept, or NoHistory; 0 is 100. From 100 on, older failures, misses and repairs are kept too
 
 	Notify Notify
 
@@ -148,8 +148,10 @@ const (
 	defaultMisfireWindow = 24 * time.Hour
 	defaultMisfireMax    = 100
 	defaultKillGrace     = 10 * time.Second
-	defaultHistory       = 100 // as in Dkron
 )
+
+// DefaultHistory is how many of its latest runs a job keeps unless it says otherwise, as in Dkron.
+const DefaultHistory = 100
 
 // NoHistory is the History of a job that keeps no closed execution except its latest failure.
 // The value is unlikely to be written by mistake.
@@ -174,7 +176,7 @@ func (j Job) WithDefaults(cfg ClusterConfig) Job {
 	j.Retry.Backoff = j.Retry.Backoff.WithDefaults()
 	setDefault(&j.KillGrace, defaultKillGrace)
 	setDefault(&j.Delivery, defaultDelivery(j.Executor))
-	setDefault(&j.History, defaultHistory)
+	setDefault(&j.History, DefaultHistory)
 	return j
 }
 
@@ -293,6 +295,7 @@ func (j Job) Placement(cfg ClusterConfig) placement.Placement {
 		Needs:    j.needs(),
 		Params:   j.TakesParams(),
 		Items:    !j.Each.IsZero(),
+		Job:      j.Name,
 		Scope:    j.Scope(),
 	}
 	placedAsInDkron := (cfg.DkronPlacement && j.Compat != schedule.CompatNone) || j.asDkron(cfg)

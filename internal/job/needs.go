@@ -30,6 +30,7 @@ const (
 	NeedFailure
 	NeedLost
 	NeedAlways
+	NeedFailureOrLoss
 )
 
 // Matches reports whether a parent's outcome meets the need. Skipped and cancelled only meet NeedAlways.
@@ -41,6 +42,8 @@ func (w NeedOn) Matches(outcome execution.Outcome) bool {
 		return outcome == execution.OutcomeFailed
 	case NeedLost:
 		return outcome == execution.OutcomeLost
+	case NeedFailureOrLoss:
+		return outcome == execution.OutcomeFailed || outcome == execution.OutcomeLost
 	}
 	return w == NeedAlways
 }

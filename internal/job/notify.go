@@ -25,6 +25,14 @@ type Notify struct {
 	SlowAfter time.Duration // how long an execution may run before it is NewsSlow; 0: derived from earlier runs
 	Before    Webhook       // called when an execution starts: its first attempt is assigned
 	After     Webhook       // called when an execution that was not skipped ends, and for the events in When
+
+	// Output has the job's owner mailed every execution that has output, as cron does, and no other success.
+	Output bool
+
+	// These two delay the incident of a job whose runs fail or are missed, and no other notification. If both are set,
+	// the first one to be reached opens the incident. If neither is, the first such run does.
+	AlertAfterFailures int           // failures in a row, at most 1000; 0: not set
+	AlertAfter         time.Duration // since the job's last success, or its creation; at most 30 days; 0: not set
 }
 
 // Webhook is a request to a receiver. Without a URL, none is sent. Its texts are templates; see
@@ -105,6 +113,23 @@ func (j Job) checkNotify(ClusterConfig) error {
 
 func (j Job) checkSlowAfter(ClusterConfig) error {
 	return check.Duration("notify.slow_after", j.Notify.SlowAfter)
+}
+
+// Beyond these bounds, the delay of an incident is more likely a mistake that would silence the job's pager.
+const (
+	maxAlertAfterFailures = 1000
+	maxAlertAfter         = 30 * 24 * time.Hour
+)
+
+func (j Job) checkAlertAfterFailures(ClusterConfig) error {
+	return check.Count("notify.alert_after_failures", j.Notify.AlertAfterFailures, maxAlertAfterFailures)
+}
+
+func (j Job) checkAlertAfter(ClusterConfig) error {
+	if j.Notify.AlertAfter > maxAlertAfter {
+		return check.Valuef("notify.alert_after", "%s: must be at most 30 days", j.Notify.AlertAfter)
+	}
+	return check.Duration("notify.alert_after", j.Notify.AlertAfter)
 }
 
 func (j Job) checkBefore(ClusterConfig) error { return j.Notify.Before.validate("notify.before") }

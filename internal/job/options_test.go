@@ -100,7 +100,7 @@ func TestOptionWarnings(t *testing.T) {
 		},
 		{
 			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "#!/bin/bash\ndate\nid"}},
-			"which ignores its #! line; write shell: /bin/bash",
+			"which ignores its #! line; write script in place of command",
 		},
 		{
 			Job{Executor: "shell", ExecutorConfig: map[string]string{"command": "rsync -a logs/* host:/b"}},
@@ -258,13 +258,15 @@ func TestCommandsForAnotherInterpreter(t *testing.T) {
 		{"sed s/\r// file", "true", `control character '\r'`},
 		{"date\r\nuptime\r\n", "true", ""},
 
-		{"#!/usr/bin/env python3\nprint(1)", "", "write shell: /usr/bin/python3"},
-		{"#!/usr/bin/env python3\nprint(1)", "true", "write shell: /usr/bin/python3"},
-		{"#!/usr/bin/env bash\ndate", "true", "write shell: bash"},
-		{"#!/bin/bash\ndate", "true", "write shell: /bin/bash"},
-		{"#!/bin/bash -e\ndate", "true", "save it as a file"},
-		{"#!/usr/bin/perl\nprint 1", "", "save it as a file"},
+		{"#!/usr/bin/env python3\nprint(1)", "", "write script in place of command"},
+		{"#!/usr/bin/env python3\nprint(1)", "true", "write script in place of command"},
+		{"#!/usr/bin/env bash\ndate", "true", "write script in place of command"},
+		{"#!/bin/bash\ndate", "true", "write script in place of command"},
+		{"#!/bin/bash -e\ndate", "true", "write script in place of command"},
+		{"#!/usr/bin/perl\nprint 1", "", "write script in place of command"},
 		{"#!/bin/sh\ndate", "true", ""},
+		{"#!/bin/bash -e\ndate", "/bin/bash", "the options in its #! line are ignored"},
+		{"#!/bin/bash -e\nset -o pipefail", "script", ""},
 		{"print 1", "/usr/bin/perl", "perl does not run a script that follows -c"},
 
 		{"set -euo pipefail\ndate", "", "may not support pipefail; write shell: /bin/bash"},

@@ -378,6 +378,11 @@ func TestDefinitionsOfParametersTriggersAndUses(t *testing.T) {
 		{trigger("sqs", nil), "expected call, file"},
 		{func(j *Job) { j.Uses = map[string]int64{"db1": 0} }, "uses.db1 0: expected 1 to"},
 		{func(j *Job) { j.PauseAfter = -1 }, "pause_after -1"},
+		{func(j *Job) { j.Notify = Notify{AlertAfterFailures: 1000, AlertAfter: 720 * time.Hour} }, ""},
+		{func(j *Job) { j.Notify.AlertAfterFailures = 1001 }, "notify.alert_after_failures 1001: must be at most 1000"},
+		{func(j *Job) { j.Notify.AlertAfterFailures = -1 }, "notify.alert_after_failures -1"},
+		{func(j *Job) { j.Notify.AlertAfter = 721 * time.Hour }, "must be at most 30 days"},
+		{func(j *Job) { j.Notify.AlertAfter = -time.Second }, "notify.alert_after -1s"},
 	} {
 		j := Job{
 			Name:           "load",

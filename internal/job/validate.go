@@ -86,6 +86,8 @@ var jobChecks = []func(Job, ClusterConfig) error{
 	Job.checkExecutor,
 	Job.checkNotify,
 	Job.checkSlowAfter,
+	Job.checkAlertAfterFailures,
+	Job.checkAlertAfter,
 	Job.checkBefore,
 	Job.checkAfter,
 	Job.checkCompat,

@@ -288,6 +288,9 @@ func takesPattern(words []commandWord, i int, program string, at int) bool {
 // warnCommand warns of a command that probably does not run as intended. shell is the option as
 // written.
 func warnCommand(command, shell string) string {
+	if shell == ShellScript {
+		return "" // it may be in any language
+	}
 	words, err := shellquote.Split(command)
 	if err == nil && len(words) == 1 && strings.Contains(words[0], " ") && !strings.HasPrefix(words[0], "/") {
 		return "command: the quotes make the whole text the program's name; remove them if it has arguments"
@@ -336,22 +339,20 @@ func warnCharacters(command string) string {
 // that runs it. An explicitly named shell, even /bin/sh, is assumed to be right.
 func warnInterpreter(command, shell string) string {
 	if name := path.Base(shell); ignoresScript(name) {
-		return fmt.Sprintf("shell: %s does not run a script that follows -c; save the script as a file and run that",
+		return fmt.Sprintf("shell: %s does not run a script that follows -c; write script in place of command, with a #! line",
 			name)
 	}
 	on, _ := ParseSwitch(shell)
+	first, _, _ := strings.Cut(strings.TrimSpace(command), "\n")
 	if shell != "" && !on {
+		if _, options := interpreterOf(strings.TrimPrefix(first, "#!")); options && strings.HasPrefix(first, "#!") {
+			return "command: the options in its #! line are ignored; write script in place of command and shell"
+		}
 		return ""
 	}
-	first, _, _ := strings.Cut(strings.TrimSpace(command), "\n")
 	if line, ok := strings.CutPrefix(first, "#!"); ok {
-		const prefix = "command: runs in " + DefaultShell + ", which ignores its #! line; "
-		program, options := interpreterOf(line)
-		switch name := path.Base(program); {
-		case options || (!slices.Contains(shells, name) && !strings.HasPrefix(name, "python")):
-			return prefix + "save it as a file and run that"
-		case name != "sh":
-			return prefix + "write shell: " + program
+		if program, options := interpreterOf(line); options || path.Base(program) != "sh" {
+			return "command: runs in " + DefaultShell + ", which ignores its #! line; write script in place of command"
 		}
 	}
 	syntax := bashSyntaxIn(command)
@@ -373,8 +374,7 @@ func ignoresScript(name string) bool {
 	)
 }
 
-// interpreterOf returns the program of a script's first line as the option shell accepts it, and
-// whether the line passes it options.
+// interpreterOf returns the program of a script's first line, and whether the line passes it options.
 func interpreterOf(line string) (program string, options bool) {
 	words := strings.Fields(line)
 	i := slices.IndexFunc(words, func(word string) bool {
@@ -383,10 +383,7 @@ func interpreterOf(line string) (program string, options bool) {
 	if i < 0 {
 		return DefaultShell, false
 	}
-	if program = words[i]; !path.IsAbs(program) && !slices.Contains(shells, program) {
-		program = "/usr/bin/" + program
-	}
-	return program, i+1 < len(words)
+	return words[i], i+1 < len(words)
 }
 
 // bashWords begin commands that /bin/sh does not know on many systems.

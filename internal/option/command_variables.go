@@ -23,6 +23,9 @@ func OuterVariables(values map[string]string, params []string) []string {
 		s.set[p.Name] = true
 	}
 	command, shell := o.Text("command"), o.Shell("shell")
+	if shell == ShellScript {
+		shell, _ = interpreterOf(strings.Join(Interpreter(command), " "))
+	}
 	_, needs := NeedsShellWith(command, params)
 	s.script(command, slices.Contains(shells, path.Base(shell)) || (needs && !o.Has("shell")), 0)
 	slices.Sort(s.outer)

@@ -27,7 +27,7 @@ func TextOf(name string, value any) (string, error) {
 		return variablesText(value)
 	case KindCommand:
 		return listText(value, joinWords)
-	case KindCodes, KindServers, KindURL, KindMounts: // may be several
+	case KindCodes, KindExitCodes, KindServers, KindURL, KindMounts: // may be several
 		return listText(value, func(words []string) string { return strings.Join(words, ",") })
 	}
 	return CompactJSON(value)

@@ -130,6 +130,9 @@ func checkContainer(v *Values) error {
 	if login := v.Text("login"); login != "" && !refersToSecret(login) && !strings.Contains(login, ":") {
 		return check.Fieldf("login", `expected user:password, or a reference to them`)
 	}
+	if v.Shell("shell") == ShellScript {
+		return check.Fieldf("shell", "a container runs no script with a #! line: expected the path of a shell in the image")
+	}
 	if !v.Has("command") {
 		return nil
 	}

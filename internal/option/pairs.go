@@ -270,3 +270,22 @@ func IsHeaderValue(value string) bool {
 	}
 	return true
 }
+
+var variableReference = regexp.MustCompile(`\$(\w+|\{\w+\})`)
+
+// ExpandVariable returns the value of a job's variable. A value that refers to its own variable extends it, as in
+// PATH=$HOME/bin:$PATH: that reference and $HOME are replaced. Everything else is literal. current returns the value that a
+// variable has so far.
+func ExpandVariable(p Pair, current func(name string) string) string {
+	nameIn := func(reference string) string { return strings.Trim(reference, "${}") }
+	isOwn := func(reference string) bool { return nameIn(reference) == p.Name }
+	if !slices.ContainsFunc(variableReference.FindAllString(p.Value, -1), isOwn) {
+		return p.Value
+	}
+	return variableReference.ReplaceAllStringFunc(p.Value, func(reference string) string {
+		if isOwn(reference) || nameIn(reference) == "HOME" {
+			return current(nameIn(reference))
+		}
+		return reference
+	})
+}

@@ -41,6 +41,7 @@ const (
 	KindMounts
 	KindDecimal
 	KindArguments
+	KindExitCodes
 )
 
 // optionForms describe the accepted values, by kind.
@@ -67,6 +68,7 @@ var optionForms = [...]string{
 	KindMounts:    "comma-separated SOURCE:TARGET[:OPTIONS], or a list",
 	KindDecimal:   "number such as 0.5",
 	KindArguments: "list of arguments, or a line of them",
+	KindExitCodes: "comma-separated exit codes, or a list: 24, 1-2",
 }
 
 // Form briefly describes the values that the option accepts.
@@ -118,6 +120,8 @@ func (o *Option) check(text string) error {
 		_, err = o.parseServers(text)
 	case KindCodes:
 		_, err = parseCodes(text)
+	case KindExitCodes:
+		_, err = parseExitCodes(text)
 	case KindStatuses:
 		_, err = parseStatuses(text)
 	case KindMounts:
@@ -177,7 +181,7 @@ func parseShell(text string) (string, error) {
 		return DefaultShell, nil
 	case err == nil:
 		return "", nil
-	case slices.Contains(shells, text), strings.HasPrefix(text, "/") && !strings.ContainsAny(text, " \t\r\n\x00"):
+	case text == ShellScript, slices.Contains(shells, text), strings.HasPrefix(text, "/") && !strings.ContainsAny(text, " \t\r\n\x00"):
 		return text, nil
 	}
 	return "", check.Invalidf("expected true, false or the path of a shell without arguments, such as /bin/bash")

@@ -78,6 +78,15 @@ func referenceName(function, name string) string {
 	return SealedName(name)
 }
 
+// AdviseScope completes the advice in an error about a missing secret for a job of a scope, which could not use a secret
+// that is set without one. It returns any other error unchanged, and all if the scope is "".
+func AdviseScope(err error, scope string) error {
+	if scope == "" || check.CodeOf(err) != check.NotFound {
+		return err
+	}
+	return check.Errorf(check.NotFound, "%v and `--scope %s`", err, scope)
+}
+
 // SecretsIn looks up secrets in a map. A missing one is an Error with code NotFound.
 func SecretsIn(values map[string]string) Lookup {
 	return func(name string) (string, error) {

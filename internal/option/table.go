@@ -47,7 +47,7 @@ var executorSets = []*Set{
 		warnings: warnShell,
 		Ignored: map[string]string{
 			"project":           "",
-			"allowed_exitcodes": "any exit code other than 0 is a failure",
+			"allowed_exitcodes": "any exit code other than 0 is a failure, unless success_codes lists it",
 		},
 		Options: []Option{
 			{
@@ -57,11 +57,11 @@ var executorSets = []*Set{
 				About:    "command and arguments, split into words as a shell would",
 				Also:     []string{"cmd", "script", "exec", "run", "program"},
 			},
-			{Name: "shell", Kind: KindShell, Was: "false", About: "run the command in a shell; a path such as /bin/bash selects the shell (default: only if the command uses shell syntax)"},
+			{Name: "shell", Kind: KindShell, Was: "false", About: "run the command in a shell; a path such as /bin/bash selects the shell, and `script` the interpreter in the command's #! line (default: only if the command uses shell syntax)"},
 			{
 				Name:  "env",
 				Kind:  KindVariables,
-				About: "additional environment variables. $PATH in a value expands to the existing PATH",
+				About: "additional environment variables. A value can extend a variable, as in $HOME/bin:$PATH for PATH; any other $ is plain text",
 				Also:  []string{"environment", "environ", "vars", "variables"},
 			},
 			{
@@ -72,8 +72,14 @@ var executorSets = []*Set{
 			},
 			{
 				Name:  "su",
-				About: "user, or user:group, to run as; the agent must run as root",
+				About: "user, or user:group, to run as; the member must list it in run-as, or run as root",
 				Also:  []string{"user", "username", "runas", "run_as", "uid"},
+			},
+			{
+				Name:  "success_codes",
+				Kind:  KindExitCodes,
+				About: "exit codes that count as a success besides 0, such as 24 for rsync",
+				Also:  []string{"exit_codes", "ok_codes", "success_exit_codes"},
 			},
 			{Name: "payload", Kind: KindBase64, About: "standard input in base64", Also: []string{"stdin", "input"}},
 			{
@@ -358,8 +364,12 @@ func tlsOptions(noVerify string) []Option {
 	}
 }
 
-// checkArguments rejects a command that runs without a shell and has unbalanced quotes.
+// checkArguments rejects a command that runs without a shell and has unbalanced quotes, and a script that names no
+// interpreter.
 func checkArguments(v *Values) error {
+	if v.Shell("shell") == ShellScript {
+		return checkScript(v.Text("command"))
+	}
 	if _, ok := NeedsShell(v.Text("command")); v.Shell("shell") != "" || (ok && !v.Has("shell")) {
 		return nil
 	}

@@ -62,7 +62,7 @@ func (v *Values) Switch(name string) bool {
 	return readOption(v, name, KindSwitch, ParseSwitch)
 }
 
-// Shell reads a KindShell: the shell for the command, or "" for none.
+// Shell reads a KindShell: the shell for the command, "" for none, or [ShellScript].
 func (v *Values) Shell(name string) string {
 	return readOption(v, name, KindShell, parseShell)
 }
@@ -117,6 +117,14 @@ func (v *Values) Method(name string) string {
 
 // Codes reads a KindCodes.
 func (v *Values) Codes(name string) Codes { return readOption(v, name, KindCodes, parseCodes) }
+
+// exitCodes reads a KindExitCodes.
+func (v *Values) exitCodes(name string) Codes {
+	return readOption(v, name, KindExitCodes, parseExitCodes)
+}
+
+// SuccessCodes returns the exit codes, besides 0, that the options of a command accept.
+func SuccessCodes(v *Values) Codes { return v.exitCodes("success_codes") }
 
 // Statuses reads a KindStatuses.
 func (v *Values) Statuses(name string) Codes {

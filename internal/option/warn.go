@@ -13,6 +13,7 @@ func warnShell(v *Values) []string {
 		warnCommand(v.Text("command"), v.Text("shell")),
 		warnVariables(v.Text("env")),
 		warnEnvValues(v.Text("env")),
+		warnUnexpanded(v.Text("env")),
 		warnSecret(v.Text("command")),
 	}, isNone)
 }
@@ -90,6 +91,23 @@ func warnEnvValues(text string) string {
 		case keptQuotes.MatchString(p.Value):
 			return "env: the value of " + check.Quote(p.Name) +
 				" includes its quotes; write env as an object to avoid them"
+		}
+	}
+	return ""
+}
+
+// variableLike matches a reference to a variable that every job has, or to any variable at the start of a path. Other
+// dollar signs are probably meant as text, as in a password.
+var variableLike = regexp.MustCompile(`\$\{?(?:(HOME|PATH|USER|LOGNAME|PWD|ORRERY_[A-Z]+)\b|([A-Z][A-Z0-9_]+)\}?/)`)
+
+// warnUnexpanded warns of a value that seems to refer to a variable, and is passed on as it is.
+func warnUnexpanded(text string) string {
+	all, _ := parseVariables(text)
+	for _, p := range all {
+		expanded := ExpandVariable(p, func(string) string { return "" })
+		if found := variableLike.FindStringSubmatch(expanded); found != nil {
+			return "env: $" + found[1] + found[2] + " in the value of " + check.Quote(p.Name) +
+				" is plain text; write its value there, or set " + check.Shorten(p.Name) + " in the command"
 		}
 	}
 	return ""

@@ -32,6 +32,7 @@ const (
 	FormerSlashes                         // the same, by the rules of 1.0.0
 	ItemsFile                             // ORRERY_ITEMS
 	Pods                                  // the executor kubernetes is built in
+	Scripts                               // script and success_codes
 )
 
 // Release is a release of Orrery. Later ones are greater.
@@ -80,6 +81,7 @@ var features = []feature{
 	{FormerSlashes, ThisRelease, "former_slash", "jobs of 1.0.0 with a / in a value"},
 	{ItemsFile, ThisRelease, "items_file", "jobs that use ORRERY_ITEMS"},
 	{Pods, ThisRelease, "pods", "jobs as pods"},
+	{Scripts, ThisRelease, "scripts", "jobs with script or success_codes"},
 }
 
 // preferred are the features that only some runs turn out to need. Members that lack them are chosen last, not never:
@@ -158,7 +160,9 @@ func (p Placement) unmet(c *Candidate) Features {
 }
 
 // comesLast reports whether a member is chosen only after all others with a free slot.
-func (p Placement) comesLast(c *Candidate) bool { return c.Lags || p.Needs&c.Missing&preferred != 0 }
+func (p Placement) comesLast(c *Candidate) bool {
+	return c.Lags || p.Needs&c.Missing&preferred != 0 || c.regularSlotsFull()
+}
 
 // upgradePhrase follows the names of members that lack some features. It names the oldest.
 func upgradePhrase(unmet Features) string {

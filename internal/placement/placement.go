@@ -21,6 +21,7 @@ type Placement struct {
 	Params bool             // a member must know parameters
 	Items  bool             // a member must know items
 
+	Job         string       // its name; see [Shares]
 	Scope       string       // of the job; see [Remote.Takes]
 	Confinement *Confinement // set by the caller, who knows the job's scope
 }
@@ -59,10 +60,13 @@ type Candidate struct {
 	NoItems   bool             // it is of a release that knows no items
 
 	RunAs        string // as configured: the users that it runs jobs as, comma-separated
+	OnlySu       string // the only user that it can run jobs as, or [NoSu]; "": it can switch users, or that is unknown
 	UsersUnknown bool   // RunAs is not known, and taken to list every user
 	TagsLost     bool   // gossip has yet to bring its tags, so it may be any scope's member
 
 	Remote Remote
+
+	shares *Shares // see [WithShares]; nil: Slots is a strict limit
 }
 
 // Count returns how many members an execution runs on if enough match; 0 means all that match.
@@ -238,7 +242,12 @@ func IsSickFor(p *Placement, c *Candidate) bool {
 	return c.Sick || (c.NoEngine && p.Executor == option.ExecutorDocker)
 }
 
-func (c *Candidate) slotsFull() bool { return c.Slots > 0 && c.Running >= c.Slots }
+// slotsFull reports whether a member has no slot for a job, not even a spare one.
+func (c *Candidate) slotsFull(job string) bool {
+	return c.regularSlotsFull() && c.Running >= c.Slots+c.shares.spare(job)
+}
+
+func (c *Candidate) regularSlotsFull() bool { return c.Slots > 0 && c.Running >= c.Slots }
 
 func (c *Candidate) offers(executor string) bool {
 	return executor == "" || c.Executors == nil || slices.Contains(c.Executors, executor)

@@ -124,11 +124,15 @@ func (p Placement) exceeds(c *Candidate) (first string) {
 // Uses says otherwise, the work needs one slot.
 func (p Placement) Lacks(c Candidate) (resources []string) {
 	for resource, n := range p.Uses {
-		if has, used := c.amounts(resource); n > has-used {
+		has, used := c.amounts(resource)
+		if resource == ResourceSlots {
+			has += int64(c.shares.spare(p.Job))
+		}
+		if n > has-used {
 			resources = append(resources, resource)
 		}
 	}
-	if p.Uses[ResourceSlots] == 0 && c.slotsFull() {
+	if p.Uses[ResourceSlots] == 0 && c.slotsFull(p.Job) {
 		resources = append(resources, ResourceSlots)
 	}
 	slices.Sort(resources)
@@ -137,5 +141,5 @@ func (p Placement) Lacks(c Candidate) (resources []string) {
 
 // full reports whether the work lacks anything on a member.
 func (p Placement) full(c *Candidate) bool {
-	return c.slotsFull() || (len(p.Uses) > 0 && p.Lacks(*c) != nil)
+	return c.slotsFull(p.Job) || (len(p.Uses) > 0 && p.Lacks(*c) != nil)
 }

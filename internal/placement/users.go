@@ -2,8 +2,35 @@ package placement
 
 import (
 	"cmp"
+	"slices"
 	"strings"
+
+	"github.com/orrery-scheduler/orrery/internal/check"
 )
+
+// Root is the entry of a member's run-as that only a job which names it gets.
+const Root = "root"
+
+// NoSu is the [Candidate.OnlySu] of a member that refuses every job with su.
+const NoSu = "-"
+
+// AgainstSu returns why a member would certainly fail to start a command as a user, as a phrase to follow the member's name,
+// or "". A numeric id may stand for any name, so it gets the benefit of the doubt.
+func AgainstSu(su string, m Candidate) string {
+	mayBe := func(entry string) bool {
+		return userName(entry) == userName(su) || check.IsNumber(userName(entry)) || check.IsNumber(userName(su))
+	}
+	switch {
+	case su == "":
+	case m.OnlySu == NoSu:
+		return "has disable-su"
+	case m.RunAs != "" && !slices.ContainsFunc(strings.Split(m.RunAs, ","), mayBe):
+		return "lacks " + check.Shorten(su) + " in its run-as"
+	case m.OnlySu != "" && !mayBe(m.OnlySu):
+		return "runs jobs only as " + check.Shorten(m.OnlySu) + ", and needs " + check.Shorten(su) + " in a run-as"
+	}
+	return ""
+}
 
 // Users has the system users of scopes, by name without a group. A user belongs to a scope on that scope's members.
 // Processes of one user can read each other's files and environment, and so their secrets.
@@ -64,7 +91,7 @@ func (u Users) choose(su string, m Candidate) (user string, owner *Confinement) 
 			owner = cmp.Or(owner, its)
 		case entry == su, named && chosen == "":
 			chosen = entry
-		default:
+		case entry != Root:
 			user = cmp.Or(user, entry)
 		}
 	}

@@ -21,9 +21,19 @@ const Max = 20
 // Webhook is the service that takes Orrery's own JSON.
 const Webhook = "webhook"
 
+// IncidentsSuffix follows the name of a chat or of [Webhook] if the receiver gets incidents instead of events.
+const IncidentsSuffix = "-incidents"
+
+// IsNew reports whether releases up to 1.2.0 would ignore a service, such as slack-incidents, or a line that begins
+// with one.
+func IsNew(line string) bool {
+	service, _, _ := strings.Cut(strings.ToLower(strings.Join(strings.Fields(line), " ")), " ")
+	return strings.HasSuffix(service, IncidentsSuffix) || service == "mail" || service == "heartbeat"
+}
+
 // ID identifies a stored receiver.
 type ID struct {
-	Service string // such as slack
+	Service string // such as slack, or slack-incidents
 	Name    string
 }
 

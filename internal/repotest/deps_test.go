@@ -90,11 +90,13 @@ var mayImport = map[string][]string{
 		"proto", "proto/orrerypb", "store",
 	},
 	"actors/internal/actortest":           {".", "proto", "proto/orrerypb", "actors/internal/actor"},
+	"actors/internal/delivery":            {"actors/internal/actor", "internal/message", "proto", "proto/orrerypb", "store"},
 	"actors/internal/dispatch/leadership": forDispatch(),
 	"actors/internal/dispatch/members":    forDispatch("leadership"),
 	"actors/internal/dispatch/clocks":     forDispatch("leadership", "members"),
 	"actors/internal/dispatch/succession": forDispatch("leadership", "members"),
-	"actors/internal/dispatch/attempts":   append(forDispatch("leadership", "members", "clocks"), "internal/codec"),
+	"actors/internal/dispatch/attempts": append(
+		forDispatch("leadership", "members", "clocks"), "internal/codec", "internal/restore"),
 	"actors/internal/dispatch/placing": append(
 		forDispatch("leadership", "members", "clocks", "attempts"), "internal/items"),
 	"actors/internal/dispatch/duties": forDispatch("leadership", "members", "clocks", "attempts"),
@@ -104,7 +106,7 @@ var mayImport = map[string][]string{
 		forDispatch("leadership", "members", "clocks", "succession", "attempts", "placing", "duties", "sessions"),
 		"internal/message"),
 	"actors": {
-		"actors/internal/actor", "actors/internal/dispatch", "internal/health",
+		"actors/internal/actor", "actors/internal/delivery", "actors/internal/dispatch", "internal/health",
 		"internal/codec", "internal/execution", "internal/gate",
 		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
 		"internal/queue", "internal/schedule", "proto", "proto/orrerypb", "store",
@@ -119,7 +121,7 @@ var mayImport = map[string][]string{
 	"sim/scenario":           {"."},
 	"sim/search":             {".", "netsim", "sim/scenario"},
 	"sim/shrink":             {"sim/scenario"},
-	"sim/promise":            {".", "internal/gap", "proto", "proto/orrerypb", "store", "sim/internal/oracle"},
+	"sim/promise":            {".", "internal/attention", "internal/gap", "proto", "proto/orrerypb", "store", "sim/internal/oracle"},
 	"sim/internal/oracle":    {},
 	"sim/internal/reference": {"sim/scenario", "sim/internal/oracle"},
 	"sim/blackbox":           {"proto/orrerypb", "sim/scenario", "sim/promise", "sim/internal/reference"},
@@ -178,7 +180,7 @@ func init() {
 		),
 		"internal/attention", "internal/clusterid", "internal/execution", "internal/gate", "internal/items",
 		"internal/job", "internal/pause", "internal/placement", "internal/receiver", "internal/restore",
-		"internal/health", "internal/schedule", "internal/snapshotfile", "internal/work",
+		"internal/health", "internal/queue", "internal/schedule", "internal/snapshotfile", "internal/work",
 	)
 	for _, name := range storeLevels {
 		mayImport["store/internal/"+name] = slices.Clone(below)

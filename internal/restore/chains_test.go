@@ -3,6 +3,7 @@ package restore
 import (
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -10,7 +11,7 @@ import (
 func withChains(n uint64, booking string) *Evidence {
 	e := NewEvidence(nil, nil)
 	for id := 2 * n; id > 0; id-- {
-		x := &orrerypb.ExecutionRecord{Id: id, Root: id - 1}
+		x := &orrerypb.ExecutionRecord{Id: id, Root: id - 1, Outcome: uint32(execution.OutcomeSucceeded)}
 		if id%2 == 1 {
 			x.Root, x.Booking = id, booking
 		}

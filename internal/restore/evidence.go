@@ -23,10 +23,11 @@ type Evidence struct {
 	written   Written
 	jobs      map[uint64]*JobEvidence // by uid
 	ends      rowsByID                // of the executions in the snapshot's chains, by id
-	byHand    map[uint64]bool         // the runs by hand that have ended
 	audit     map[auditKey]*orrerypb.AuditRecord
 	withdrawn map[uint64]int64 // by original: when its latest repair was created that was withdrawn
 	chains    chains           // that began after the snapshot
+	accepted  accepted
+	unread    *orrerypb.UnreadArchive // see [MarkUnread]
 }
 
 // JobEvidence is what one job has run.
@@ -34,8 +35,11 @@ type JobEvidence struct {
 	Name     string                       // one that it has had
 	LastDue  int64                        // the latest due time that has run, in Unix nanoseconds
 	Bookings map[string]*orrerypb.Booking // by key, as their last runs have left them
+	LastID   uint64                       // of the latest execution that has ended
 
-	rows map[string]uint64 // the number of the row that each booking is from
+	rows     map[string]uint64 // the number of the row that each booking is from
+	dueTimes dueTimes
+	guessed  dueTimes // that an earlier restore has left in doubt
 }
 
 type auditKey struct {
@@ -50,11 +54,11 @@ func NewEvidence(snapshot *orrerypb.StateMeta, open []uint64) *Evidence {
 		open:      open,
 		jobs:      map[uint64]*JobEvidence{},
 		ends:      rowsByID{},
-		byHand:    map[uint64]bool{},
 		snapshot:  snapshot,
 		withdrawn: map[uint64]int64{},
 		audit:     map[auditKey]*orrerypb.AuditRecord{},
-		chains:    chains{ends: map[uint64]rowsByID{}, followed: map[uint64]bool{}},
+		chains:    newChains(),
+		accepted:  newAccepted(),
 	}
 }
 
@@ -71,26 +75,42 @@ func (e *Evidence) Add(row *orrerypb.ArchiveRow) {
 	if entry := row.GetAudit(); entry != nil && isSince(entry, e.snapshot) {
 		e.audit[auditKey{entry.AtNs, entry.Id}] = entry
 	}
+	if row.GetAccepted() != nil {
+		e.addAccepted(row)
+	}
 	x := row.GetExecution()
 	if x == nil || e.endedBefore(x) {
 		return
 	}
+	if IsAccepted(x) {
+		e.accepted.ended[x.Id] = true
+	}
 	switch execution.Reason(x.Reason) {
-	case execution.ReasonRestored: // an earlier restore has only guessed that end
-		return
+	case execution.ReasonRestored:
+		e.addGuess(x)
 	case execution.ReasonResumed: // a withdrawn repair, whose original counts
 		e.withdrawn[x.Repairs] = max(e.withdrawn[x.Repairs], FirstCreatedNs(x))
-		return
+	default:
+		e.addToChain(row)
+		e.addExecution(x, row.Number)
 	}
-	if x.Root <= e.snapshot.GetLastExecution() {
+}
+
+// addGuess takes note of an end that an earlier restore has only guessed. Any true end of the execution replaces it. A
+// guess about an execution of the snapshot is left out, since this restore makes its own.
+func (e *Evidence) addGuess(x *orrerypb.ExecutionRecord) {
+	if x.Id > e.snapshot.GetLastExecution() && x.SkippedToNs == 0 {
+		e.addToChain(rowOf(x))
+		e.jobOf(x).guessed.add(x)
+	}
+}
+
+func (e *Evidence) addToChain(row *orrerypb.ArchiveRow) {
+	if row.GetExecution().Root <= e.snapshot.GetLastExecution() {
 		e.ends.add(row)
 	} else {
 		e.chains.add(row)
 	}
-	if execution.CauseKind(x.Cause) == execution.CauseManual {
-		e.byHand[x.Id] = true
-	}
-	e.addExecution(x, row.Number)
 }
 
 // endedBefore reports whether an execution had ended when the snapshot was taken. Its stamp alone does not tell: the
@@ -105,14 +125,18 @@ func isSince(entry *orrerypb.AuditRecord, snapshot *orrerypb.StateMeta) bool {
 	return entry.Id > snapshot.GetLastAudit()
 }
 
-func (e *Evidence) addExecution(x *orrerypb.ExecutionRecord, row uint64) {
-	j := e.jobs[x.Uid]
-	if j == nil {
-		j = &JobEvidence{
-			Name: x.JobName, Bookings: map[string]*orrerypb.Booking{}, rows: map[string]uint64{},
-		}
-		e.jobs[x.Uid] = j
+// jobOf returns what is known of the job of an execution, for the caller to add to.
+func (e *Evidence) jobOf(x *orrerypb.ExecutionRecord) *JobEvidence {
+	if e.jobs[x.Uid] == nil {
+		e.jobs[x.Uid] = &JobEvidence{Name: x.JobName, Bookings: map[string]*orrerypb.Booking{}, rows: map[string]uint64{}}
 	}
+	return e.jobs[x.Uid]
+}
+
+func (e *Evidence) addExecution(x *orrerypb.ExecutionRecord, row uint64) {
+	j := e.jobOf(x)
+	j.LastID = max(j.LastID, x.Id)
+	j.dueTimes.add(x)
 	if RanDueTime(x) {
 		j.LastDue = max(j.LastDue, x.DueNs)
 	}
@@ -126,9 +150,8 @@ func (e *Evidence) addExecution(x *orrerypb.ExecutionRecord, row uint64) {
 
 // RanDueTime reports whether an execution has got members for a due time of its job's schedule.
 func RanDueTime(x *orrerypb.ExecutionRecord) bool {
-	cause := execution.CauseKind(x.Cause)
 	started := len(x.Slots) > 0 || x.Progress.GetSlots() > 0
-	return started && (cause == execution.CauseScheduled || cause == execution.CauseCatchUp)
+	return started && IsForDueTime(x)
 }
 
 // LacksValues reports whether an execution has lost its secret values, as those in the archive have.
@@ -161,14 +184,23 @@ func LastIDIn(e *Evidence) uint64 { return e.lastID }
 // JobsIn returns what each job has run, by uid. It must not be modified.
 func JobsIn(e *Evidence) map[uint64]*JobEvidence { return e.jobs }
 
-// EndsIn returns the ends of the snapshot's executions, of their repairs and of the jobs after them, by id. They must
-// not be modified.
-func EndsIn(e *Evidence) []*orrerypb.ExecutionRecord { return e.ends.sorted() }
+// EndsIn returns the ends of the snapshot's executions, of their repairs and of the jobs after them, by id. A repair or
+// a job that was accepted, and whose end is not known, has no outcome. The records must not be modified.
+func EndsIn(e *Evidence) []*orrerypb.ExecutionRecord {
+	ends := maps.Clone(e.ends)
+	for _, x := range e.unended() {
+		if x.Root <= e.snapshot.GetLastExecution() {
+			ends.add(rowOf(x))
+		}
+	}
+	return e.withSecrets(ends.sorted())
+}
 
-// UnendedIn returns the audit entries of the runs by hand whose ends are not known, oldest first.
+// UnendedIn returns the audit entries of the runs by hand of which nothing else is known, oldest first.
 func UnendedIn(e *Evidence) []*orrerypb.AuditRecord {
 	return slices.DeleteFunc(AuditIn(e), func(entry *orrerypb.AuditRecord) bool {
-		return entry.Action != ActionRunJob || entry.Execution == 0 || e.byHand[entry.Execution]
+		isKnown := e.accepted.ended[entry.Execution] || e.accepted.executions[entry.Execution] != nil
+		return entry.Action != ActionRunJob || entry.Execution == 0 || isKnown
 	})
 }
 

@@ -36,6 +36,10 @@ type Options struct {
 	Cluster string // the id of the cluster that is restored; "": unknown
 	Access  Access
 
+	// Drill restores for practice. The cluster then starts no job, sends nothing and writes to no archive, until its
+	// next restore.
+	Drill bool
+
 	// Caller identifies the admin who requests the restore, or is nil if there is none. The token ids in Caller refer
 	// to the cluster's state before the restore, not to the snapshot.
 	Caller *orrerypb.Author
@@ -43,6 +47,10 @@ type Options struct {
 	// Archived is what the archive has recorded since the snapshot was taken, or nil if nothing is known. The restore
 	// adds its own findings to this value.
 	Archived *Evidence
+
+	// Unread is for a snapshot that was taken while the archive of an earlier restore was unread: it is what that archive
+	// knows, by [SnapshotOf]. If it is nil, the leader reads that later.
+	Unread *Evidence
 
 	// Opens reports whether the cluster can decrypt a secret. If Opens is nil, every secret counts as decryptable.
 	Opens func(name string, sealed []byte) bool
@@ -56,3 +64,6 @@ const (
 	ActionRelease = "release_booking"
 	ActionDiscard = "discard_booking"
 )
+
+// ActionLearn appears in the audit log once the leader has read an archive that a restore could not read.
+const ActionLearn = "read_archive"

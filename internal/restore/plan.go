@@ -39,7 +39,8 @@ const (
 	KindToken        = "token"
 	KindLogin        = "login"
 	KindWorker       = "worker"
-	KindRoles        = "roles" // of a scope
+	KindRoles        = "roles"     // of a scope
+	KindReceivers    = "receivers" // of a scope
 	KindSettings     = "settings"
 )
 
@@ -61,6 +62,9 @@ const (
 	Retried      Reason = "retried"        // it was retried since, and the end of that is not known
 	Follows      Reason = "follows"        // a job was to run after an execution
 	Enabled      Reason = "enabled"        // a job is disabled now, and enabled afterwards
+	Renamed      Reason = "renamed"        // a job has another name in the snapshot
+	Changed      Reason = "changed"        // the lost cluster has changed or deleted a job or pause since
+	Unread       Reason = "unread"         // the archive may know what has become of a booking, but cannot be read yet
 	CallKey      Reason = "call_key"       // a secret lets a webhook's caller start a job
 	OfCaller     Reason = "caller"         // the admin who restores would lose access without this entry
 )
@@ -70,7 +74,7 @@ type Change struct {
 	Effect Effect
 	Kind   string
 	Reason Reason
-	Job    string   // that the bookings or executions belong to; "": they are of another kind
+	Job    string   // that the bookings or executions belong to, or the present name of a renamed job; "": they are of another kind
 	Count  int      // at least 1
 	Names  []string // of the first of them
 }
@@ -88,6 +92,11 @@ type Plan struct {
 	Access Access // whose access the cluster has afterwards
 
 	LocksOut bool // the caller is not an admin of the cluster afterwards
+
+	Drill bool // see [Options.Drill]
+
+	// Refusal says why the restored state must not be used, or is nil.
+	Refusal error
 
 	// Archived is what the archive knew; nil: none was read.
 	Archived *Evidence

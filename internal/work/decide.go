@@ -53,11 +53,36 @@ func ParseIntent(word string) (Intent, error) {
 	return Unchecked, check.Invalidf("intent %s: expected finish or again", check.Quote(word))
 }
 
+// Way is how a request takes up work.
+type Way int
+
+// The ways.
+const (
+	NewRun  Way = iota // begins a new chain
+	Retry              // runs in the place of the execution that has left the work
+	Redo               // runs in the place of a success
+	Mark               // records a success without running anything, so that the jobs after it start
+	Booking            // is work of its own, which takes the place of no other
+)
+
 // Request is what [Decide] needs to know about a request to start work.
 type Request struct {
+	Way       Way
 	Intent    Intent
 	Confirmed bool // a person accepts that work in doubt may repeat, and that the values have changed
-	IsRetry   bool // it takes the place of the execution that has left the work; otherwise it is a new run
+
+	// Unfinished names the results that a Mark would hand on, although no attempt that has written them has succeeded.
+	Unfinished []string
+
+	// Reverted lists what people have decided in the repairs of a chain, and a Redo would not keep.
+	Reverted []Reverted
+}
+
+// Reverted is a person's decision in a repair: to skip items, or else to correct values.
+type Reverted struct {
+	Job       string
+	Execution uint64   // the repair
+	Skipped   []string // the texts of the items
 }
 
 // Refusal is the error with which [Decide] keeps a request from starting. Its code is Conflict.
@@ -74,6 +99,7 @@ func (r *Refusal) Error() string { return strings.Join(r.Reasons, "; ") }
 func (r *Refusal) Unwrap() error { return check.Errorf(check.Conflict, "%s", r.Error()) }
 
 // Decide returns nil if a request may start the work with the given standing, and otherwise a [*Refusal]. s may be nil.
+// For a new run and a retry:
 //
 //	                          Finish               Again
 //	undone                    starts               starts
@@ -82,23 +108,37 @@ func (r *Refusal) Unwrap() error { return check.Errorf(check.Conflict, "%s", r.E
 //	items would repeat        is refused           starts
 //	-p may mean other work    needs confirmation   starts
 //	values would change       needs confirmation   a retry needs confirmation
+//
+// A redo and a mark need a confirmation for each of their [Warnings], whatever the intent. A booking needs one with
+// the intent Finish.
 func Decide(s *orrerypb.Standing, r Request) error {
 	var refusal Refusal
-	if r.Intent == Finish {
+	if r.Intent == Finish && (r.Way == NewRun || r.Way == Retry) {
 		refusal.Reasons = repeats(s)
 		refusal.NeedsAgain = len(refusal.Reasons) > 0
 	}
-	if r.Intent == Finish && !r.Confirmed {
-		refusal.Reasons = slices.Concat(refusal.Reasons, doubts(s), overwrites(s))
-	}
-	checksValues := r.Intent == Finish || (r.Intent == Again && r.IsRetry)
-	if checksValues && !r.Confirmed && ChangesValues(s) {
-		refusal.Reasons = append(refusal.Reasons, changes(s, r.IsRetry)...)
+	if !r.Confirmed {
+		refusal.Reasons = append(refusal.Reasons, questions(s, r)...)
 	}
 	if len(refusal.Reasons) == 0 {
 		return nil
 	}
 	return &refusal
+}
+
+// questions returns what a person must confirm before a request may start.
+func questions(s *orrerypb.Standing, r Request) (clauses []string) {
+	switch {
+	case r.Way == Redo, r.Way == Mark, r.Way == Booking && r.Intent == Finish:
+		return Warnings(s, r)
+	case r.Intent == Finish:
+		clauses = slices.Concat(doubts(s), overwrites(s))
+	}
+	checksValues := r.Intent == Finish || (r.Intent == Again && r.Way == Retry)
+	if checksValues && ChangesValues(s) {
+		clauses = append(clauses, changes(s, r.Way)...)
+	}
+	return clauses
 }
 
 // ChangesValues reports whether a new execution would do other work than the one that it makes up for: a default has

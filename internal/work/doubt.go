@@ -16,6 +16,7 @@ const (
 	Unseen        Doubt = "unseen"         // its member went silent or was deleted
 	LateSuccess   Doubt = "late_success"   // an attempt reported a success after its loss was final
 	BeforeRestore Doubt = "before_restore" // a restore has ended it
+	Unwitnessed   Doubt = "unwitnessed"    // it is from a snapshot, and nobody knows what was done after that
 	CallSent      Doubt = "call_sent"      // it is a call with an effect, may have been sent, and got no response
 	SameValues    Doubt = "same_values"    // a retry would change its values to those with which another run has succeeded
 	Twin          Doubt = "twin"           // a person has booked or started another run that may be meant as the same work
@@ -23,6 +24,16 @@ const (
 	LaterJobRan   Doubt = "later_job_ran"  // a job that would follow has been run by hand for the same date
 	Overtaken     Doubt = "overtaken"      // it is a roll or has latest_only, and a later run has succeeded
 )
+
+// IsAboutEnd reports whether a doubt comes from the way in which an execution has ended, and not from other executions.
+func (d Doubt) IsAboutEnd() bool {
+	return d == Unseen || d == LateSuccess || d == BeforeRestore || d == CallSent
+}
+
+// HasDoubt reports whether a standing, which may be nil, has a doubt of the given kind.
+func HasDoubt(s *orrerypb.Standing, kind Doubt) bool {
+	return slices.ContainsFunc(s.GetDoubts(), func(d *orrerypb.Doubt) bool { return Doubt(d.Kind) == kind })
+}
 
 // abortsCall lists the reasons for which a call ends without a response although it may have been sent.
 var abortsCall = []execution.Reason{

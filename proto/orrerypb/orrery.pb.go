@@ -1265,14 +1265,17 @@ func (x *Need) GetOn() uint32 {
 
 // Notify mirrors orrery.Notify.
 type Notify struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	On            uint32                 `protobuf:"varint,1,opt,name=on,proto3" json:"on,omitempty"`
-	Before        *Webhook               `protobuf:"bytes,2,opt,name=before,proto3" json:"before,omitempty"`
-	After         *Webhook               `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
-	When          uint32                 `protobuf:"varint,4,opt,name=when,proto3" json:"when,omitempty"` // orrery.News
-	SlowAfterNs   int64                  `protobuf:"varint,5,opt,name=slow_after_ns,json=slowAfterNs,proto3" json:"slow_after_ns,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	On                 uint32                 `protobuf:"varint,1,opt,name=on,proto3" json:"on,omitempty"`
+	Before             *Webhook               `protobuf:"bytes,2,opt,name=before,proto3" json:"before,omitempty"`
+	After              *Webhook               `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	When               uint32                 `protobuf:"varint,4,opt,name=when,proto3" json:"when,omitempty"` // orrery.News
+	SlowAfterNs        int64                  `protobuf:"varint,5,opt,name=slow_after_ns,json=slowAfterNs,proto3" json:"slow_after_ns,omitempty"`
+	AlertAfterFailures int64                  `protobuf:"varint,6,opt,name=alert_after_failures,json=alertAfterFailures,proto3" json:"alert_after_failures,omitempty"` // version 9, as is the following
+	AlertAfterNs       int64                  `protobuf:"varint,7,opt,name=alert_after_ns,json=alertAfterNs,proto3" json:"alert_after_ns,omitempty"`
+	Output             bool                   `protobuf:"varint,8,opt,name=output,proto3" json:"output,omitempty"` // version 9
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Notify) Reset() {
@@ -1338,6 +1341,27 @@ func (x *Notify) GetSlowAfterNs() int64 {
 		return x.SlowAfterNs
 	}
 	return 0
+}
+
+func (x *Notify) GetAlertAfterFailures() int64 {
+	if x != nil {
+		return x.AlertAfterFailures
+	}
+	return 0
+}
+
+func (x *Notify) GetAlertAfterNs() int64 {
+	if x != nil {
+		return x.AlertAfterNs
+	}
+	return 0
+}
+
+func (x *Notify) GetOutput() bool {
+	if x != nil {
+		return x.Output
+	}
+	return false
 }
 
 type Webhook struct {
@@ -2194,7 +2218,9 @@ type Result struct {
 	Results    map[string]string      `protobuf:"bytes,8,rep,name=results,proto3" json:"results,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // version 6
 	Handed     *Handed                `protobuf:"bytes,90,opt,name=handed,proto3" json:"handed,omitempty"`                                                                            // version 7: only if the attempt had a HandOver; records keep it in the slot
 	// Absent: not measured. Its number is above those that older servers know, so that they store the same bytes.
-	Cost          *Cost `protobuf:"bytes,91,opt,name=cost,proto3" json:"cost,omitempty"`
+	Cost          *Cost  `protobuf:"bytes,91,opt,name=cost,proto3" json:"cost,omitempty"`
+	Excerpt       []byte `protobuf:"bytes,92,opt,name=excerpt,proto3" json:"excerpt,omitempty"`                                  // of a failure: the part of the output that explains it; empty: output serves as that
+	RetryAfterNs  int64  `protobuf:"varint,93,opt,name=retry_after_ns,json=retryAfterNs,proto3" json:"retry_after_ns,omitempty"` // that the server of a failed call has asked for; it counts from version 9 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2297,6 +2323,20 @@ func (x *Result) GetCost() *Cost {
 		return x.Cost
 	}
 	return nil
+}
+
+func (x *Result) GetExcerpt() []byte {
+	if x != nil {
+		return x.Excerpt
+	}
+	return nil
+}
+
+func (x *Result) GetRetryAfterNs() int64 {
+	if x != nil {
+		return x.RetryAfterNs
+	}
+	return 0
 }
 
 // Cost is what the processes of one or more attempts have used.
@@ -2760,6 +2800,8 @@ type Command struct {
 	//	*Command_AcknowledgeProblem
 	//	*Command_Resume
 	//	*Command_Approve
+	//	*Command_Learn
+	//	*Command_RecordTold
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3305,6 +3347,24 @@ func (x *Command) GetApprove() *Approve {
 	return nil
 }
 
+func (x *Command) GetLearn() *Learn {
+	if x != nil {
+		if x, ok := x.Body.(*Command_Learn); ok {
+			return x.Learn
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRecordTold() *RecordTold {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RecordTold); ok {
+			return x.RecordTold
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -3517,6 +3577,14 @@ type Command_Approve struct {
 	Approve *Approve `protobuf:"bytes,360,opt,name=approve,proto3,oneof"`
 }
 
+type Command_Learn struct {
+	Learn *Learn `protobuf:"bytes,410,opt,name=learn,proto3,oneof"` // version 9
+}
+
+type Command_RecordTold struct {
+	RecordTold *RecordTold `protobuf:"bytes,440,opt,name=record_told,json=recordTold,proto3,oneof"` // version 9
+}
+
 func (*Command_PutJob) isCommand_Body() {}
 
 func (*Command_DeleteJob) isCommand_Body() {}
@@ -3620,6 +3688,10 @@ func (*Command_AcknowledgeProblem) isCommand_Body() {}
 func (*Command_Resume) isCommand_Body() {}
 
 func (*Command_Approve) isCommand_Body() {}
+
+func (*Command_Learn) isCommand_Body() {}
+
+func (*Command_RecordTold) isCommand_Body() {}
 
 // Author is the client that made a request, as reported by the member that received it.
 type Author struct {
@@ -5099,6 +5171,7 @@ type Repair struct {
 	Confirmed     bool                   `protobuf:"varint,401,opt,name=confirmed,proto3" json:"confirmed,omitempty"`                                                                    // a person accepts the doubts and the changed values
 	Redo          bool                   `protobuf:"varint,402,opt,name=redo,proto3" json:"redo,omitempty"`                                                                              // the execution has succeeded, and runs again with the jobs after it
 	Later         map[string]string      `protobuf:"bytes,403,rep,name=later,proto3" json:"later,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`   // values for the later jobs of the chain that have parameters of these names
+	Archived      *ExecutionRecord       `protobuf:"bytes,404,opt,name=archived,proto3" json:"archived,omitempty"`                                                                       // the archive's record of execution, if that has left the history
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5220,6 +5293,13 @@ func (x *Repair) GetRedo() bool {
 func (x *Repair) GetLater() map[string]string {
 	if x != nil {
 		return x.Later
+	}
+	return nil
+}
+
+func (x *Repair) GetArchived() *ExecutionRecord {
+	if x != nil {
+		return x.Archived
 	}
 	return nil
 }
@@ -6441,6 +6521,7 @@ type WorkRequest struct {
 	Changed       map[string]string      `protobuf:"bytes,4,rep,name=changed,proto3" json:"changed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with retry: the values that a person has given now; they may select other work
 	Backfill      uint64                 `protobuf:"varint,5,opt,name=backfill,proto3" json:"backfill,omitempty"`                                                                        // instead of retry and run: asks about the failed dates of the job uid in this backfill
 	Uid           uint64                 `protobuf:"varint,6,opt,name=uid,proto3" json:"uid,omitempty"`
+	Booked        bool                   `protobuf:"varint,7,opt,name=booked,proto3" json:"booked,omitempty"` // with run: it is a booking, which takes the place of no retry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6517,13 +6598,20 @@ func (x *WorkRequest) GetUid() uint64 {
 	return 0
 }
 
+func (x *WorkRequest) GetBooked() bool {
+	if x != nil {
+		return x.Booked
+	}
+	return false
+}
+
 // Standing says where a piece of work stands, and how a new execution for it would differ. See package work.
 type Standing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`                                       // a work.State
 	Execution     uint64                 `protobuf:"varint,2,opt,name=execution,proto3" json:"execution,omitempty"`                              // that has left the work undone; 0: none has
 	By            uint64                 `protobuf:"varint,3,opt,name=by,proto3" json:"by,omitempty"`                                            // the execution that the state is about, such as the one that has done the work; 0: unknown
-	Doubt         string                 `protobuf:"bytes,4,opt,name=doubt,proto3" json:"doubt,omitempty"`                                       // a work.Doubt
+	Doubts        []*Doubt               `protobuf:"bytes,4,rep,name=doubts,proto3" json:"doubts,omitempty"`                                     // all reasons for the state in_doubt
 	RepeatedItems []string               `protobuf:"bytes,5,rep,name=repeated_items,json=repeatedItems,proto3" json:"repeated_items,omitempty"`  // of a new run: the first of the items that have succeeded, and would run again
 	RepeatedCount uint32                 `protobuf:"varint,6,opt,name=repeated_count,json=repeatedCount,proto3" json:"repeated_count,omitempty"` // all of them
 	Dropped       []*Value               `protobuf:"bytes,7,rep,name=dropped,proto3" json:"dropped,omitempty"`                                   // values that were written for the work, and that the new execution would lack
@@ -6590,11 +6678,11 @@ func (x *Standing) GetBy() uint64 {
 	return 0
 }
 
-func (x *Standing) GetDoubt() string {
+func (x *Standing) GetDoubts() []*Doubt {
 	if x != nil {
-		return x.Doubt
+		return x.Doubts
 	}
-	return ""
+	return nil
 }
 
 func (x *Standing) GetRepeatedItems() []string {
@@ -6674,6 +6762,59 @@ func (x *Standing) GetSettledDates() []int32 {
 	return nil
 }
 
+// Doubt is a reason why undone work may have happened, or may no longer be wanted.
+type Doubt struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`            // a work.Doubt
+	Execution     uint64                 `protobuf:"varint,2,opt,name=execution,proto3" json:"execution,omitempty"` // that it is about
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Doubt) Reset() {
+	*x = Doubt{}
+	mi := &file_orrery_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Doubt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Doubt) ProtoMessage() {}
+
+func (x *Doubt) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Doubt.ProtoReflect.Descriptor instead.
+func (*Doubt) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *Doubt) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Doubt) GetExecution() uint64 {
+	if x != nil {
+		return x.Execution
+	}
+	return 0
+}
+
 // ItemValues is an item with the values that it has of its own.
 type ItemValues struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6685,7 +6826,7 @@ type ItemValues struct {
 
 func (x *ItemValues) Reset() {
 	*x = ItemValues{}
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6697,7 +6838,7 @@ func (x *ItemValues) String() string {
 func (*ItemValues) ProtoMessage() {}
 
 func (x *ItemValues) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[69]
+	mi := &file_orrery_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6710,7 +6851,7 @@ func (x *ItemValues) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemValues.ProtoReflect.Descriptor instead.
 func (*ItemValues) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{69}
+	return file_orrery_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ItemValues) GetText() string {
@@ -6739,7 +6880,7 @@ type EditedDefault struct {
 
 func (x *EditedDefault) Reset() {
 	*x = EditedDefault{}
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6751,7 +6892,7 @@ func (x *EditedDefault) String() string {
 func (*EditedDefault) ProtoMessage() {}
 
 func (x *EditedDefault) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[70]
+	mi := &file_orrery_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6764,7 +6905,7 @@ func (x *EditedDefault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditedDefault.ProtoReflect.Descriptor instead.
 func (*EditedDefault) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{70}
+	return file_orrery_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *EditedDefault) GetName() string {
@@ -6801,7 +6942,7 @@ type Dismiss struct {
 
 func (x *Dismiss) Reset() {
 	*x = Dismiss{}
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6813,7 +6954,7 @@ func (x *Dismiss) String() string {
 func (*Dismiss) ProtoMessage() {}
 
 func (x *Dismiss) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[71]
+	mi := &file_orrery_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6826,7 +6967,7 @@ func (x *Dismiss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Dismiss.ProtoReflect.Descriptor instead.
 func (*Dismiss) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{71}
+	return file_orrery_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Dismiss) GetJob() string {
@@ -6870,13 +7011,15 @@ type Stuck struct {
 	Awaited       string                 `protobuf:"bytes,8,opt,name=awaited,proto3" json:"awaited,omitempty"`    // the job of its wait_for that will not run; "": it has started
 	Disabled      bool                   `protobuf:"varint,9,opt,name=disabled,proto3" json:"disabled,omitempty"` // that job is, or one that it runs after
 	Date          int32                  `protobuf:"varint,10,opt,name=date,proto3" json:"date,omitempty"`        // with awaited
+	Beside        uint64                 `protobuf:"varint,460,opt,name=beside,proto3" json:"beside,omitempty"`   // version 9, as is the following: other scheduled executions of its job that are running; at most 20 are counted
+	Fills         string                 `protobuf:"bytes,461,opt,name=fills,proto3" json:"fills,omitempty"`      // a member whose slots these executions fill; "": none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Stuck) Reset() {
 	*x = Stuck{}
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6888,7 +7031,7 @@ func (x *Stuck) String() string {
 func (*Stuck) ProtoMessage() {}
 
 func (x *Stuck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[72]
+	mi := &file_orrery_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6901,7 +7044,7 @@ func (x *Stuck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stuck.ProtoReflect.Descriptor instead.
 func (*Stuck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{72}
+	return file_orrery_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Stuck) GetExecution() uint64 {
@@ -6974,6 +7117,20 @@ func (x *Stuck) GetDate() int32 {
 	return 0
 }
 
+func (x *Stuck) GetBeside() uint64 {
+	if x != nil {
+		return x.Beside
+	}
+	return 0
+}
+
+func (x *Stuck) GetFills() string {
+	if x != nil {
+		return x.Fills
+	}
+	return ""
+}
+
 // CountCalls is a member's report about the calls of a job's trigger.
 type CountCalls struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6986,7 +7143,7 @@ type CountCalls struct {
 
 func (x *CountCalls) Reset() {
 	*x = CountCalls{}
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6998,7 +7155,7 @@ func (x *CountCalls) String() string {
 func (*CountCalls) ProtoMessage() {}
 
 func (x *CountCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[73]
+	mi := &file_orrery_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7011,7 +7168,7 @@ func (x *CountCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountCalls.ProtoReflect.Descriptor instead.
 func (*CountCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{73}
+	return file_orrery_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *CountCalls) GetJob() string {
@@ -7047,7 +7204,7 @@ type RefusedCalls struct {
 
 func (x *RefusedCalls) Reset() {
 	*x = RefusedCalls{}
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7059,7 +7216,7 @@ func (x *RefusedCalls) String() string {
 func (*RefusedCalls) ProtoMessage() {}
 
 func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[74]
+	mi := &file_orrery_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7072,7 +7229,7 @@ func (x *RefusedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefusedCalls.ProtoReflect.Descriptor instead.
 func (*RefusedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{74}
+	return file_orrery_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RefusedCalls) GetCount() uint64 {
@@ -7106,13 +7263,15 @@ type AcknowledgeProblem struct {
 	ForNs         int64                  `protobuf:"varint,5,opt,name=for_ns,json=forNs,proto3" json:"for_ns,omitempty"` // 0: until the problem ends, and at most for the default time
 	Withdraw      bool                   `protobuf:"varint,6,opt,name=withdraw,proto3" json:"withdraw,omitempty"`
 	IfAtNs        int64                  `protobuf:"varint,7,opt,name=if_at_ns,json=ifAtNs,proto3" json:"if_at_ns,omitempty"` // with withdraw: only the acknowledgement of that time; 0: any
+	Seen          []*Sighting            `protobuf:"bytes,400,rep,name=seen,proto3" json:"seen,omitempty"`                    // version 9, as is the following; only from the leader, and without the fields above
+	Ended         []string               `protobuf:"bytes,401,rep,name=ended,proto3" json:"ended,omitempty"`                  // the ids whose sightings are deleted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AcknowledgeProblem) Reset() {
 	*x = AcknowledgeProblem{}
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7124,7 +7283,7 @@ func (x *AcknowledgeProblem) String() string {
 func (*AcknowledgeProblem) ProtoMessage() {}
 
 func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[75]
+	mi := &file_orrery_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7137,7 +7296,7 @@ func (x *AcknowledgeProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcknowledgeProblem.ProtoReflect.Descriptor instead.
 func (*AcknowledgeProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{75}
+	return file_orrery_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AcknowledgeProblem) GetId() string {
@@ -7189,19 +7348,34 @@ func (x *AcknowledgeProblem) GetIfAtNs() int64 {
 	return 0
 }
 
+func (x *AcknowledgeProblem) GetSeen() []*Sighting {
+	if x != nil {
+		return x.Seen
+	}
+	return nil
+}
+
+func (x *AcknowledgeProblem) GetEnded() []string {
+	if x != nil {
+		return x.Ended
+	}
+	return nil
+}
+
 // KnownProblem is an acknowledged problem.
 type KnownProblem struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Id              string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Acknowledgement *Acknowledgement       `protobuf:"bytes,2,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"` // without kinds
+	Acknowledgement *Acknowledgement       `protobuf:"bytes,2,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"` // without kinds; empty if the record only has a sighting
 	SinceNs         int64                  `protobuf:"varint,3,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"` // of the problem; 0 if the acknowledgement is lasting
+	Sighting        *Sighting              `protobuf:"bytes,400,opt,name=sighting,proto3" json:"sighting,omitempty"`             // version 9; absent: the leader has not reported the problem, or has reported its end
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *KnownProblem) Reset() {
 	*x = KnownProblem{}
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7213,7 +7387,7 @@ func (x *KnownProblem) String() string {
 func (*KnownProblem) ProtoMessage() {}
 
 func (x *KnownProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[76]
+	mi := &file_orrery_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7226,7 +7400,7 @@ func (x *KnownProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownProblem.ProtoReflect.Descriptor instead.
 func (*KnownProblem) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{76}
+	return file_orrery_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *KnownProblem) GetId() string {
@@ -7250,6 +7424,122 @@ func (x *KnownProblem) GetSinceNs() int64 {
 	return 0
 }
 
+func (x *KnownProblem) GetSighting() *Sighting {
+	if x != nil {
+		return x.Sighting
+	}
+	return nil
+}
+
+// Sighting is what the next leader must know of a problem that only the leader can find.
+type Sighting struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	SinceNs       int64                  `protobuf:"varint,2,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`
+	RecordedNs    int64                  `protobuf:"varint,3,opt,name=recorded_ns,json=recordedNs,proto3" json:"recorded_ns,omitempty"` // set by the state
+	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`                                // only of a problem that a new leader needs time to find again
+	Job           string                 `protobuf:"bytes,5,opt,name=job,proto3" json:"job,omitempty"`                                  // whose trigger is broken
+	BackNs        int64                  `protobuf:"varint,6,opt,name=back_ns,json=backNs,proto3" json:"back_ns,omitempty"`             // when the member that was away has returned; 0: it has not
+	Server        bool                   `protobuf:"varint,7,opt,name=server,proto3" json:"server,omitempty"`                           // of a member of the gossip that is away, as are the following
+	Tags          map[string]string      `protobuf:"bytes,8,rep,name=tags,proto3" json:"tags,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Executors     []string               `protobuf:"bytes,9,rep,name=executors,proto3" json:"executors,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Sighting) Reset() {
+	*x = Sighting{}
+	mi := &file_orrery_proto_msgTypes[78]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Sighting) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Sighting) ProtoMessage() {}
+
+func (x *Sighting) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[78]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Sighting.ProtoReflect.Descriptor instead.
+func (*Sighting) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{78}
+}
+
+func (x *Sighting) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Sighting) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *Sighting) GetRecordedNs() int64 {
+	if x != nil {
+		return x.RecordedNs
+	}
+	return 0
+}
+
+func (x *Sighting) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Sighting) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Sighting) GetBackNs() int64 {
+	if x != nil {
+		return x.BackNs
+	}
+	return 0
+}
+
+func (x *Sighting) GetServer() bool {
+	if x != nil {
+		return x.Server
+	}
+	return false
+}
+
+func (x *Sighting) GetTags() map[string]string {
+	if x != nil {
+		return x.Tags
+	}
+	return nil
+}
+
+func (x *Sighting) GetExecutors() []string {
+	if x != nil {
+		return x.Executors
+	}
+	return nil
+}
+
 // Acknowledgement is a stored Acknowledge.
 type Acknowledgement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7267,7 +7557,7 @@ type Acknowledgement struct {
 
 func (x *Acknowledgement) Reset() {
 	*x = Acknowledgement{}
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7279,7 +7569,7 @@ func (x *Acknowledgement) String() string {
 func (*Acknowledgement) ProtoMessage() {}
 
 func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[77]
+	mi := &file_orrery_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7292,7 +7582,7 @@ func (x *Acknowledgement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acknowledgement.ProtoReflect.Descriptor instead.
 func (*Acknowledgement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{77}
+	return file_orrery_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Acknowledgement) GetKinds() []string {
@@ -7356,14 +7646,16 @@ type AttentionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Consistent    bool                   `protobuf:"varint,1,opt,name=consistent,proto3" json:"consistent,omitempty"`
 	NowNs         int64                  `protobuf:"varint,2,opt,name=now_ns,json=nowNs,proto3" json:"now_ns,omitempty"`
-	Job           string                 `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"` // only the jobs that run before or after this one, and itself; "": all
+	Job           string                 `protobuf:"bytes,3,opt,name=job,proto3" json:"job,omitempty"`                                                                                  // only the jobs that run before or after this one, and itself; "": all
+	Slow          bool                   `protobuf:"varint,440,opt,name=slow,proto3" json:"slow,omitempty"`                                                                             // list the executions that were reported as slow instead
+	Slots         map[string]int64       `protobuf:"bytes,460,rep,name=slots,proto3" json:"slots,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // of the members, for Stuck.fills. Older releases ignore this
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttentionRequest) Reset() {
 	*x = AttentionRequest{}
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7375,7 +7667,7 @@ func (x *AttentionRequest) String() string {
 func (*AttentionRequest) ProtoMessage() {}
 
 func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[78]
+	mi := &file_orrery_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7388,7 +7680,7 @@ func (x *AttentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttentionRequest.ProtoReflect.Descriptor instead.
 func (*AttentionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{78}
+	return file_orrery_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *AttentionRequest) GetConsistent() bool {
@@ -7410,6 +7702,20 @@ func (x *AttentionRequest) GetJob() string {
 		return x.Job
 	}
 	return ""
+}
+
+func (x *AttentionRequest) GetSlow() bool {
+	if x != nil {
+		return x.Slow
+	}
+	return false
+}
+
+func (x *AttentionRequest) GetSlots() map[string]int64 {
+	if x != nil {
+		return x.Slots
+	}
+	return nil
 }
 
 // Concern is one reason why a job needs attention.
@@ -7448,7 +7754,7 @@ type Concern struct {
 
 func (x *Concern) Reset() {
 	*x = Concern{}
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7460,7 +7766,7 @@ func (x *Concern) String() string {
 func (*Concern) ProtoMessage() {}
 
 func (x *Concern) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[79]
+	mi := &file_orrery_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7473,7 +7779,7 @@ func (x *Concern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Concern.ProtoReflect.Descriptor instead.
 func (*Concern) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{79}
+	return file_orrery_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Concern) GetJob() string {
@@ -7676,7 +7982,7 @@ type Holds struct {
 
 func (x *Holds) Reset() {
 	*x = Holds{}
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7688,7 +7994,7 @@ func (x *Holds) String() string {
 func (*Holds) ProtoMessage() {}
 
 func (x *Holds) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[80]
+	mi := &file_orrery_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7701,7 +8007,7 @@ func (x *Holds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holds.ProtoReflect.Descriptor instead.
 func (*Holds) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{80}
+	return file_orrery_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Holds) GetHolds() []*Hold {
@@ -7726,7 +8032,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7738,7 +8044,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[81]
+	mi := &file_orrery_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7751,7 +8057,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{81}
+	return file_orrery_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Hold) GetPause() string {
@@ -7806,7 +8112,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7818,7 +8124,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[82]
+	mi := &file_orrery_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7831,7 +8137,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{82}
+	return file_orrery_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Release) GetExecution() uint64 {
@@ -7854,7 +8160,7 @@ type Approve struct {
 
 func (x *Approve) Reset() {
 	*x = Approve{}
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7866,7 +8172,7 @@ func (x *Approve) String() string {
 func (*Approve) ProtoMessage() {}
 
 func (x *Approve) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[83]
+	mi := &file_orrery_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7879,7 +8185,7 @@ func (x *Approve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approve.ProtoReflect.Descriptor instead.
 func (*Approve) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{83}
+	return file_orrery_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Approve) GetExecution() uint64 {
@@ -7923,7 +8229,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7935,7 +8241,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[84]
+	mi := &file_orrery_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7948,7 +8254,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{84}
+	return file_orrery_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Cancel) GetExecution() uint64 {
@@ -7998,7 +8304,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8010,7 +8316,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[85]
+	mi := &file_orrery_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8023,7 +8329,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{85}
+	return file_orrery_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Forget) GetClosedBeforeNs() int64 {
@@ -8106,7 +8412,7 @@ type ExpiredJob struct {
 
 func (x *ExpiredJob) Reset() {
 	*x = ExpiredJob{}
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8118,7 +8424,7 @@ func (x *ExpiredJob) String() string {
 func (*ExpiredJob) ProtoMessage() {}
 
 func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[86]
+	mi := &file_orrery_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8131,7 +8437,7 @@ func (x *ExpiredJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpiredJob.ProtoReflect.Descriptor instead.
 func (*ExpiredJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{86}
+	return file_orrery_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ExpiredJob) GetUid() uint64 {
@@ -8158,7 +8464,7 @@ type Slow struct {
 
 func (x *Slow) Reset() {
 	*x = Slow{}
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8170,7 +8476,7 @@ func (x *Slow) String() string {
 func (*Slow) ProtoMessage() {}
 
 func (x *Slow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[87]
+	mi := &file_orrery_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8183,7 +8489,7 @@ func (x *Slow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slow.ProtoReflect.Descriptor instead.
 func (*Slow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{87}
+	return file_orrery_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Slow) GetExecution() uint64 {
@@ -8196,14 +8502,15 @@ func (x *Slow) GetExecution() uint64 {
 type SetClusterConfig struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Config        *ClusterConfig         `protobuf:"bytes,1,opt,name=config,proto3" json:"config,omitempty"`
-	Replaces      *ClusterConfig         `protobuf:"bytes,2,opt,name=replaces,proto3" json:"replaces,omitempty"` // version 8: the command is refused if the settings are no longer these; absent: any
+	Replaces      *ClusterConfig         `protobuf:"bytes,2,opt,name=replaces,proto3" json:"replaces,omitempty"`     // version 8: the command is refused if the settings are no longer these; absent: any
+	Configured    []*ConfiguredSettings  `protobuf:"bytes,3,rep,name=configured,proto3" json:"configured,omitempty"` // version 9: each replaces the state's record with the same server
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetClusterConfig) Reset() {
 	*x = SetClusterConfig{}
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8215,7 +8522,7 @@ func (x *SetClusterConfig) String() string {
 func (*SetClusterConfig) ProtoMessage() {}
 
 func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[88]
+	mi := &file_orrery_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8228,7 +8535,7 @@ func (x *SetClusterConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClusterConfig.ProtoReflect.Descriptor instead.
 func (*SetClusterConfig) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{88}
+	return file_orrery_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SetClusterConfig) GetConfig() *ClusterConfig {
@@ -8245,6 +8552,66 @@ func (x *SetClusterConfig) GetReplaces() *ClusterConfig {
 	return nil
 }
 
+func (x *SetClusterConfig) GetConfigured() []*ConfiguredSettings {
+	if x != nil {
+		return x.Configured
+	}
+	return nil
+}
+
+// ConfiguredSettings are the cluster's settings in a server's configuration, as that server last reported them.
+type ConfiguredSettings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Server        string                 `protobuf:"bytes,1,opt,name=server,proto3" json:"server,omitempty"` // "": the latest leader, with only the settings that follow from its receivers
+	Config        *ClusterConfig         `protobuf:"bytes,2,opt,name=config,proto3" json:"config,omitempty"` // without defaults
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfiguredSettings) Reset() {
+	*x = ConfiguredSettings{}
+	mi := &file_orrery_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfiguredSettings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfiguredSettings) ProtoMessage() {}
+
+func (x *ConfiguredSettings) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfiguredSettings.ProtoReflect.Descriptor instead.
+func (*ConfiguredSettings) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *ConfiguredSettings) GetServer() string {
+	if x != nil {
+		return x.Server
+	}
+	return ""
+}
+
+func (x *ConfiguredSettings) GetConfig() *ClusterConfig {
+	if x != nil {
+		return x.Config
+	}
+	return nil
+}
+
 type SetPaused struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Paused        bool                   `protobuf:"varint,1,opt,name=paused,proto3" json:"paused,omitempty"`
@@ -8256,7 +8623,7 @@ type SetPaused struct {
 
 func (x *SetPaused) Reset() {
 	*x = SetPaused{}
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8268,7 +8635,7 @@ func (x *SetPaused) String() string {
 func (*SetPaused) ProtoMessage() {}
 
 func (x *SetPaused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[89]
+	mi := &file_orrery_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8281,7 +8648,7 @@ func (x *SetPaused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPaused.ProtoReflect.Descriptor instead.
 func (*SetPaused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{89}
+	return file_orrery_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *SetPaused) GetPaused() bool {
@@ -8316,7 +8683,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8328,7 +8695,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[90]
+	mi := &file_orrery_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8341,7 +8708,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{90}
+	return file_orrery_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -8380,7 +8747,7 @@ type DroppedWrite struct {
 
 func (x *DroppedWrite) Reset() {
 	*x = DroppedWrite{}
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8392,7 +8759,7 @@ func (x *DroppedWrite) String() string {
 func (*DroppedWrite) ProtoMessage() {}
 
 func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[91]
+	mi := &file_orrery_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8405,7 +8772,7 @@ func (x *DroppedWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DroppedWrite.ProtoReflect.Descriptor instead.
 func (*DroppedWrite) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{91}
+	return file_orrery_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *DroppedWrite) GetJob() string {
@@ -8454,7 +8821,7 @@ type ClearHistory struct {
 
 func (x *ClearHistory) Reset() {
 	*x = ClearHistory{}
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8466,7 +8833,7 @@ func (x *ClearHistory) String() string {
 func (*ClearHistory) ProtoMessage() {}
 
 func (x *ClearHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[92]
+	mi := &file_orrery_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8479,7 +8846,7 @@ func (x *ClearHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistory.ProtoReflect.Descriptor instead.
 func (*ClearHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{92}
+	return file_orrery_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ClearHistory) GetJob() string {
@@ -8502,7 +8869,7 @@ type PutSecret struct {
 
 func (x *PutSecret) Reset() {
 	*x = PutSecret{}
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8514,7 +8881,7 @@ func (x *PutSecret) String() string {
 func (*PutSecret) ProtoMessage() {}
 
 func (x *PutSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[93]
+	mi := &file_orrery_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8527,7 +8894,7 @@ func (x *PutSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSecret.ProtoReflect.Descriptor instead.
 func (*PutSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{93}
+	return file_orrery_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *PutSecret) GetName() string {
@@ -8568,7 +8935,7 @@ type RemoveSecret struct {
 
 func (x *RemoveSecret) Reset() {
 	*x = RemoveSecret{}
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8580,7 +8947,7 @@ func (x *RemoveSecret) String() string {
 func (*RemoveSecret) ProtoMessage() {}
 
 func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[94]
+	mi := &file_orrery_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8593,7 +8960,7 @@ func (x *RemoveSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveSecret.ProtoReflect.Descriptor instead.
 func (*RemoveSecret) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{94}
+	return file_orrery_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RemoveSecret) GetName() string {
@@ -8627,7 +8994,7 @@ type WriteToken struct {
 
 func (x *WriteToken) Reset() {
 	*x = WriteToken{}
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8639,7 +9006,7 @@ func (x *WriteToken) String() string {
 func (*WriteToken) ProtoMessage() {}
 
 func (x *WriteToken) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[95]
+	mi := &file_orrery_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8652,7 +9019,7 @@ func (x *WriteToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteToken.ProtoReflect.Descriptor instead.
 func (*WriteToken) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{95}
+	return file_orrery_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *WriteToken) GetChange() isWriteToken_Change {
@@ -8753,7 +9120,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8765,7 +9132,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[96]
+	mi := &file_orrery_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8778,7 +9145,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{96}
+	return file_orrery_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Note) GetAction() string {
@@ -8817,7 +9184,7 @@ type MoveDue struct {
 
 func (x *MoveDue) Reset() {
 	*x = MoveDue{}
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8829,7 +9196,7 @@ func (x *MoveDue) String() string {
 func (*MoveDue) ProtoMessage() {}
 
 func (x *MoveDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[97]
+	mi := &file_orrery_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8842,7 +9209,7 @@ func (x *MoveDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveDue.ProtoReflect.Descriptor instead.
 func (*MoveDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{97}
+	return file_orrery_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *MoveDue) GetJobs() []*MovedDue {
@@ -8896,7 +9263,7 @@ type MovedDue struct {
 
 func (x *MovedDue) Reset() {
 	*x = MovedDue{}
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8908,7 +9275,7 @@ func (x *MovedDue) String() string {
 func (*MovedDue) ProtoMessage() {}
 
 func (x *MovedDue) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[98]
+	mi := &file_orrery_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8921,7 +9288,7 @@ func (x *MovedDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MovedDue.ProtoReflect.Descriptor instead.
 func (*MovedDue) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{98}
+	return file_orrery_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *MovedDue) GetUid() uint64 {
@@ -8986,7 +9353,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8998,7 +9365,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[99]
+	mi := &file_orrery_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9011,7 +9378,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{99}
+	return file_orrery_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SetClock) GetByNs() int64 {
@@ -9028,17 +9395,18 @@ func (x *SetClock) GetClockSet() uint64 {
 	return 0
 }
 
-// Drained removes notifications from the outbox.
+// Drained records how far the receivers of the outbox are.
 type Drained struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Notification  []uint64               `protobuf:"varint,1,rep,packed,name=notification,proto3" json:"notification,omitempty"`
+	Notification  []uint64               `protobuf:"varint,1,rep,packed,name=notification,proto3" json:"notification,omitempty"` // the rows to remove
+	Settled       []*Settled             `protobuf:"bytes,450,rep,name=settled,proto3" json:"settled,omitempty"`                 // version 9: of rows that other receivers still wait for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Drained) Reset() {
 	*x = Drained{}
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9050,7 +9418,7 @@ func (x *Drained) String() string {
 func (*Drained) ProtoMessage() {}
 
 func (x *Drained) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[100]
+	mi := &file_orrery_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9063,12 +9431,266 @@ func (x *Drained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drained.ProtoReflect.Descriptor instead.
 func (*Drained) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{100}
+	return file_orrery_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Drained) GetNotification() []uint64 {
 	if x != nil {
 		return x.Notification
+	}
+	return nil
+}
+
+func (x *Drained) GetSettled() []*Settled {
+	if x != nil {
+		return x.Settled
+	}
+	return nil
+}
+
+// Settled has rows of the outbox that one receiver has taken, or will never get. Version 9.
+type Settled struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Receiver      string                 `protobuf:"bytes,1,opt,name=receiver,proto3" json:"receiver,omitempty"` // its id
+	Notification  []uint64               `protobuf:"varint,2,rep,packed,name=notification,proto3" json:"notification,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Settled) Reset() {
+	*x = Settled{}
+	mi := &file_orrery_proto_msgTypes[104]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Settled) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Settled) ProtoMessage() {}
+
+func (x *Settled) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[104]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Settled.ProtoReflect.Descriptor instead.
+func (*Settled) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{104}
+}
+
+func (x *Settled) GetReceiver() string {
+	if x != nil {
+		return x.Receiver
+	}
+	return ""
+}
+
+func (x *Settled) GetNotification() []uint64 {
+	if x != nil {
+		return x.Notification
+	}
+	return nil
+}
+
+// Told is what one receiver was last sent about an incident that is open for it. Version 9.
+type Told struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Incident      string                 `protobuf:"bytes,1,opt,name=incident,proto3" json:"incident,omitempty"` // its id
+	Title         string                 `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`
+	Severity      string                 `protobuf:"bytes,3,opt,name=severity,proto3" json:"severity,omitempty"` // with which it was opened
+	Kinds         []string               `protobuf:"bytes,4,rep,name=kinds,proto3" json:"kinds,omitempty"`       // of a job's attention, sorted
+	Jobs          uint32                 `protobuf:"varint,5,opt,name=jobs,proto3" json:"jobs,omitempty"`        // that are below a problem
+	Acknowledged  bool                   `protobuf:"varint,6,opt,name=acknowledged,proto3" json:"acknowledged,omitempty"`
+	SinceNs       int64                  `protobuf:"varint,7,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`
+	ToldNs        int64                  `protobuf:"varint,8,opt,name=told_ns,json=toldNs,proto3" json:"told_ns,omitempty"`        // of the last message
+	Changes       uint64                 `protobuf:"varint,9,opt,name=changes,proto3" json:"changes,omitempty"`                    // that the receiver has taken; 0: the first is under way
+	OpenedNs      int64                  `protobuf:"varint,10,opt,name=opened_ns,json=openedNs,proto3" json:"opened_ns,omitempty"` // when it was first sent; an incident can be opened again with the same since_ns
+	Ending        string                 `protobuf:"bytes,11,opt,name=ending,proto3" json:"ending,omitempty"`                      // the event that ends it, while that is under way: the receiver may have it; "": none is
+	Scope         string                 `protobuf:"bytes,12,opt,name=scope,proto3" json:"scope,omitempty"`                        // of its job
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Told) Reset() {
+	*x = Told{}
+	mi := &file_orrery_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Told) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Told) ProtoMessage() {}
+
+func (x *Told) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Told.ProtoReflect.Descriptor instead.
+func (*Told) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *Told) GetIncident() string {
+	if x != nil {
+		return x.Incident
+	}
+	return ""
+}
+
+func (x *Told) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
+}
+
+func (x *Told) GetSeverity() string {
+	if x != nil {
+		return x.Severity
+	}
+	return ""
+}
+
+func (x *Told) GetKinds() []string {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
+}
+
+func (x *Told) GetJobs() uint32 {
+	if x != nil {
+		return x.Jobs
+	}
+	return 0
+}
+
+func (x *Told) GetAcknowledged() bool {
+	if x != nil {
+		return x.Acknowledged
+	}
+	return false
+}
+
+func (x *Told) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *Told) GetToldNs() int64 {
+	if x != nil {
+		return x.ToldNs
+	}
+	return 0
+}
+
+func (x *Told) GetChanges() uint64 {
+	if x != nil {
+		return x.Changes
+	}
+	return 0
+}
+
+func (x *Told) GetOpenedNs() int64 {
+	if x != nil {
+		return x.OpenedNs
+	}
+	return 0
+}
+
+func (x *Told) GetEnding() string {
+	if x != nil {
+		return x.Ending
+	}
+	return ""
+}
+
+func (x *Told) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+// RecordTold records the changes that a receiver has taken.
+type RecordTold struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Receiver      string                 `protobuf:"bytes,1,opt,name=receiver,proto3" json:"receiver,omitempty"` // an id without spaces, which reveals no address
+	Open          []*Told                `protobuf:"bytes,2,rep,name=open,proto3" json:"open,omitempty"`
+	Ended         []string               `protobuf:"bytes,3,rep,name=ended,proto3" json:"ended,omitempty"` // ids of incidents
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordTold) Reset() {
+	*x = RecordTold{}
+	mi := &file_orrery_proto_msgTypes[106]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordTold) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordTold) ProtoMessage() {}
+
+func (x *RecordTold) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[106]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordTold.ProtoReflect.Descriptor instead.
+func (*RecordTold) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{106}
+}
+
+func (x *RecordTold) GetReceiver() string {
+	if x != nil {
+		return x.Receiver
+	}
+	return ""
+}
+
+func (x *RecordTold) GetOpen() []*Told {
+	if x != nil {
+		return x.Open
+	}
+	return nil
+}
+
+func (x *RecordTold) GetEnded() []string {
+	if x != nil {
+		return x.Ended
 	}
 	return nil
 }
@@ -9101,7 +9723,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9113,7 +9735,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[101]
+	mi := &file_orrery_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9126,7 +9748,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{101}
+	return file_orrery_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Answer) GetCode() string {
@@ -9301,13 +9923,14 @@ type StateMeta struct {
 	TestHolds         []*TestHold            `protobuf:"bytes,300,rep,name=test_holds,json=testHolds,proto3" json:"test_holds,omitempty"`           // version 8: oldest first
 	Restored          *Restored              `protobuf:"bytes,310,opt,name=restored,proto3" json:"restored,omitempty"`                              // version 8; absent: no snapshot was restored
 	Unapproved        uint64                 `protobuf:"varint,360,opt,name=unapproved,proto3" json:"unapproved,omitempty"`                         // version 8: the sum of that of all jobs
+	Configured        []*ConfiguredSettings  `protobuf:"bytes,420,rep,name=configured,proto3" json:"configured,omitempty"`                          // version 9: the latest report comes last
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StateMeta) Reset() {
 	*x = StateMeta{}
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9319,7 +9942,7 @@ func (x *StateMeta) String() string {
 func (*StateMeta) ProtoMessage() {}
 
 func (x *StateMeta) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[102]
+	mi := &file_orrery_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9332,7 +9955,7 @@ func (x *StateMeta) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMeta.ProtoReflect.Descriptor instead.
 func (*StateMeta) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{102}
+	return file_orrery_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *StateMeta) GetVersion() uint32 {
@@ -9594,6 +10217,13 @@ func (x *StateMeta) GetUnapproved() uint64 {
 	return 0
 }
 
+func (x *StateMeta) GetConfigured() []*ConfiguredSettings {
+	if x != nil {
+		return x.Configured
+	}
+	return nil
+}
+
 // Restored is what a state knows of the restores that it has come from.
 type Restored struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9601,13 +10231,18 @@ type Restored struct {
 	VersionFloor  uint64                 `protobuf:"varint,2,opt,name=version_floor,json=versionFloor,proto3" json:"version_floor,omitempty"` // the next version of such a definition lies above this
 	Clusters      []string               `protobuf:"bytes,3,rep,name=clusters,proto3" json:"clusters,omitempty"`                              // the ids of the clusters that wrote the snapshots, oldest first; the latest are kept
 	TakenOverNs   int64                  `protobuf:"varint,4,opt,name=taken_over_ns,json=takenOverNs,proto3" json:"taken_over_ns,omitempty"`  // of the latest restore of another cluster's snapshot; 0: none
+	Unwitnessed   uint64                 `protobuf:"varint,5,opt,name=unwitnessed,proto3" json:"unwitnessed,omitempty"`                       // version 9, as are the following: failures up to this id may have been repaired unseen
+	Unread        *UnreadArchive         `protobuf:"bytes,6,opt,name=unread,proto3" json:"unread,omitempty"`                                  // absent: the latest restore had no archive, or has read it
+	Drill         bool                   `protobuf:"varint,7,opt,name=drill,proto3" json:"drill,omitempty"`                                   // the cluster only practises: it starts no job, sends nothing and writes to no archive
+	Changed       []string               `protobuf:"bytes,8,rep,name=changed,proto3" json:"changed,omitempty"`                                // jobs and pauses that the lost cluster has changed since the snapshot, as in "job NAME"
+	LearnedNs     int64                  `protobuf:"varint,9,opt,name=learned_ns,json=learnedNs,proto3" json:"learned_ns,omitempty"`          // when an unread archive was read; 0: there was none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9619,7 +10254,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[103]
+	mi := &file_orrery_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9632,7 +10267,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{103}
+	return file_orrery_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Restored) GetAtNs() int64 {
@@ -9663,6 +10298,305 @@ func (x *Restored) GetTakenOverNs() int64 {
 	return 0
 }
 
+func (x *Restored) GetUnwitnessed() uint64 {
+	if x != nil {
+		return x.Unwitnessed
+	}
+	return 0
+}
+
+func (x *Restored) GetUnread() *UnreadArchive {
+	if x != nil {
+		return x.Unread
+	}
+	return nil
+}
+
+func (x *Restored) GetDrill() bool {
+	if x != nil {
+		return x.Drill
+	}
+	return false
+}
+
+func (x *Restored) GetChanged() []string {
+	if x != nil {
+		return x.Changed
+	}
+	return nil
+}
+
+func (x *Restored) GetLearnedNs() int64 {
+	if x != nil {
+		return x.LearnedNs
+	}
+	return 0
+}
+
+// UnreadArchive is an archive that a restore could not read in full. The leader keeps trying.
+type UnreadArchive struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Location      *ArchiveLocation       `protobuf:"bytes,1,opt,name=location,proto3" json:"location,omitempty"`
+	LastAtNs      int64                  `protobuf:"varint,2,opt,name=last_at_ns,json=lastAtNs,proto3" json:"last_at_ns,omitempty"` // the snapshot's, as are the following counters
+	LastExecution uint64                 `protobuf:"varint,3,opt,name=last_execution,json=lastExecution,proto3" json:"last_execution,omitempty"`
+	LastAudit     uint64                 `protobuf:"varint,4,opt,name=last_audit,json=lastAudit,proto3" json:"last_audit,omitempty"`
+	LastRow       uint64                 `protobuf:"varint,5,opt,name=last_row,json=lastRow,proto3" json:"last_row,omitempty"`
+	FirstOpen     uint64                 `protobuf:"varint,6,opt,name=first_open,json=firstOpen,proto3" json:"first_open,omitempty"`  // the lowest id of an execution that was open in the snapshot; 0: none was
+	Revokes       bool                   `protobuf:"varint,7,opt,name=revokes,proto3" json:"revokes,omitempty"`                       // the cluster has the snapshot's access, so the archive's revocations apply
+	Caller        *Author                `protobuf:"bytes,8,opt,name=caller,proto3" json:"caller,omitempty"`                          // who has restored, and stays an admin
+	SinceNs       int64                  `protobuf:"varint,9,opt,name=since_ns,json=sinceNs,proto3" json:"since_ns,omitempty"`        // of the restore that first could not read it; a later one may have restored a snapshot since
+	HoldsKeys     bool                   `protobuf:"varint,10,opt,name=holds_keys,json=holdsKeys,proto3" json:"holds_keys,omitempty"` // bookings, and requests with an unknown key, are held: the operator has not accepted repeats
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnreadArchive) Reset() {
+	*x = UnreadArchive{}
+	mi := &file_orrery_proto_msgTypes[110]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnreadArchive) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnreadArchive) ProtoMessage() {}
+
+func (x *UnreadArchive) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[110]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnreadArchive.ProtoReflect.Descriptor instead.
+func (*UnreadArchive) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{110}
+}
+
+func (x *UnreadArchive) GetLocation() *ArchiveLocation {
+	if x != nil {
+		return x.Location
+	}
+	return nil
+}
+
+func (x *UnreadArchive) GetLastAtNs() int64 {
+	if x != nil {
+		return x.LastAtNs
+	}
+	return 0
+}
+
+func (x *UnreadArchive) GetLastExecution() uint64 {
+	if x != nil {
+		return x.LastExecution
+	}
+	return 0
+}
+
+func (x *UnreadArchive) GetLastAudit() uint64 {
+	if x != nil {
+		return x.LastAudit
+	}
+	return 0
+}
+
+func (x *UnreadArchive) GetLastRow() uint64 {
+	if x != nil {
+		return x.LastRow
+	}
+	return 0
+}
+
+func (x *UnreadArchive) GetFirstOpen() uint64 {
+	if x != nil {
+		return x.FirstOpen
+	}
+	return 0
+}
+
+func (x *UnreadArchive) GetRevokes() bool {
+	if x != nil {
+		return x.Revokes
+	}
+	return false
+}
+
+func (x *UnreadArchive) GetCaller() *Author {
+	if x != nil {
+		return x.Caller
+	}
+	return nil
+}
+
+func (x *UnreadArchive) GetSinceNs() int64 {
+	if x != nil {
+		return x.SinceNs
+	}
+	return 0
+}
+
+func (x *UnreadArchive) GetHoldsKeys() bool {
+	if x != nil {
+		return x.HoldsKeys
+	}
+	return false
+}
+
+// Learn settles what a restore has left in doubt, with rows of the archive that it could not read.
+type Learn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	RestoredNs    int64                  `protobuf:"varint,1,opt,name=restored_ns,json=restoredNs,proto3" json:"restored_ns,omitempty"` // the at_ns of that restore
+	Rows          []*ArchiveRow          `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`                                // with whole chains
+	IsLast        bool                   `protobuf:"varint,3,opt,name=is_last,json=isLast,proto3" json:"is_last,omitempty"`             // the archive has no more to say
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Learn) Reset() {
+	*x = Learn{}
+	mi := &file_orrery_proto_msgTypes[111]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Learn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Learn) ProtoMessage() {}
+
+func (x *Learn) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[111]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Learn.ProtoReflect.Descriptor instead.
+func (*Learn) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{111}
+}
+
+func (x *Learn) GetRestoredNs() int64 {
+	if x != nil {
+		return x.RestoredNs
+	}
+	return 0
+}
+
+func (x *Learn) GetRows() []*ArchiveRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *Learn) GetIsLast() bool {
+	if x != nil {
+		return x.IsLast
+	}
+	return false
+}
+
+// Accepted is work that the cluster has taken on, or let go, at somebody's request. With a key it is about a booking,
+// and otherwise about an execution. Secret values are included, encrypted.
+type Accepted struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Uid           uint64                 `protobuf:"varint,1,opt,name=uid,proto3" json:"uid,omitempty"`
+	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Booking       *Booking               `protobuf:"bytes,4,opt,name=booking,proto3" json:"booking,omitempty"`     // as it is now; absent: it was cancelled, and its key is free
+	Execution     *ExecutionRecord       `protobuf:"bytes,5,opt,name=execution,proto3" json:"execution,omitempty"` // as it was created; with dismissed, only the id and the date of work that was let go
+	Scope         string                 `protobuf:"bytes,6,opt,name=scope,proto3" json:"scope,omitempty"`         // of the job
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Accepted) Reset() {
+	*x = Accepted{}
+	mi := &file_orrery_proto_msgTypes[112]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Accepted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Accepted) ProtoMessage() {}
+
+func (x *Accepted) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[112]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Accepted.ProtoReflect.Descriptor instead.
+func (*Accepted) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{112}
+}
+
+func (x *Accepted) GetUid() uint64 {
+	if x != nil {
+		return x.Uid
+	}
+	return 0
+}
+
+func (x *Accepted) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *Accepted) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Accepted) GetBooking() *Booking {
+	if x != nil {
+		return x.Booking
+	}
+	return nil
+}
+
+func (x *Accepted) GetExecution() *ExecutionRecord {
+	if x != nil {
+		return x.Execution
+	}
+	return nil
+}
+
+func (x *Accepted) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // JobRecord is one version of a job; it never changes.
 type JobRecord struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -9688,7 +10622,7 @@ type JobRecord struct {
 
 func (x *JobRecord) Reset() {
 	*x = JobRecord{}
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9700,7 +10634,7 @@ func (x *JobRecord) String() string {
 func (*JobRecord) ProtoMessage() {}
 
 func (x *JobRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[104]
+	mi := &file_orrery_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9713,7 +10647,7 @@ func (x *JobRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRecord.ProtoReflect.Descriptor instead.
 func (*JobRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{104}
+	return file_orrery_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *JobRecord) GetUid() uint64 {
@@ -9921,7 +10855,7 @@ type JobState struct {
 
 func (x *JobState) Reset() {
 	*x = JobState{}
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9933,7 +10867,7 @@ func (x *JobState) String() string {
 func (*JobState) ProtoMessage() {}
 
 func (x *JobState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[105]
+	mi := &file_orrery_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9946,7 +10880,7 @@ func (x *JobState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobState.ProtoReflect.Descriptor instead.
 func (*JobState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{105}
+	return file_orrery_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *JobState) GetUid() uint64 {
@@ -10548,7 +11482,7 @@ type UsualItems struct {
 
 func (x *UsualItems) Reset() {
 	*x = UsualItems{}
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10560,7 +11494,7 @@ func (x *UsualItems) String() string {
 func (*UsualItems) ProtoMessage() {}
 
 func (x *UsualItems) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[106]
+	mi := &file_orrery_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10573,7 +11507,7 @@ func (x *UsualItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsualItems.ProtoReflect.Descriptor instead.
 func (*UsualItems) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{106}
+	return file_orrery_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *UsualItems) GetCount() uint32 {
@@ -10602,7 +11536,7 @@ type FormerName struct {
 
 func (x *FormerName) Reset() {
 	*x = FormerName{}
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10614,7 +11548,7 @@ func (x *FormerName) String() string {
 func (*FormerName) ProtoMessage() {}
 
 func (x *FormerName) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[107]
+	mi := &file_orrery_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10627,7 +11561,7 @@ func (x *FormerName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
 func (*FormerName) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{107}
+	return file_orrery_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *FormerName) GetName() string {
@@ -10663,7 +11597,7 @@ type FiredSpan struct {
 
 func (x *FiredSpan) Reset() {
 	*x = FiredSpan{}
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10675,7 +11609,7 @@ func (x *FiredSpan) String() string {
 func (*FiredSpan) ProtoMessage() {}
 
 func (x *FiredSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[108]
+	mi := &file_orrery_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10688,7 +11622,7 @@ func (x *FiredSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FiredSpan.ProtoReflect.Descriptor instead.
 func (*FiredSpan) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{108}
+	return file_orrery_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *FiredSpan) GetFromNs() int64 {
@@ -10727,7 +11661,7 @@ type FinishCheck struct {
 
 func (x *FinishCheck) Reset() {
 	*x = FinishCheck{}
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10739,7 +11673,7 @@ func (x *FinishCheck) String() string {
 func (*FinishCheck) ProtoMessage() {}
 
 func (x *FinishCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[109]
+	mi := &file_orrery_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10752,7 +11686,7 @@ func (x *FinishCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishCheck.ProtoReflect.Descriptor instead.
 func (*FinishCheck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{109}
+	return file_orrery_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *FinishCheck) GetAtNs() int64 {
@@ -10815,7 +11749,7 @@ type Forecast struct {
 
 func (x *Forecast) Reset() {
 	*x = Forecast{}
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10827,7 +11761,7 @@ func (x *Forecast) String() string {
 func (*Forecast) ProtoMessage() {}
 
 func (x *Forecast) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[110]
+	mi := &file_orrery_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10840,7 +11774,7 @@ func (x *Forecast) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
 func (*Forecast) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{110}
+	return file_orrery_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Forecast) GetJob() string {
@@ -10919,7 +11853,7 @@ type ForecastStep struct {
 
 func (x *ForecastStep) Reset() {
 	*x = ForecastStep{}
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10931,7 +11865,7 @@ func (x *ForecastStep) String() string {
 func (*ForecastStep) ProtoMessage() {}
 
 func (x *ForecastStep) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[111]
+	mi := &file_orrery_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10944,7 +11878,7 @@ func (x *ForecastStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastStep.ProtoReflect.Descriptor instead.
 func (*ForecastStep) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{111}
+	return file_orrery_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ForecastStep) GetJob() string {
@@ -11002,7 +11936,7 @@ type BackfillRecord struct {
 
 func (x *BackfillRecord) Reset() {
 	*x = BackfillRecord{}
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11014,7 +11948,7 @@ func (x *BackfillRecord) String() string {
 func (*BackfillRecord) ProtoMessage() {}
 
 func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[112]
+	mi := &file_orrery_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11027,7 +11961,7 @@ func (x *BackfillRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRecord.ProtoReflect.Descriptor instead.
 func (*BackfillRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{112}
+	return file_orrery_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *BackfillRecord) GetId() uint64 {
@@ -11127,7 +12061,7 @@ type BackfillJob struct {
 
 func (x *BackfillJob) Reset() {
 	*x = BackfillJob{}
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11139,7 +12073,7 @@ func (x *BackfillJob) String() string {
 func (*BackfillJob) ProtoMessage() {}
 
 func (x *BackfillJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[113]
+	mi := &file_orrery_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11152,7 +12086,7 @@ func (x *BackfillJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillJob.ProtoReflect.Descriptor instead.
 func (*BackfillJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{113}
+	return file_orrery_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *BackfillJob) GetName() string {
@@ -11243,7 +12177,7 @@ type Spans struct {
 
 func (x *Spans) Reset() {
 	*x = Spans{}
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11255,7 +12189,7 @@ func (x *Spans) String() string {
 func (*Spans) ProtoMessage() {}
 
 func (x *Spans) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[114]
+	mi := &file_orrery_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11268,7 +12202,7 @@ func (x *Spans) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spans.ProtoReflect.Descriptor instead.
 func (*Spans) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{114}
+	return file_orrery_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Spans) GetFirst() uint32 {
@@ -11402,7 +12336,7 @@ type ExecutionRecord struct {
 
 func (x *ExecutionRecord) Reset() {
 	*x = ExecutionRecord{}
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11414,7 +12348,7 @@ func (x *ExecutionRecord) String() string {
 func (*ExecutionRecord) ProtoMessage() {}
 
 func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[115]
+	mi := &file_orrery_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11427,7 +12361,7 @@ func (x *ExecutionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExecutionRecord.ProtoReflect.Descriptor instead.
 func (*ExecutionRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{115}
+	return file_orrery_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ExecutionRecord) GetId() uint64 {
@@ -12192,7 +13126,7 @@ type Waiver struct {
 
 func (x *Waiver) Reset() {
 	*x = Waiver{}
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12204,7 +13138,7 @@ func (x *Waiver) String() string {
 func (*Waiver) ProtoMessage() {}
 
 func (x *Waiver) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[116]
+	mi := &file_orrery_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12217,7 +13151,7 @@ func (x *Waiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Waiver.ProtoReflect.Descriptor instead.
 func (*Waiver) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{116}
+	return file_orrery_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Waiver) GetJobs() []uint64 {
@@ -12262,7 +13196,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12274,7 +13208,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[117]
+	mi := &file_orrery_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12287,7 +13221,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{117}
+	return file_orrery_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Item) GetIndex() uint32 {
@@ -12343,7 +13277,7 @@ type ItemRow struct {
 
 func (x *ItemRow) Reset() {
 	*x = ItemRow{}
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12355,7 +13289,7 @@ func (x *ItemRow) String() string {
 func (*ItemRow) ProtoMessage() {}
 
 func (x *ItemRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[118]
+	mi := &file_orrery_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12368,7 +13302,7 @@ func (x *ItemRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemRow.ProtoReflect.Descriptor instead.
 func (*ItemRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{118}
+	return file_orrery_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *ItemRow) GetIndex() uint32 {
@@ -12448,7 +13382,7 @@ type ItemTable struct {
 
 func (x *ItemTable) Reset() {
 	*x = ItemTable{}
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12460,7 +13394,7 @@ func (x *ItemTable) String() string {
 func (*ItemTable) ProtoMessage() {}
 
 func (x *ItemTable) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[119]
+	mi := &file_orrery_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12473,7 +13407,7 @@ func (x *ItemTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemTable.ProtoReflect.Descriptor instead.
 func (*ItemTable) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{119}
+	return file_orrery_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *ItemTable) GetRows() []*ItemRow {
@@ -12534,7 +13468,7 @@ type Approval struct {
 
 func (x *Approval) Reset() {
 	*x = Approval{}
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12546,7 +13480,7 @@ func (x *Approval) String() string {
 func (*Approval) ProtoMessage() {}
 
 func (x *Approval) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[120]
+	mi := &file_orrery_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12559,7 +13493,7 @@ func (x *Approval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Approval.ProtoReflect.Descriptor instead.
 func (*Approval) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{120}
+	return file_orrery_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Approval) GetRule() *ApprovalRule {
@@ -12696,7 +13630,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12708,7 +13642,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[121]
+	mi := &file_orrery_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12721,7 +13655,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{121}
+	return file_orrery_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Progress) GetSlots() uint32 {
@@ -12927,7 +13861,7 @@ type Watch struct {
 
 func (x *Watch) Reset() {
 	*x = Watch{}
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12939,7 +13873,7 @@ func (x *Watch) String() string {
 func (*Watch) ProtoMessage() {}
 
 func (x *Watch) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[122]
+	mi := &file_orrery_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12952,7 +13886,7 @@ func (x *Watch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watch.ProtoReflect.Descriptor instead.
 func (*Watch) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{122}
+	return file_orrery_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Watch) GetSetNs() int64 {
@@ -13022,7 +13956,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13034,7 +13968,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[123]
+	mi := &file_orrery_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13047,7 +13981,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{123}
+	return file_orrery_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Parent) GetJob() string {
@@ -13243,7 +14177,7 @@ type SlotRecord struct {
 
 func (x *SlotRecord) Reset() {
 	*x = SlotRecord{}
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13255,7 +14189,7 @@ func (x *SlotRecord) String() string {
 func (*SlotRecord) ProtoMessage() {}
 
 func (x *SlotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[124]
+	mi := &file_orrery_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13268,7 +14202,7 @@ func (x *SlotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlotRecord.ProtoReflect.Descriptor instead.
 func (*SlotRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{124}
+	return file_orrery_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SlotRecord) GetState() uint32 {
@@ -13437,7 +14371,7 @@ type AttemptRecord struct {
 
 func (x *AttemptRecord) Reset() {
 	*x = AttemptRecord{}
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13449,7 +14383,7 @@ func (x *AttemptRecord) String() string {
 func (*AttemptRecord) ProtoMessage() {}
 
 func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[125]
+	mi := &file_orrery_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13462,7 +14396,7 @@ func (x *AttemptRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRecord.ProtoReflect.Descriptor instead.
 func (*AttemptRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{125}
+	return file_orrery_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *AttemptRecord) GetN() uint32 {
@@ -13565,7 +14499,7 @@ type OutboxRow struct {
 
 func (x *OutboxRow) Reset() {
 	*x = OutboxRow{}
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13577,7 +14511,7 @@ func (x *OutboxRow) String() string {
 func (*OutboxRow) ProtoMessage() {}
 
 func (x *OutboxRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[126]
+	mi := &file_orrery_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13590,7 +14524,7 @@ func (x *OutboxRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutboxRow.ProtoReflect.Descriptor instead.
 func (*OutboxRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{126}
+	return file_orrery_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *OutboxRow) GetKey() *OutboxKey {
@@ -13713,7 +14647,7 @@ type TreeRecord struct {
 
 func (x *TreeRecord) Reset() {
 	*x = TreeRecord{}
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13725,7 +14659,7 @@ func (x *TreeRecord) String() string {
 func (*TreeRecord) ProtoMessage() {}
 
 func (x *TreeRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[127]
+	mi := &file_orrery_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13738,7 +14672,7 @@ func (x *TreeRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRecord.ProtoReflect.Descriptor instead.
 func (*TreeRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{127}
+	return file_orrery_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *TreeRecord) GetRoot() uint64 {
@@ -13836,7 +14770,7 @@ type Correction struct {
 
 func (x *Correction) Reset() {
 	*x = Correction{}
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13848,7 +14782,7 @@ func (x *Correction) String() string {
 func (*Correction) ProtoMessage() {}
 
 func (x *Correction) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[128]
+	mi := &file_orrery_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13861,7 +14795,7 @@ func (x *Correction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Correction.ProtoReflect.Descriptor instead.
 func (*Correction) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{128}
+	return file_orrery_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Correction) GetUid() uint64 {
@@ -13892,7 +14826,7 @@ type RequestRecord struct {
 
 func (x *RequestRecord) Reset() {
 	*x = RequestRecord{}
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13904,7 +14838,7 @@ func (x *RequestRecord) String() string {
 func (*RequestRecord) ProtoMessage() {}
 
 func (x *RequestRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[129]
+	mi := &file_orrery_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13917,7 +14851,7 @@ func (x *RequestRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestRecord.ProtoReflect.Descriptor instead.
 func (*RequestRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{129}
+	return file_orrery_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *RequestRecord) GetRequestId() string {
@@ -13984,13 +14918,16 @@ type Notification struct {
 	Forecast      *Forecast              `protobuf:"bytes,15,opt,name=forecast,proto3" json:"forecast,omitempty"`                                                                         // version 6: of the kind late, which has no execution
 	Scope         string                 `protobuf:"bytes,16,opt,name=scope,proto3" json:"scope,omitempty"`                                                                               // version 6: of the execution, or else of the job
 	Stuck         *Stuck                 `protobuf:"bytes,350,opt,name=stuck,proto3" json:"stuck,omitempty"`                                                                              // version 8: of that kind
+	Settled       []string               `protobuf:"bytes,450,rep,name=settled,proto3" json:"settled,omitempty"`                                                                          // version 9: the ids of the receivers that are done with it
+	MailsOutput   bool                   `protobuf:"varint,452,opt,name=mails_output,json=mailsOutput,proto3" json:"mails_output,omitempty"`                                              // version 9: the execution has output, which its job's owner gets whatever the audience
+	Delivery      *Delivery              `protobuf:"bytes,451,opt,name=delivery,proto3" json:"delivery,omitempty"`                                                                        // only set for delivery, never in the state
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Notification) Reset() {
 	*x = Notification{}
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14002,7 +14939,7 @@ func (x *Notification) String() string {
 func (*Notification) ProtoMessage() {}
 
 func (x *Notification) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[130]
+	mi := &file_orrery_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14015,7 +14952,7 @@ func (x *Notification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notification.ProtoReflect.Descriptor instead.
 func (*Notification) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{130}
+	return file_orrery_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Notification) GetId() uint64 {
@@ -14137,6 +15074,104 @@ func (x *Notification) GetStuck() *Stuck {
 	return nil
 }
 
+func (x *Notification) GetSettled() []string {
+	if x != nil {
+		return x.Settled
+	}
+	return nil
+}
+
+func (x *Notification) GetMailsOutput() bool {
+	if x != nil {
+		return x.MailsOutput
+	}
+	return false
+}
+
+func (x *Notification) GetDelivery() *Delivery {
+	if x != nil {
+		return x.Delivery
+	}
+	return nil
+}
+
+// Delivery describes one try to send a Notification.
+type Delivery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Try           uint64                 `protobuf:"varint,1,opt,name=try,proto3" json:"try,omitempty"`          // for the answer; no other try of this Notifier has it
+	Receiver      string                 `protobuf:"bytes,2,opt,name=receiver,proto3" json:"receiver,omitempty"` // its id; "": the job's own webhook, or else all receivers of the members
+	Others        []*Notification        `protobuf:"bytes,3,rep,name=others,proto3" json:"others,omitempty"`     // that the message sums up with this one
+	Waiting       []*Notification        `protobuf:"bytes,4,rep,name=waiting,proto3" json:"waiting,omitempty"`   // while the receiver is paused: the oldest of each job that waits for it
+	Owner         string                 `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`       // the current name of the job, if that is known to still have the webhook
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Delivery) Reset() {
+	*x = Delivery{}
+	mi := &file_orrery_proto_msgTypes[140]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Delivery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Delivery) ProtoMessage() {}
+
+func (x *Delivery) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[140]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
+func (*Delivery) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{140}
+}
+
+func (x *Delivery) GetTry() uint64 {
+	if x != nil {
+		return x.Try
+	}
+	return 0
+}
+
+func (x *Delivery) GetReceiver() string {
+	if x != nil {
+		return x.Receiver
+	}
+	return ""
+}
+
+func (x *Delivery) GetOthers() []*Notification {
+	if x != nil {
+		return x.Others
+	}
+	return nil
+}
+
+func (x *Delivery) GetWaiting() []*Notification {
+	if x != nil {
+		return x.Waiting
+	}
+	return nil
+}
+
+func (x *Delivery) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
 // DayCount counts the outcomes of one day, by the leaders' stamps. Version 2.
 type DayCount struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14149,7 +15184,7 @@ type DayCount struct {
 
 func (x *DayCount) Reset() {
 	*x = DayCount{}
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14161,7 +15196,7 @@ func (x *DayCount) String() string {
 func (*DayCount) ProtoMessage() {}
 
 func (x *DayCount) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[131]
+	mi := &file_orrery_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14174,7 +15209,7 @@ func (x *DayCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DayCount.ProtoReflect.Descriptor instead.
 func (*DayCount) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{131}
+	return file_orrery_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *DayCount) GetDayNs() int64 {
@@ -14213,7 +15248,7 @@ type SecretRecord struct {
 
 func (x *SecretRecord) Reset() {
 	*x = SecretRecord{}
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14225,7 +15260,7 @@ func (x *SecretRecord) String() string {
 func (*SecretRecord) ProtoMessage() {}
 
 func (x *SecretRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[132]
+	mi := &file_orrery_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14238,7 +15273,7 @@ func (x *SecretRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretRecord.ProtoReflect.Descriptor instead.
 func (*SecretRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{132}
+	return file_orrery_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *SecretRecord) GetName() string {
@@ -14307,7 +15342,7 @@ type TokenRecord struct {
 
 func (x *TokenRecord) Reset() {
 	*x = TokenRecord{}
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14319,7 +15354,7 @@ func (x *TokenRecord) String() string {
 func (*TokenRecord) ProtoMessage() {}
 
 func (x *TokenRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[133]
+	mi := &file_orrery_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14332,7 +15367,7 @@ func (x *TokenRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenRecord.ProtoReflect.Descriptor instead.
 func (*TokenRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{133}
+	return file_orrery_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *TokenRecord) GetId() uint64 {
@@ -14442,33 +15477,35 @@ func (x *TokenRecord) GetForgetAfterNs() int64 {
 
 // Booking asks for one run of a job. Version 6.
 type Booking struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                // only in answers
-	AtNs          int64                  `protobuf:"varint,2,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // when it may start; once it is done, when it ended
-	Dated         bool                   `protobuf:"varint,3,opt,name=dated,proto3" json:"dated,omitempty"`           // the request gave that time
-	Date          int32                  `protobuf:"varint,4,opt,name=date,proto3" json:"date,omitempty"`
-	Values        *Values                `protobuf:"bytes,5,opt,name=values,proto3" json:"values,omitempty"` // while it waits and, from version 7, after a run that did not succeed
-	Source        string                 `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
-	Member        string                 `protobuf:"bytes,7,opt,name=member,proto3" json:"member,omitempty"`
-	Author        *Author                `protobuf:"bytes,8,opt,name=author,proto3" json:"author,omitempty"`
-	Execution     uint64                 `protobuf:"varint,9,opt,name=execution,proto3" json:"execution,omitempty"` // 0: it waits, or was cancelled
-	Outcome       uint32                 `protobuf:"varint,10,opt,name=outcome,proto3" json:"outcome,omitempty"`    // OutcomeNone until it is done
-	Reason        string                 `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
-	SeenBy        []string               `protobuf:"bytes,12,rep,name=seen_by,json=seenBy,proto3" json:"seen_by,omitempty"` // version 7: the members that have seen its file
-	DueNs         int64                  `protobuf:"varint,90,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"`   // version 7, as is the following: of a run that did not succeed; 0: its values were not kept
-	Body          *Body                  `protobuf:"bytes,91,opt,name=body,proto3" json:"body,omitempty"`                   // until a run has succeeded
-	Job           string                 `protobuf:"bytes,92,opt,name=job,proto3" json:"job,omitempty"`                     // only in answers to a search
-	Scope         string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                // version 7, with due_ns: of that run, which owns the values and the body
-	Held          bool                   `protobuf:"varint,310,opt,name=held,proto3" json:"held,omitempty"`                 // version 8: it may have run before a restore, and waits for a person
-	Continues     uint64                 `protobuf:"varint,311,opt,name=continues,proto3" json:"continues,omitempty"`       // version 8, until it has another run: the one that a restore has interrupted
-	Dismissed     bool                   `protobuf:"varint,320,opt,name=dismissed,proto3" json:"dismissed,omitempty"`       // version 8: a person has let its failure go
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Key             string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`                // only in answers
+	AtNs            int64                  `protobuf:"varint,2,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"` // when it may start; once it is done, when it ended
+	Dated           bool                   `protobuf:"varint,3,opt,name=dated,proto3" json:"dated,omitempty"`           // the request gave that time
+	Date            int32                  `protobuf:"varint,4,opt,name=date,proto3" json:"date,omitempty"`
+	Values          *Values                `protobuf:"bytes,5,opt,name=values,proto3" json:"values,omitempty"` // while it waits and, from version 7, after a run that did not succeed
+	Source          string                 `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
+	Member          string                 `protobuf:"bytes,7,opt,name=member,proto3" json:"member,omitempty"`
+	Author          *Author                `protobuf:"bytes,8,opt,name=author,proto3" json:"author,omitempty"`
+	Execution       uint64                 `protobuf:"varint,9,opt,name=execution,proto3" json:"execution,omitempty"` // 0: it waits, or was cancelled
+	Outcome         uint32                 `protobuf:"varint,10,opt,name=outcome,proto3" json:"outcome,omitempty"`    // OutcomeNone until it is done
+	Reason          string                 `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
+	SeenBy          []string               `protobuf:"bytes,12,rep,name=seen_by,json=seenBy,proto3" json:"seen_by,omitempty"`                              // version 7: the members that have seen its file
+	DueNs           int64                  `protobuf:"varint,90,opt,name=due_ns,json=dueNs,proto3" json:"due_ns,omitempty"`                                // version 7, as is the following: of a run that did not succeed; 0: its values were not kept
+	Body            *Body                  `protobuf:"bytes,91,opt,name=body,proto3" json:"body,omitempty"`                                                // until a run has succeeded
+	Job             string                 `protobuf:"bytes,92,opt,name=job,proto3" json:"job,omitempty"`                                                  // only in answers to a search
+	Scope           string                 `protobuf:"bytes,100,opt,name=scope,proto3" json:"scope,omitempty"`                                             // version 7, with due_ns: of that run, which owns the values and the body
+	Held            bool                   `protobuf:"varint,310,opt,name=held,proto3" json:"held,omitempty"`                                              // version 8: it may have run before a restore, and waits for a person
+	Continues       uint64                 `protobuf:"varint,311,opt,name=continues,proto3" json:"continues,omitempty"`                                    // version 8, until it has another run: the one that a restore has interrupted
+	Dismissed       bool                   `protobuf:"varint,320,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                    // version 8: a person has let its failure go
+	AwaitsArchive   bool                   `protobuf:"varint,410,opt,name=awaits_archive,json=awaitsArchive,proto3" json:"awaits_archive,omitempty"`       // version 9, with held: it is released once an unread archive turns out not to know its key
+	PredatesRestore bool                   `protobuf:"varint,411,opt,name=predates_restore,json=predatesRestore,proto3" json:"predates_restore,omitempty"` // version 9, with awaits_archive: it is from the snapshot, and no request has repeated it
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Booking) Reset() {
 	*x = Booking{}
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14480,7 +15517,7 @@ func (x *Booking) String() string {
 func (*Booking) ProtoMessage() {}
 
 func (x *Booking) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[134]
+	mi := &file_orrery_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14493,7 +15530,7 @@ func (x *Booking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Booking.ProtoReflect.Descriptor instead.
 func (*Booking) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{134}
+	return file_orrery_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Booking) GetKey() string {
@@ -14629,6 +15666,20 @@ func (x *Booking) GetDismissed() bool {
 	return false
 }
 
+func (x *Booking) GetAwaitsArchive() bool {
+	if x != nil {
+		return x.AwaitsArchive
+	}
+	return false
+}
+
+func (x *Booking) GetPredatesRestore() bool {
+	if x != nil {
+		return x.PredatesRestore
+	}
+	return false
+}
+
 // Body is a call or message in which a parameter had no value that fits. A retry reads it again.
 type Body struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14641,7 +15692,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14653,7 +15704,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[135]
+	mi := &file_orrery_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14666,7 +15717,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{135}
+	return file_orrery_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Body) GetContent() []byte {
@@ -14707,7 +15758,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14719,7 +15770,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[136]
+	mi := &file_orrery_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14732,7 +15783,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{136}
+	return file_orrery_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *NamedRecord) GetNamed() *Named {
@@ -14804,7 +15855,7 @@ type Catalog struct {
 
 func (x *Catalog) Reset() {
 	*x = Catalog{}
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14816,7 +15867,7 @@ func (x *Catalog) String() string {
 func (*Catalog) ProtoMessage() {}
 
 func (x *Catalog) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[137]
+	mi := &file_orrery_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14829,7 +15880,7 @@ func (x *Catalog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Catalog.ProtoReflect.Descriptor instead.
 func (*Catalog) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{137}
+	return file_orrery_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Catalog) GetRecords() []*NamedRecord {
@@ -14881,7 +15932,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14893,7 +15944,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[138]
+	mi := &file_orrery_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14906,7 +15957,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{138}
+	return file_orrery_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -15001,7 +16052,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15013,7 +16064,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[139]
+	mi := &file_orrery_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15026,7 +16077,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{139}
+	return file_orrery_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -15069,7 +16120,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15081,7 +16132,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[140]
+	mi := &file_orrery_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15094,7 +16145,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{140}
+	return file_orrery_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *SnapshotChunk) GetKeys() [][]byte {
@@ -15121,7 +16172,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15133,7 +16184,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[141]
+	mi := &file_orrery_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15146,7 +16197,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{141}
+	return file_orrery_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -15206,7 +16257,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15218,7 +16269,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[142]
+	mi := &file_orrery_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15231,7 +16282,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{142}
+	return file_orrery_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Event) GetIndex() uint64 {
@@ -15481,7 +16532,7 @@ type Envelope struct {
 
 func (x *Envelope) Reset() {
 	*x = Envelope{}
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15493,7 +16544,7 @@ func (x *Envelope) String() string {
 func (*Envelope) ProtoMessage() {}
 
 func (x *Envelope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[143]
+	mi := &file_orrery_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15506,7 +16557,7 @@ func (x *Envelope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Envelope.ProtoReflect.Descriptor instead.
 func (*Envelope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{143}
+	return file_orrery_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Envelope) GetFromMember() string {
@@ -15590,10 +16641,11 @@ type Heartbeat struct {
 	Lags          bool                   `protobuf:"varint,82,opt,name=lags,proto3" json:"lags,omitempty"`                                                                                                                 // its timers fire late, as on an overloaded machine
 	RoundTripNs   int64                  `protobuf:"varint,83,opt,name=round_trip_ns,json=roundTripNs,proto3" json:"round_trip_ns,omitempty"`                                                                              // from granted_ns until that grant arrived; 0: not reported
 	PreparesCalls bool                   `protobuf:"varint,250,opt,name=prepares_calls,json=preparesCalls,proto3" json:"prepares_calls,omitempty"`                                                                         // it accepts ExpectCalls
-	DenseCalls    bool                   `protobuf:"varint,251,opt,name=dense_calls,json=denseCalls,proto3" json:"dense_calls,omitempty"`                                                                                  // a slot holds 128 calls instead of 32
+	DenseCalls    bool                   `protobuf:"varint,251,opt,name=dense_calls,json=denseCalls,proto3" json:"dense_calls,omitempty"`                                                                                  // slots is the default: a slot holds 128 calls instead of 32, and no job can keep others out
 	KnowsItems    bool                   `protobuf:"varint,220,opt,name=knows_items,json=knowsItems,proto3" json:"knows_items,omitempty"`                                                                                  // it passes index and total to attempts
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`                                                                                                      // of a remote worker; set at the server's end of its link
 	Features      uint64                 `protobuf:"varint,300,opt,name=features,proto3" json:"features,omitempty"`                                                                                                        // what it can run, as bits of orrery.Features; 0: a release up to 1.1.0, which other fields identify
+	OnlySu        string                 `protobuf:"bytes,460,opt,name=only_su,json=onlySu,proto3" json:"only_su,omitempty"`                                                                                               // the only user that it can run jobs as, or - if su is disabled; "": it can switch, or not reported
 	Trouble       string                 `protobuf:"bytes,400,opt,name=trouble,proto3" json:"trouble,omitempty"`                                                                                                           // how its machine is sick, as a health.Trouble; "": healthy, or not reported
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -15601,7 +16653,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15613,7 +16665,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[144]
+	mi := &file_orrery_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15626,7 +16678,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{144}
+	return file_orrery_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Heartbeat) GetMember() string {
@@ -15846,6 +16898,13 @@ func (x *Heartbeat) GetFeatures() uint64 {
 	return 0
 }
 
+func (x *Heartbeat) GetOnlySu() string {
+	if x != nil {
+		return x.OnlySu
+	}
+	return ""
+}
+
 func (x *Heartbeat) GetTrouble() string {
 	if x != nil {
 		return x.Trouble
@@ -15865,7 +16924,7 @@ type HeldAttempt struct {
 
 func (x *HeldAttempt) Reset() {
 	*x = HeldAttempt{}
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15877,7 +16936,7 @@ func (x *HeldAttempt) String() string {
 func (*HeldAttempt) ProtoMessage() {}
 
 func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[145]
+	mi := &file_orrery_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15890,7 +16949,7 @@ func (x *HeldAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldAttempt.ProtoReflect.Descriptor instead.
 func (*HeldAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{145}
+	return file_orrery_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *HeldAttempt) GetAttempt() *AttemptRef {
@@ -15929,7 +16988,7 @@ type HeartbeatGranted struct {
 
 func (x *HeartbeatGranted) Reset() {
 	*x = HeartbeatGranted{}
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15941,7 +17000,7 @@ func (x *HeartbeatGranted) String() string {
 func (*HeartbeatGranted) ProtoMessage() {}
 
 func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[146]
+	mi := &file_orrery_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15954,7 +17013,7 @@ func (x *HeartbeatGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatGranted.ProtoReflect.Descriptor instead.
 func (*HeartbeatGranted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{146}
+	return file_orrery_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *HeartbeatGranted) GetTerm() uint64 {
@@ -16047,7 +17106,7 @@ type Watches struct {
 
 func (x *Watches) Reset() {
 	*x = Watches{}
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16059,7 +17118,7 @@ func (x *Watches) String() string {
 func (*Watches) ProtoMessage() {}
 
 func (x *Watches) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[147]
+	mi := &file_orrery_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16072,7 +17131,7 @@ func (x *Watches) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watches.ProtoReflect.Descriptor instead.
 func (*Watches) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{147}
+	return file_orrery_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *Watches) GetHash() uint64 {
@@ -16110,7 +17169,7 @@ type AskHash struct {
 
 func (x *AskHash) Reset() {
 	*x = AskHash{}
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16122,7 +17181,7 @@ func (x *AskHash) String() string {
 func (*AskHash) ProtoMessage() {}
 
 func (x *AskHash) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[148]
+	mi := &file_orrery_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16135,7 +17194,7 @@ func (x *AskHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskHash.ProtoReflect.Descriptor instead.
 func (*AskHash) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{148}
+	return file_orrery_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *AskHash) GetMember() string {
@@ -16188,7 +17247,7 @@ type HashKnown struct {
 
 func (x *HashKnown) Reset() {
 	*x = HashKnown{}
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16200,7 +17259,7 @@ func (x *HashKnown) String() string {
 func (*HashKnown) ProtoMessage() {}
 
 func (x *HashKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[149]
+	mi := &file_orrery_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16213,7 +17272,7 @@ func (x *HashKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HashKnown.ProtoReflect.Descriptor instead.
 func (*HashKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{149}
+	return file_orrery_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *HashKnown) GetMember() string {
@@ -16281,7 +17340,7 @@ type WatchedTrigger struct {
 
 func (x *WatchedTrigger) Reset() {
 	*x = WatchedTrigger{}
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16293,7 +17352,7 @@ func (x *WatchedTrigger) String() string {
 func (*WatchedTrigger) ProtoMessage() {}
 
 func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[150]
+	mi := &file_orrery_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16306,7 +17365,7 @@ func (x *WatchedTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchedTrigger.ProtoReflect.Descriptor instead.
 func (*WatchedTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{150}
+	return file_orrery_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *WatchedTrigger) GetJob() string {
@@ -16420,7 +17479,7 @@ type FormerTrigger struct {
 
 func (x *FormerTrigger) Reset() {
 	*x = FormerTrigger{}
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16432,7 +17491,7 @@ func (x *FormerTrigger) String() string {
 func (*FormerTrigger) ProtoMessage() {}
 
 func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[151]
+	mi := &file_orrery_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16445,7 +17504,7 @@ func (x *FormerTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerTrigger.ProtoReflect.Descriptor instead.
 func (*FormerTrigger) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{151}
+	return file_orrery_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *FormerTrigger) GetTrigger() *JobTrigger {
@@ -16480,7 +17539,7 @@ type NotLeader struct {
 
 func (x *NotLeader) Reset() {
 	*x = NotLeader{}
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16492,7 +17551,7 @@ func (x *NotLeader) String() string {
 func (*NotLeader) ProtoMessage() {}
 
 func (x *NotLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[152]
+	mi := &file_orrery_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16505,7 +17564,7 @@ func (x *NotLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotLeader.ProtoReflect.Descriptor instead.
 func (*NotLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{152}
+	return file_orrery_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *NotLeader) GetTerm() uint64 {
@@ -16534,7 +17593,7 @@ type LeaderKnown struct {
 
 func (x *LeaderKnown) Reset() {
 	*x = LeaderKnown{}
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16546,7 +17605,7 @@ func (x *LeaderKnown) String() string {
 func (*LeaderKnown) ProtoMessage() {}
 
 func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[153]
+	mi := &file_orrery_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16559,7 +17618,7 @@ func (x *LeaderKnown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaderKnown.ProtoReflect.Descriptor instead.
 func (*LeaderKnown) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{153}
+	return file_orrery_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *LeaderKnown) GetTerm() uint64 {
@@ -16587,7 +17646,7 @@ type AskLeader struct {
 
 func (x *AskLeader) Reset() {
 	*x = AskLeader{}
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16599,7 +17658,7 @@ func (x *AskLeader) String() string {
 func (*AskLeader) ProtoMessage() {}
 
 func (x *AskLeader) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[154]
+	mi := &file_orrery_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16612,7 +17671,7 @@ func (x *AskLeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeader.ProtoReflect.Descriptor instead.
 func (*AskLeader) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{154}
+	return file_orrery_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *AskLeader) GetTerm() uint64 {
@@ -16645,7 +17704,7 @@ type CheckRoute struct {
 
 func (x *CheckRoute) Reset() {
 	*x = CheckRoute{}
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16657,7 +17716,7 @@ func (x *CheckRoute) String() string {
 func (*CheckRoute) ProtoMessage() {}
 
 func (x *CheckRoute) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[155]
+	mi := &file_orrery_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16670,7 +17729,7 @@ func (x *CheckRoute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRoute.ProtoReflect.Descriptor instead.
 func (*CheckRoute) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{155}
+	return file_orrery_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *CheckRoute) GetTerm() uint64 {
@@ -16720,7 +17779,7 @@ type AskLeases struct {
 
 func (x *AskLeases) Reset() {
 	*x = AskLeases{}
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16732,7 +17791,7 @@ func (x *AskLeases) String() string {
 func (*AskLeases) ProtoMessage() {}
 
 func (x *AskLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[156]
+	mi := &file_orrery_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16745,7 +17804,7 @@ func (x *AskLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskLeases.ProtoReflect.Descriptor instead.
 func (*AskLeases) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{156}
+	return file_orrery_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *AskLeases) GetTerm() uint64 {
@@ -16775,7 +17834,7 @@ type LeasesLeft struct {
 
 func (x *LeasesLeft) Reset() {
 	*x = LeasesLeft{}
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16787,7 +17846,7 @@ func (x *LeasesLeft) String() string {
 func (*LeasesLeft) ProtoMessage() {}
 
 func (x *LeasesLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[157]
+	mi := &file_orrery_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16800,7 +17859,7 @@ func (x *LeasesLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeasesLeft.ProtoReflect.Descriptor instead.
 func (*LeasesLeft) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{157}
+	return file_orrery_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *LeasesLeft) GetTerm() uint64 {
@@ -16830,7 +17889,7 @@ type OfferAttempts struct {
 
 func (x *OfferAttempts) Reset() {
 	*x = OfferAttempts{}
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16842,7 +17901,7 @@ func (x *OfferAttempts) String() string {
 func (*OfferAttempts) ProtoMessage() {}
 
 func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[158]
+	mi := &file_orrery_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16855,7 +17914,7 @@ func (x *OfferAttempts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAttempts.ProtoReflect.Descriptor instead.
 func (*OfferAttempts) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{158}
+	return file_orrery_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *OfferAttempts) GetTerm() uint64 {
@@ -16894,7 +17953,7 @@ type OfferAccepted struct {
 
 func (x *OfferAccepted) Reset() {
 	*x = OfferAccepted{}
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16906,7 +17965,7 @@ func (x *OfferAccepted) String() string {
 func (*OfferAccepted) ProtoMessage() {}
 
 func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[159]
+	mi := &file_orrery_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16919,7 +17978,7 @@ func (x *OfferAccepted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OfferAccepted.ProtoReflect.Descriptor instead.
 func (*OfferAccepted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{159}
+	return file_orrery_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *OfferAccepted) GetTerm() uint64 {
@@ -16994,13 +18053,14 @@ type RunAttempt struct {
 	Total          uint32            `protobuf:"varint,221,opt,name=total,proto3" json:"total,omitempty"`                                         // items or members; 0: sent by an older leader
 	Admission      uint64            `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`                                 // of the remote worker that may get it; 0: none may
 	KeepsHistory   bool              `protobuf:"varint,400,opt,name=keeps_history,json=keepsHistory,proto3" json:"keeps_history,omitempty"`       // its output is sent if an archive is set while it runs
+	CreatedNs      int64             `protobuf:"varint,420,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`                // the first stamp of its execution, which marks its output; 0: sent by an older leader
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RunAttempt) Reset() {
 	*x = RunAttempt{}
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17012,7 +18072,7 @@ func (x *RunAttempt) String() string {
 func (*RunAttempt) ProtoMessage() {}
 
 func (x *RunAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[160]
+	mi := &file_orrery_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17025,7 +18085,7 @@ func (x *RunAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunAttempt.ProtoReflect.Descriptor instead.
 func (*RunAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{160}
+	return file_orrery_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *RunAttempt) GetTerm() uint64 {
@@ -17245,6 +18305,13 @@ func (x *RunAttempt) GetKeepsHistory() bool {
 	return false
 }
 
+func (x *RunAttempt) GetCreatedNs() int64 {
+	if x != nil {
+		return x.CreatedNs
+	}
+	return 0
+}
+
 // ExpectCalls: Dispatcher to Executor, shortly before a burst: the member will probably get these calls, and may
 // connect for them. It commits neither side to anything. Lost or late: the calls connect by themselves. Duplicated:
 // the counts do not add up.
@@ -17261,7 +18328,7 @@ type ExpectCalls struct {
 
 func (x *ExpectCalls) Reset() {
 	*x = ExpectCalls{}
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17273,7 +18340,7 @@ func (x *ExpectCalls) String() string {
 func (*ExpectCalls) ProtoMessage() {}
 
 func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[161]
+	mi := &file_orrery_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17286,7 +18353,7 @@ func (x *ExpectCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectCalls.ProtoReflect.Descriptor instead.
 func (*ExpectCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{161}
+	return file_orrery_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *ExpectCalls) GetTerm() uint64 {
@@ -17337,7 +18404,7 @@ type ExpectedCalls struct {
 
 func (x *ExpectedCalls) Reset() {
 	*x = ExpectedCalls{}
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17349,7 +18416,7 @@ func (x *ExpectedCalls) String() string {
 func (*ExpectedCalls) ProtoMessage() {}
 
 func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[162]
+	mi := &file_orrery_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17362,7 +18429,7 @@ func (x *ExpectedCalls) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedCalls.ProtoReflect.Descriptor instead.
 func (*ExpectedCalls) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{162}
+	return file_orrery_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *ExpectedCalls) GetExecutor() string {
@@ -17405,7 +18472,7 @@ type Confinement struct {
 
 func (x *Confinement) Reset() {
 	*x = Confinement{}
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17417,7 +18484,7 @@ func (x *Confinement) String() string {
 func (*Confinement) ProtoMessage() {}
 
 func (x *Confinement) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[163]
+	mi := &file_orrery_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17430,7 +18497,7 @@ func (x *Confinement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Confinement.ProtoReflect.Descriptor instead.
 func (*Confinement) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{163}
+	return file_orrery_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *Confinement) GetScope() string {
@@ -17468,7 +18535,7 @@ type AttemptStarted struct {
 
 func (x *AttemptStarted) Reset() {
 	*x = AttemptStarted{}
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17480,7 +18547,7 @@ func (x *AttemptStarted) String() string {
 func (*AttemptStarted) ProtoMessage() {}
 
 func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[164]
+	mi := &file_orrery_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17493,7 +18560,7 @@ func (x *AttemptStarted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptStarted.ProtoReflect.Descriptor instead.
 func (*AttemptStarted) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{164}
+	return file_orrery_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *AttemptStarted) GetTerm() uint64 {
@@ -17547,7 +18614,7 @@ type AttemptRefused struct {
 
 func (x *AttemptRefused) Reset() {
 	*x = AttemptRefused{}
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17559,7 +18626,7 @@ func (x *AttemptRefused) String() string {
 func (*AttemptRefused) ProtoMessage() {}
 
 func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[165]
+	mi := &file_orrery_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17572,7 +18639,7 @@ func (x *AttemptRefused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptRefused.ProtoReflect.Descriptor instead.
 func (*AttemptRefused) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{165}
+	return file_orrery_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *AttemptRefused) GetTerm() uint64 {
@@ -17630,7 +18697,7 @@ type CancelAttempt struct {
 
 func (x *CancelAttempt) Reset() {
 	*x = CancelAttempt{}
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17642,7 +18709,7 @@ func (x *CancelAttempt) String() string {
 func (*CancelAttempt) ProtoMessage() {}
 
 func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[166]
+	mi := &file_orrery_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17655,7 +18722,7 @@ func (x *CancelAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelAttempt.ProtoReflect.Descriptor instead.
 func (*CancelAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{166}
+	return file_orrery_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *CancelAttempt) GetTerm() uint64 {
@@ -17699,7 +18766,7 @@ type UpdateAttempt struct {
 
 func (x *UpdateAttempt) Reset() {
 	*x = UpdateAttempt{}
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17711,7 +18778,7 @@ func (x *UpdateAttempt) String() string {
 func (*UpdateAttempt) ProtoMessage() {}
 
 func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[167]
+	mi := &file_orrery_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17724,7 +18791,7 @@ func (x *UpdateAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAttempt.ProtoReflect.Descriptor instead.
 func (*UpdateAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{167}
+	return file_orrery_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *UpdateAttempt) GetTerm() uint64 {
@@ -17763,7 +18830,7 @@ type AttemptDone struct {
 
 func (x *AttemptDone) Reset() {
 	*x = AttemptDone{}
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17775,7 +18842,7 @@ func (x *AttemptDone) String() string {
 func (*AttemptDone) ProtoMessage() {}
 
 func (x *AttemptDone) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[168]
+	mi := &file_orrery_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17788,7 +18855,7 @@ func (x *AttemptDone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDone.ProtoReflect.Descriptor instead.
 func (*AttemptDone) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{168}
+	return file_orrery_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *AttemptDone) GetMember() string {
@@ -17843,7 +18910,7 @@ type AttemptDoneAck struct {
 
 func (x *AttemptDoneAck) Reset() {
 	*x = AttemptDoneAck{}
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17855,7 +18922,7 @@ func (x *AttemptDoneAck) String() string {
 func (*AttemptDoneAck) ProtoMessage() {}
 
 func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[169]
+	mi := &file_orrery_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17868,7 +18935,7 @@ func (x *AttemptDoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptDoneAck.ProtoReflect.Descriptor instead.
 func (*AttemptDoneAck) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{169}
+	return file_orrery_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *AttemptDoneAck) GetFence() uint64 {
@@ -17896,7 +18963,7 @@ type ClientRequest struct {
 
 func (x *ClientRequest) Reset() {
 	*x = ClientRequest{}
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17908,7 +18975,7 @@ func (x *ClientRequest) String() string {
 func (*ClientRequest) ProtoMessage() {}
 
 func (x *ClientRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[170]
+	mi := &file_orrery_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17921,7 +18988,7 @@ func (x *ClientRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientRequest.ProtoReflect.Descriptor instead.
 func (*ClientRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{170}
+	return file_orrery_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *ClientRequest) GetId() uint64 {
@@ -17984,7 +19051,7 @@ type ClientReply struct {
 
 func (x *ClientReply) Reset() {
 	*x = ClientReply{}
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17996,7 +19063,7 @@ func (x *ClientReply) String() string {
 func (*ClientReply) ProtoMessage() {}
 
 func (x *ClientReply) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[171]
+	mi := &file_orrery_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18009,7 +19076,7 @@ func (x *ClientReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientReply.ProtoReflect.Descriptor instead.
 func (*ClientReply) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{171}
+	return file_orrery_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ClientReply) GetId() uint64 {
@@ -18109,6 +19176,8 @@ type Request struct {
 	//	*Request_CancelItems
 	//	*Request_RepairItems
 	//	*Request_Work
+	//	*Request_Learn
+	//	*Request_RecordTold
 	Body          isRequest_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -18116,7 +19185,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18128,7 +19197,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[172]
+	mi := &file_orrery_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18141,7 +19210,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{172}
+	return file_orrery_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *Request) GetRequestId() string {
@@ -18780,6 +19849,24 @@ func (x *Request) GetWork() *WorkRequest {
 	return nil
 }
 
+func (x *Request) GetLearn() *Learn {
+	if x != nil {
+		if x, ok := x.Body.(*Request_Learn); ok {
+			return x.Learn
+		}
+	}
+	return nil
+}
+
+func (x *Request) GetRecordTold() *RecordTold {
+	if x != nil {
+		if x, ok := x.Body.(*Request_RecordTold); ok {
+			return x.RecordTold
+		}
+	}
+	return nil
+}
+
 type isRequest_Body interface {
 	isRequest_Body()
 }
@@ -19050,6 +20137,14 @@ type Request_Work struct {
 	Work *WorkRequest `protobuf:"bytes,400,opt,name=work,proto3,oneof"`
 }
 
+type Request_Learn struct {
+	Learn *Learn `protobuf:"bytes,410,opt,name=learn,proto3,oneof"`
+}
+
+type Request_RecordTold struct {
+	RecordTold *RecordTold `protobuf:"bytes,440,opt,name=record_told,json=recordTold,proto3,oneof"`
+}
+
 func (*Request_PutJob) isRequest_Body() {}
 
 func (*Request_DeleteJob) isRequest_Body() {}
@@ -19182,6 +20277,10 @@ func (*Request_RepairItems) isRequest_Body() {}
 
 func (*Request_Work) isRequest_Body() {}
 
+func (*Request_Learn) isRequest_Body() {}
+
+func (*Request_RecordTold) isRequest_Body() {}
+
 // ListTokensRequest asks for the tokens and logins that the author administers, by id.
 type ListTokensRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -19193,7 +20292,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19205,7 +20304,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[173]
+	mi := &file_orrery_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19218,7 +20317,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{173}
+	return file_orrery_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *ListTokensRequest) GetConsistent() bool {
@@ -19247,7 +20346,7 @@ type IdentifyRequest struct {
 
 func (x *IdentifyRequest) Reset() {
 	*x = IdentifyRequest{}
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19259,7 +20358,7 @@ func (x *IdentifyRequest) String() string {
 func (*IdentifyRequest) ProtoMessage() {}
 
 func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[174]
+	mi := &file_orrery_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19272,7 +20371,7 @@ func (x *IdentifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdentifyRequest.ProtoReflect.Descriptor instead.
 func (*IdentifyRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{174}
+	return file_orrery_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *IdentifyRequest) GetConsistent() bool {
@@ -19305,7 +20404,7 @@ type TrialRequest struct {
 
 func (x *TrialRequest) Reset() {
 	*x = TrialRequest{}
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19317,7 +20416,7 @@ func (x *TrialRequest) String() string {
 func (*TrialRequest) ProtoMessage() {}
 
 func (x *TrialRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[175]
+	mi := &file_orrery_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19330,7 +20429,7 @@ func (x *TrialRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialRequest.ProtoReflect.Descriptor instead.
 func (*TrialRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{175}
+	return file_orrery_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *TrialRequest) GetJobsAdded() map[string]int64 {
@@ -19395,7 +20494,7 @@ type Objection struct {
 
 func (x *Objection) Reset() {
 	*x = Objection{}
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19407,7 +20506,7 @@ func (x *Objection) String() string {
 func (*Objection) ProtoMessage() {}
 
 func (x *Objection) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[176]
+	mi := &file_orrery_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19420,7 +20519,7 @@ func (x *Objection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Objection.ProtoReflect.Descriptor instead.
 func (*Objection) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{176}
+	return file_orrery_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *Objection) GetKind() string {
@@ -19462,7 +20561,7 @@ type Detach struct {
 
 func (x *Detach) Reset() {
 	*x = Detach{}
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19474,7 +20573,7 @@ func (x *Detach) String() string {
 func (*Detach) ProtoMessage() {}
 
 func (x *Detach) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[177]
+	mi := &file_orrery_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19487,7 +20586,7 @@ func (x *Detach) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Detach.ProtoReflect.Descriptor instead.
 func (*Detach) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{177}
+	return file_orrery_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *Detach) GetJob() string {
@@ -19521,7 +20620,7 @@ type RenameJob struct {
 
 func (x *RenameJob) Reset() {
 	*x = RenameJob{}
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19533,7 +20632,7 @@ func (x *RenameJob) String() string {
 func (*RenameJob) ProtoMessage() {}
 
 func (x *RenameJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[178]
+	mi := &file_orrery_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19546,7 +20645,7 @@ func (x *RenameJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJob.ProtoReflect.Descriptor instead.
 func (*RenameJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{178}
+	return file_orrery_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *RenameJob) GetJob() string {
@@ -19616,7 +20715,7 @@ type RenameJobRequest struct {
 
 func (x *RenameJobRequest) Reset() {
 	*x = RenameJobRequest{}
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19628,7 +20727,7 @@ func (x *RenameJobRequest) String() string {
 func (*RenameJobRequest) ProtoMessage() {}
 
 func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[179]
+	mi := &file_orrery_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19641,7 +20740,7 @@ func (x *RenameJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenameJobRequest.ProtoReflect.Descriptor instead.
 func (*RenameJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{179}
+	return file_orrery_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *RenameJobRequest) GetName() string {
@@ -19679,7 +20778,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19691,7 +20790,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[180]
+	mi := &file_orrery_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19704,7 +20803,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{180}
+	return file_orrery_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *Pipeline) GetName() string {
@@ -19754,7 +20853,7 @@ type WriteJobsRequest struct {
 
 func (x *WriteJobsRequest) Reset() {
 	*x = WriteJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19766,7 +20865,7 @@ func (x *WriteJobsRequest) String() string {
 func (*WriteJobsRequest) ProtoMessage() {}
 
 func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[181]
+	mi := &file_orrery_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19779,7 +20878,7 @@ func (x *WriteJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteJobsRequest.ProtoReflect.Descriptor instead.
 func (*WriteJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{181}
+	return file_orrery_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *WriteJobsRequest) GetPuts() []*PutJobRequest {
@@ -19815,7 +20914,7 @@ type RecallRequest struct {
 
 func (x *RecallRequest) Reset() {
 	*x = RecallRequest{}
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19827,7 +20926,7 @@ func (x *RecallRequest) String() string {
 func (*RecallRequest) ProtoMessage() {}
 
 func (x *RecallRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[182]
+	mi := &file_orrery_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19840,7 +20939,7 @@ func (x *RecallRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecallRequest.ProtoReflect.Descriptor instead.
 func (*RecallRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{182}
+	return file_orrery_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *RecallRequest) GetRequestId() string {
@@ -19862,15 +20961,16 @@ type PutJobRequest struct {
 	Job           *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	CheckVersion  uint64                 `protobuf:"varint,2,opt,name=check_version,json=checkVersion,proto3" json:"check_version,omitempty"`
 	RunOnCreate   bool                   `protobuf:"varint,3,opt,name=run_on_create,json=runOnCreate,proto3" json:"run_on_create,omitempty"`
-	Tally         *Tally                 `protobuf:"bytes,4,opt,name=tally,proto3" json:"tally,omitempty"`                                // to import if the job is created
-	KnowsRules    bool                   `protobuf:"varint,280,opt,name=knows_rules,json=knowsRules,proto3" json:"knows_rules,omitempty"` // the client and the member that has read the job know the keys of version 8; older ones drop them
+	Tally         *Tally                 `protobuf:"bytes,4,opt,name=tally,proto3" json:"tally,omitempty"`                                         // to import if the job is created
+	KnowsRules    bool                   `protobuf:"varint,280,opt,name=knows_rules,json=knowsRules,proto3" json:"knows_rules,omitempty"`          // the client and the member that has read the job know the keys of version 8; older ones drop them
+	KnowsVersion9 bool                   `protobuf:"varint,400,opt,name=knows_version9,json=knowsVersion9,proto3" json:"knows_version9,omitempty"` // the same for the keys of version 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutJobRequest) Reset() {
 	*x = PutJobRequest{}
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19882,7 +20982,7 @@ func (x *PutJobRequest) String() string {
 func (*PutJobRequest) ProtoMessage() {}
 
 func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[183]
+	mi := &file_orrery_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19895,7 +20995,7 @@ func (x *PutJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJobRequest.ProtoReflect.Descriptor instead.
 func (*PutJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{183}
+	return file_orrery_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *PutJobRequest) GetJob() *Job {
@@ -19933,6 +21033,13 @@ func (x *PutJobRequest) GetKnowsRules() bool {
 	return false
 }
 
+func (x *PutJobRequest) GetKnowsVersion9() bool {
+	if x != nil {
+		return x.KnowsVersion9
+	}
+	return false
+}
+
 type JobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -19943,7 +21050,7 @@ type JobRequest struct {
 
 func (x *JobRequest) Reset() {
 	*x = JobRequest{}
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19955,7 +21062,7 @@ func (x *JobRequest) String() string {
 func (*JobRequest) ProtoMessage() {}
 
 func (x *JobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[184]
+	mi := &file_orrery_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19968,7 +21075,7 @@ func (x *JobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRequest.ProtoReflect.Descriptor instead.
 func (*JobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{184}
+	return file_orrery_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *JobRequest) GetName() string {
@@ -19999,7 +21106,7 @@ type ToggleRequest struct {
 
 func (x *ToggleRequest) Reset() {
 	*x = ToggleRequest{}
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20011,7 +21118,7 @@ func (x *ToggleRequest) String() string {
 func (*ToggleRequest) ProtoMessage() {}
 
 func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[185]
+	mi := &file_orrery_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20024,7 +21131,7 @@ func (x *ToggleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToggleRequest.ProtoReflect.Descriptor instead.
 func (*ToggleRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{185}
+	return file_orrery_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *ToggleRequest) GetName() string {
@@ -20067,7 +21174,7 @@ type RunRequest struct {
 
 func (x *RunRequest) Reset() {
 	*x = RunRequest{}
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20079,7 +21186,7 @@ func (x *RunRequest) String() string {
 func (*RunRequest) ProtoMessage() {}
 
 func (x *RunRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[186]
+	mi := &file_orrery_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20092,7 +21199,7 @@ func (x *RunRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRequest.ProtoReflect.Descriptor instead.
 func (*RunRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{186}
+	return file_orrery_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *RunRequest) GetName() string {
@@ -20132,7 +21239,7 @@ type ClearHistoryRequest struct {
 
 func (x *ClearHistoryRequest) Reset() {
 	*x = ClearHistoryRequest{}
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20144,7 +21251,7 @@ func (x *ClearHistoryRequest) String() string {
 func (*ClearHistoryRequest) ProtoMessage() {}
 
 func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[187]
+	mi := &file_orrery_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20157,7 +21264,7 @@ func (x *ClearHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ClearHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{187}
+	return file_orrery_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *ClearHistoryRequest) GetName() string {
@@ -20178,7 +21285,7 @@ type BackfillRequest struct {
 
 func (x *BackfillRequest) Reset() {
 	*x = BackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20190,7 +21297,7 @@ func (x *BackfillRequest) String() string {
 func (*BackfillRequest) ProtoMessage() {}
 
 func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[188]
+	mi := &file_orrery_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20203,7 +21310,7 @@ func (x *BackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackfillRequest.ProtoReflect.Descriptor instead.
 func (*BackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{188}
+	return file_orrery_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *BackfillRequest) GetName() string {
@@ -20249,7 +21356,7 @@ type StartBackfillRequest struct {
 
 func (x *StartBackfillRequest) Reset() {
 	*x = StartBackfillRequest{}
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20261,7 +21368,7 @@ func (x *StartBackfillRequest) String() string {
 func (*StartBackfillRequest) ProtoMessage() {}
 
 func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[189]
+	mi := &file_orrery_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20274,7 +21381,7 @@ func (x *StartBackfillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartBackfillRequest.ProtoReflect.Descriptor instead.
 func (*StartBackfillRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{189}
+	return file_orrery_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *StartBackfillRequest) GetNames() []string {
@@ -20380,7 +21487,7 @@ type ListBackfillsRequest struct {
 
 func (x *ListBackfillsRequest) Reset() {
 	*x = ListBackfillsRequest{}
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20392,7 +21499,7 @@ func (x *ListBackfillsRequest) String() string {
 func (*ListBackfillsRequest) ProtoMessage() {}
 
 func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[190]
+	mi := &file_orrery_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20405,7 +21512,7 @@ func (x *ListBackfillsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackfillsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackfillsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{190}
+	return file_orrery_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *ListBackfillsRequest) GetConsistent() bool {
@@ -20442,7 +21549,7 @@ type ForecastRequest struct {
 
 func (x *ForecastRequest) Reset() {
 	*x = ForecastRequest{}
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20454,7 +21561,7 @@ func (x *ForecastRequest) String() string {
 func (*ForecastRequest) ProtoMessage() {}
 
 func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[191]
+	mi := &file_orrery_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20467,7 +21574,7 @@ func (x *ForecastRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForecastRequest.ProtoReflect.Descriptor instead.
 func (*ForecastRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{191}
+	return file_orrery_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *ForecastRequest) GetConsistent() bool {
@@ -20501,7 +21608,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20513,7 +21620,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[192]
+	mi := &file_orrery_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20526,7 +21633,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{192}
+	return file_orrery_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *CancelRequest) GetExecution() uint64 {
@@ -20554,7 +21661,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20566,7 +21673,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[193]
+	mi := &file_orrery_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20579,7 +21686,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{193}
+	return file_orrery_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *PauseRequest) GetPaused() bool {
@@ -20607,7 +21714,7 @@ type GetJobRequest struct {
 
 func (x *GetJobRequest) Reset() {
 	*x = GetJobRequest{}
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20619,7 +21726,7 @@ func (x *GetJobRequest) String() string {
 func (*GetJobRequest) ProtoMessage() {}
 
 func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[194]
+	mi := &file_orrery_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20632,7 +21739,7 @@ func (x *GetJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetJobRequest.ProtoReflect.Descriptor instead.
 func (*GetJobRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{194}
+	return file_orrery_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *GetJobRequest) GetName() string {
@@ -20662,13 +21769,16 @@ type StatusRequest struct {
 	Dropped       bool                   `protobuf:"varint,90,opt,name=dropped,proto3" json:"dropped,omitempty"`                                   // also list the dropped writes
 	FillsAtNs     int64                  `protobuf:"varint,110,opt,name=fills_at_ns,json=fillsAtNs,proto3" json:"fills_at_ns,omitempty"`           // also list the quotas and the tables that are full, as of this time; 0: do not
 	KnownProblems bool                   `protobuf:"varint,350,opt,name=known_problems,json=knownProblems,proto3" json:"known_problems,omitempty"` // also list those
+	Configured    bool                   `protobuf:"varint,420,opt,name=configured,proto3" json:"configured,omitempty"`                            // also list the servers' ConfiguredSettings
+	ToldReceivers bool                   `protobuf:"varint,440,opt,name=told_receivers,json=toldReceivers,proto3" json:"told_receivers,omitempty"` // also list the receivers that have open incidents
+	ToldTo        string                 `protobuf:"bytes,441,opt,name=told_to,json=toldTo,proto3" json:"told_to,omitempty"`                       // also list the open incidents of this receiver
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20680,7 +21790,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[195]
+	mi := &file_orrery_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20693,7 +21803,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{195}
+	return file_orrery_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *StatusRequest) GetConsistent() bool {
@@ -20724,6 +21834,27 @@ func (x *StatusRequest) GetKnownProblems() bool {
 	return false
 }
 
+func (x *StatusRequest) GetConfigured() bool {
+	if x != nil {
+		return x.Configured
+	}
+	return false
+}
+
+func (x *StatusRequest) GetToldReceivers() bool {
+	if x != nil {
+		return x.ToldReceivers
+	}
+	return false
+}
+
+func (x *StatusRequest) GetToldTo() string {
+	if x != nil {
+		return x.ToldTo
+	}
+	return ""
+}
+
 // StatsRequest asks for the outcomes of executions, by day.
 type StatsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -20735,7 +21866,7 @@ type StatsRequest struct {
 
 func (x *StatsRequest) Reset() {
 	*x = StatsRequest{}
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20747,7 +21878,7 @@ func (x *StatsRequest) String() string {
 func (*StatsRequest) ProtoMessage() {}
 
 func (x *StatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[196]
+	mi := &file_orrery_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20760,7 +21891,7 @@ func (x *StatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsRequest.ProtoReflect.Descriptor instead.
 func (*StatsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{196}
+	return file_orrery_proto_rawDescGZIP(), []int{206}
 }
 
 func (x *StatsRequest) GetDays() uint32 {
@@ -20806,7 +21937,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20818,7 +21949,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[197]
+	mi := &file_orrery_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20831,7 +21962,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{197}
+	return file_orrery_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *ListJobsRequest) GetConsistent() bool {
@@ -20987,7 +22118,7 @@ type ListPart struct {
 
 func (x *ListPart) Reset() {
 	*x = ListPart{}
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20999,7 +22130,7 @@ func (x *ListPart) String() string {
 func (*ListPart) ProtoMessage() {}
 
 func (x *ListPart) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[198]
+	mi := &file_orrery_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21012,7 +22143,7 @@ func (x *ListPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPart.ProtoReflect.Descriptor instead.
 func (*ListPart) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{198}
+	return file_orrery_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ListPart) GetFollowing() uint64 {
@@ -21046,7 +22177,7 @@ type ListRest struct {
 
 func (x *ListRest) Reset() {
 	*x = ListRest{}
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21058,7 +22189,7 @@ func (x *ListRest) String() string {
 func (*ListRest) ProtoMessage() {}
 
 func (x *ListRest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[199]
+	mi := &file_orrery_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21071,7 +22202,7 @@ func (x *ListRest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRest.ProtoReflect.Descriptor instead.
 func (*ListRest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{199}
+	return file_orrery_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ListRest) GetIds() []uint64 {
@@ -21101,7 +22232,7 @@ type ListPosition struct {
 
 func (x *ListPosition) Reset() {
 	*x = ListPosition{}
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21113,7 +22244,7 @@ func (x *ListPosition) String() string {
 func (*ListPosition) ProtoMessage() {}
 
 func (x *ListPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[200]
+	mi := &file_orrery_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21126,7 +22257,7 @@ func (x *ListPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPosition.ProtoReflect.Descriptor instead.
 func (*ListPosition) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{200}
+	return file_orrery_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *ListPosition) GetNumber() int64 {
@@ -21172,7 +22303,7 @@ type SchedulesRequest struct {
 
 func (x *SchedulesRequest) Reset() {
 	*x = SchedulesRequest{}
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21184,7 +22315,7 @@ func (x *SchedulesRequest) String() string {
 func (*SchedulesRequest) ProtoMessage() {}
 
 func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[201]
+	mi := &file_orrery_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21197,7 +22328,7 @@ func (x *SchedulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SchedulesRequest.ProtoReflect.Descriptor instead.
 func (*SchedulesRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{201}
+	return file_orrery_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *SchedulesRequest) GetConsistent() bool {
@@ -21254,7 +22385,7 @@ type ScheduleGroup struct {
 
 func (x *ScheduleGroup) Reset() {
 	*x = ScheduleGroup{}
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21266,7 +22397,7 @@ func (x *ScheduleGroup) String() string {
 func (*ScheduleGroup) ProtoMessage() {}
 
 func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[202]
+	mi := &file_orrery_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21279,7 +22410,7 @@ func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
 func (*ScheduleGroup) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{202}
+	return file_orrery_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *ScheduleGroup) GetExample() *JobRecord {
@@ -21323,7 +22454,7 @@ type ListRunsRequest struct {
 
 func (x *ListRunsRequest) Reset() {
 	*x = ListRunsRequest{}
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21335,7 +22466,7 @@ func (x *ListRunsRequest) String() string {
 func (*ListRunsRequest) ProtoMessage() {}
 
 func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[203]
+	mi := &file_orrery_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21348,7 +22479,7 @@ func (x *ListRunsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRunsRequest.ProtoReflect.Descriptor instead.
 func (*ListRunsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{203}
+	return file_orrery_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *ListRunsRequest) GetConsistent() bool {
@@ -21383,7 +22514,7 @@ type CountRequest struct {
 
 func (x *CountRequest) Reset() {
 	*x = CountRequest{}
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21395,7 +22526,7 @@ func (x *CountRequest) String() string {
 func (*CountRequest) ProtoMessage() {}
 
 func (x *CountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[204]
+	mi := &file_orrery_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21408,7 +22539,7 @@ func (x *CountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
 func (*CountRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{204}
+	return file_orrery_proto_rawDescGZIP(), []int{214}
 }
 
 func (x *CountRequest) GetConsistent() bool {
@@ -21437,7 +22568,7 @@ type ChainRequest struct {
 
 func (x *ChainRequest) Reset() {
 	*x = ChainRequest{}
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21449,7 +22580,7 @@ func (x *ChainRequest) String() string {
 func (*ChainRequest) ProtoMessage() {}
 
 func (x *ChainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[205]
+	mi := &file_orrery_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21462,7 +22593,7 @@ func (x *ChainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChainRequest.ProtoReflect.Descriptor instead.
 func (*ChainRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{205}
+	return file_orrery_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *ChainRequest) GetConsistent() bool {
@@ -21498,7 +22629,7 @@ type HistoryCut struct {
 
 func (x *HistoryCut) Reset() {
 	*x = HistoryCut{}
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21510,7 +22641,7 @@ func (x *HistoryCut) String() string {
 func (*HistoryCut) ProtoMessage() {}
 
 func (x *HistoryCut) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[206]
+	mi := &file_orrery_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21523,7 +22654,7 @@ func (x *HistoryCut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCut.ProtoReflect.Descriptor instead.
 func (*HistoryCut) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{206}
+	return file_orrery_proto_rawDescGZIP(), []int{216}
 }
 
 func (x *HistoryCut) GetNotableNs() int64 {
@@ -21578,7 +22709,7 @@ type ListExecutionsRequest struct {
 
 func (x *ListExecutionsRequest) Reset() {
 	*x = ListExecutionsRequest{}
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21590,7 +22721,7 @@ func (x *ListExecutionsRequest) String() string {
 func (*ListExecutionsRequest) ProtoMessage() {}
 
 func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[207]
+	mi := &file_orrery_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21603,7 +22734,7 @@ func (x *ListExecutionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExecutionsRequest.ProtoReflect.Descriptor instead.
 func (*ListExecutionsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{207}
+	return file_orrery_proto_rawDescGZIP(), []int{217}
 }
 
 func (x *ListExecutionsRequest) GetConsistent() bool {
@@ -21780,7 +22911,7 @@ type ListSecretsRequest struct {
 
 func (x *ListSecretsRequest) Reset() {
 	*x = ListSecretsRequest{}
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21792,7 +22923,7 @@ func (x *ListSecretsRequest) String() string {
 func (*ListSecretsRequest) ProtoMessage() {}
 
 func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[208]
+	mi := &file_orrery_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21805,7 +22936,7 @@ func (x *ListSecretsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSecretsRequest.ProtoReflect.Descriptor instead.
 func (*ListSecretsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{208}
+	return file_orrery_proto_rawDescGZIP(), []int{218}
 }
 
 func (x *ListSecretsRequest) GetConsistent() bool {
@@ -21857,7 +22988,7 @@ type ListNamedRequest struct {
 
 func (x *ListNamedRequest) Reset() {
 	*x = ListNamedRequest{}
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21869,7 +23000,7 @@ func (x *ListNamedRequest) String() string {
 func (*ListNamedRequest) ProtoMessage() {}
 
 func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[209]
+	mi := &file_orrery_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21882,7 +23013,7 @@ func (x *ListNamedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListNamedRequest.ProtoReflect.Descriptor instead.
 func (*ListNamedRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{209}
+	return file_orrery_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *ListNamedRequest) GetConsistent() bool {
@@ -21939,14 +23070,14 @@ type BookRequest struct {
 	Body          *Body  `protobuf:"bytes,90,opt,name=body,proto3" json:"body,omitempty"`                              // version 7
 	Size          int64  `protobuf:"varint,260,opt,name=size,proto3" json:"size,omitempty"`                            // of the file in source; the leader computes a remote worker's values from it
 	ArrivedNs     int64  `protobuf:"varint,310,opt,name=arrived_ns,json=arrivedNs,proto3" json:"arrived_ns,omitempty"` // version 8: since when its file or message may have been there; 0: unknown
-	IsNew         bool   `protobuf:"varint,311,opt,name=is_new,json=isNew,proto3" json:"is_new,omitempty"`             // version 8: its broker knows that no other cluster has got it
+	IsNew         bool   `protobuf:"varint,311,opt,name=is_new,json=isNew,proto3" json:"is_new,omitempty"`             // version 8: no other cluster has got it, as its broker knows, or as its key is random
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BookRequest) Reset() {
 	*x = BookRequest{}
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21958,7 +23089,7 @@ func (x *BookRequest) String() string {
 func (*BookRequest) ProtoMessage() {}
 
 func (x *BookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[210]
+	mi := &file_orrery_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21971,7 +23102,7 @@ func (x *BookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BookRequest.ProtoReflect.Descriptor instead.
 func (*BookRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{210}
+	return file_orrery_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *BookRequest) GetName() string {
@@ -22100,7 +23231,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22112,7 +23243,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[211]
+	mi := &file_orrery_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22125,7 +23256,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{211}
+	return file_orrery_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *PingRequest) GetName() string {
@@ -22246,7 +23377,7 @@ type ListBookingsRequest struct {
 
 func (x *ListBookingsRequest) Reset() {
 	*x = ListBookingsRequest{}
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22258,7 +23389,7 @@ func (x *ListBookingsRequest) String() string {
 func (*ListBookingsRequest) ProtoMessage() {}
 
 func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[212]
+	mi := &file_orrery_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22271,7 +23402,7 @@ func (x *ListBookingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBookingsRequest.ProtoReflect.Descriptor instead.
 func (*ListBookingsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{212}
+	return file_orrery_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *ListBookingsRequest) GetConsistent() bool {
@@ -22364,7 +23495,7 @@ type ResourceUseRequest struct {
 
 func (x *ResourceUseRequest) Reset() {
 	*x = ResourceUseRequest{}
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22376,7 +23507,7 @@ func (x *ResourceUseRequest) String() string {
 func (*ResourceUseRequest) ProtoMessage() {}
 
 func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[213]
+	mi := &file_orrery_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22389,7 +23520,7 @@ func (x *ResourceUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUseRequest.ProtoReflect.Descriptor instead.
 func (*ResourceUseRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{213}
+	return file_orrery_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *ResourceUseRequest) GetConsistent() bool {
@@ -22439,7 +23570,7 @@ type ListAuditRequest struct {
 
 func (x *ListAuditRequest) Reset() {
 	*x = ListAuditRequest{}
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22451,7 +23582,7 @@ func (x *ListAuditRequest) String() string {
 func (*ListAuditRequest) ProtoMessage() {}
 
 func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[214]
+	mi := &file_orrery_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22464,7 +23595,7 @@ func (x *ListAuditRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAuditRequest.ProtoReflect.Descriptor instead.
 func (*ListAuditRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{214}
+	return file_orrery_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ListAuditRequest) GetConsistent() bool {
@@ -22547,7 +23678,7 @@ type GetExecutionRequest struct {
 
 func (x *GetExecutionRequest) Reset() {
 	*x = GetExecutionRequest{}
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22559,7 +23690,7 @@ func (x *GetExecutionRequest) String() string {
 func (*GetExecutionRequest) ProtoMessage() {}
 
 func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[215]
+	mi := &file_orrery_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22572,7 +23703,7 @@ func (x *GetExecutionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExecutionRequest.ProtoReflect.Descriptor instead.
 func (*GetExecutionRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{215}
+	return file_orrery_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *GetExecutionRequest) GetConsistent() bool {
@@ -22635,15 +23766,19 @@ type Response struct {
 	FormerScopes    []*FormerScope         `protobuf:"bytes,400,rep,name=former_scopes,json=formerScopes,proto3" json:"former_scopes,omitempty"`             // version 8: with archive_rows, those that limit the reader
 	OrderedFrom     uint64                 `protobuf:"varint,401,opt,name=ordered_from,json=orderedFrom,proto3" json:"ordered_from,omitempty"`               // version 8: from this id on, audit entries are in the order of their times; 0: not known
 	RestoredNs      int64                  `protobuf:"varint,402,opt,name=restored_ns,json=restoredNs,proto3" json:"restored_ns,omitempty"`                  // version 8, with status: when a snapshot was last restored; 0: never, or not known
-	Standing        *Standing              `protobuf:"bytes,403,opt,name=standing,proto3" json:"standing,omitempty"`                                         // work
-	AskedItems      []*ItemValues          `protobuf:"bytes,404,rep,name=asked_items,json=askedItems,proto3" json:"asked_items,omitempty"`                   // get_execution, while it waits for an approval: the items that it would run
+	Restored        *Restored              `protobuf:"bytes,410,opt,name=restored,proto3" json:"restored,omitempty"`                                         // version 9, with status; absent: no snapshot was restored
+	ToldReceivers   []string               `protobuf:"bytes,440,rep,name=told_receivers,json=toldReceivers,proto3" json:"told_receivers,omitempty"`          // with status, on request, as is the following
+	Told            []*Told                `protobuf:"bytes,441,rep,name=told,proto3" json:"told,omitempty"`
+	Standing        *Standing              `protobuf:"bytes,403,opt,name=standing,proto3" json:"standing,omitempty"`                       // work
+	AskedItems      []*ItemValues          `protobuf:"bytes,404,rep,name=asked_items,json=askedItems,proto3" json:"asked_items,omitempty"` // get_execution, while it waits for an approval: the items that it would run
+	Configured      []*ConfiguredSettings  `protobuf:"bytes,420,rep,name=configured,proto3" json:"configured,omitempty"`                   // if a StatusRequest asks for them
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22655,7 +23790,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[216]
+	mi := &file_orrery_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22668,7 +23803,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{216}
+	return file_orrery_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *Response) GetAnswer() *Answer {
@@ -22979,6 +24114,27 @@ func (x *Response) GetRestoredNs() int64 {
 	return 0
 }
 
+func (x *Response) GetRestored() *Restored {
+	if x != nil {
+		return x.Restored
+	}
+	return nil
+}
+
+func (x *Response) GetToldReceivers() []string {
+	if x != nil {
+		return x.ToldReceivers
+	}
+	return nil
+}
+
+func (x *Response) GetTold() []*Told {
+	if x != nil {
+		return x.Told
+	}
+	return nil
+}
+
 func (x *Response) GetStanding() *Standing {
 	if x != nil {
 		return x.Standing
@@ -22989,6 +24145,13 @@ func (x *Response) GetStanding() *Standing {
 func (x *Response) GetAskedItems() []*ItemValues {
 	if x != nil {
 		return x.AskedItems
+	}
+	return nil
+}
+
+func (x *Response) GetConfigured() []*ConfiguredSettings {
+	if x != nil {
+		return x.Configured
 	}
 	return nil
 }
@@ -23010,7 +24173,7 @@ type JobRuns struct {
 
 func (x *JobRuns) Reset() {
 	*x = JobRuns{}
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23022,7 +24185,7 @@ func (x *JobRuns) String() string {
 func (*JobRuns) ProtoMessage() {}
 
 func (x *JobRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[217]
+	mi := &file_orrery_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23035,7 +24198,7 @@ func (x *JobRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobRuns.ProtoReflect.Descriptor instead.
 func (*JobRuns) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{217}
+	return file_orrery_proto_rawDescGZIP(), []int{227}
 }
 
 func (x *JobRuns) GetUid() uint64 {
@@ -23106,7 +24269,7 @@ type Streak struct {
 
 func (x *Streak) Reset() {
 	*x = Streak{}
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23118,7 +24281,7 @@ func (x *Streak) String() string {
 func (*Streak) ProtoMessage() {}
 
 func (x *Streak) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[218]
+	mi := &file_orrery_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23131,7 +24294,7 @@ func (x *Streak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Streak.ProtoReflect.Descriptor instead.
 func (*Streak) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{218}
+	return file_orrery_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *Streak) GetSinceNs() int64 {
@@ -23171,7 +24334,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23183,7 +24346,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[219]
+	mi := &file_orrery_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23196,7 +24359,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{219}
+	return file_orrery_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *Run) GetId() uint64 {
@@ -23273,7 +24436,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23285,7 +24448,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[220]
+	mi := &file_orrery_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23298,7 +24461,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{220}
+	return file_orrery_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *Count) GetJobs() uint64 {
@@ -23431,7 +24594,7 @@ type ReadyJob struct {
 
 func (x *ReadyJob) Reset() {
 	*x = ReadyJob{}
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23443,7 +24606,7 @@ func (x *ReadyJob) String() string {
 func (*ReadyJob) ProtoMessage() {}
 
 func (x *ReadyJob) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[221]
+	mi := &file_orrery_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23456,7 +24619,7 @@ func (x *ReadyJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadyJob.ProtoReflect.Descriptor instead.
 func (*ReadyJob) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{221}
+	return file_orrery_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ReadyJob) GetName() string {
@@ -23491,7 +24654,7 @@ type SecretView struct {
 
 func (x *SecretView) Reset() {
 	*x = SecretView{}
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23503,7 +24666,7 @@ func (x *SecretView) String() string {
 func (*SecretView) ProtoMessage() {}
 
 func (x *SecretView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[222]
+	mi := &file_orrery_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23516,7 +24679,7 @@ func (x *SecretView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretView.ProtoReflect.Descriptor instead.
 func (*SecretView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{222}
+	return file_orrery_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *SecretView) GetName() string {
@@ -23600,7 +24763,7 @@ type ResourceUse struct {
 
 func (x *ResourceUse) Reset() {
 	*x = ResourceUse{}
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23612,7 +24775,7 @@ func (x *ResourceUse) String() string {
 func (*ResourceUse) ProtoMessage() {}
 
 func (x *ResourceUse) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[223]
+	mi := &file_orrery_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23625,7 +24788,7 @@ func (x *ResourceUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUse.ProtoReflect.Descriptor instead.
 func (*ResourceUse) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{223}
+	return file_orrery_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *ResourceUse) GetName() string {
@@ -23706,7 +24869,7 @@ type Fill struct {
 
 func (x *Fill) Reset() {
 	*x = Fill{}
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23718,7 +24881,7 @@ func (x *Fill) String() string {
 func (*Fill) ProtoMessage() {}
 
 func (x *Fill) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[224]
+	mi := &file_orrery_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23731,7 +24894,7 @@ func (x *Fill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fill.ProtoReflect.Descriptor instead.
 func (*Fill) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{224}
+	return file_orrery_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *Fill) GetOf() string {
@@ -23789,7 +24952,7 @@ type ResourceUser struct {
 
 func (x *ResourceUser) Reset() {
 	*x = ResourceUser{}
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23801,7 +24964,7 @@ func (x *ResourceUser) String() string {
 func (*ResourceUser) ProtoMessage() {}
 
 func (x *ResourceUser) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[225]
+	mi := &file_orrery_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23814,7 +24977,7 @@ func (x *ResourceUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResourceUser.ProtoReflect.Descriptor instead.
 func (*ResourceUser) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{225}
+	return file_orrery_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ResourceUser) GetExecution() uint64 {
@@ -23868,7 +25031,7 @@ type TestHold struct {
 
 func (x *TestHold) Reset() {
 	*x = TestHold{}
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23880,7 +25043,7 @@ func (x *TestHold) String() string {
 func (*TestHold) ProtoMessage() {}
 
 func (x *TestHold) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[226]
+	mi := &file_orrery_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23893,7 +25056,7 @@ func (x *TestHold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestHold.ProtoReflect.Descriptor instead.
 func (*TestHold) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{226}
+	return file_orrery_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *TestHold) GetId() string {
@@ -23961,7 +25124,7 @@ type HoldForTest struct {
 
 func (x *HoldForTest) Reset() {
 	*x = HoldForTest{}
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23973,7 +25136,7 @@ func (x *HoldForTest) String() string {
 func (*HoldForTest) ProtoMessage() {}
 
 func (x *HoldForTest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[227]
+	mi := &file_orrery_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23986,7 +25149,7 @@ func (x *HoldForTest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldForTest.ProtoReflect.Descriptor instead.
 func (*HoldForTest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{227}
+	return file_orrery_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *HoldForTest) GetStep() isHoldForTest_Step {
@@ -24066,15 +25229,17 @@ type ArchiveLocation struct {
 	Url           string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`           // s3://BUCKET/PREFIX or file:///FOLDER
 	Endpoint      string                 `protobuf:"bytes,2,opt,name=endpoint,proto3" json:"endpoint,omitempty"` // of S3; "": that of AWS
 	Region        string                 `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`
-	Addressing    string                 `protobuf:"bytes,400,opt,name=addressing,proto3" json:"addressing,omitempty"` // version 8, as is the following: "path" or "virtual"; "": by the endpoint
-	Identity      *ArchiveIdentity       `protobuf:"bytes,401,opt,name=identity,proto3" json:"identity,omitempty"`     // that the storage must show; absent: an earlier release has set it
+	Addressing    string                 `protobuf:"bytes,400,opt,name=addressing,proto3" json:"addressing,omitempty"`                          // version 8, as is the following: "path" or "virtual"; "": by the endpoint
+	Identity      *ArchiveIdentity       `protobuf:"bytes,401,opt,name=identity,proto3" json:"identity,omitempty"`                              // that the storage must show; absent: an earlier release has set it
+	Sse           string                 `protobuf:"bytes,420,opt,name=sse,proto3" json:"sse,omitempty"`                                        // version 9, as is the following: the encryption that writes ask for: "AES256" or "aws:kms"; "": none
+	SseKmsKeyId   string                 `protobuf:"bytes,421,opt,name=sse_kms_key_id,json=sseKmsKeyId,proto3" json:"sse_kms_key_id,omitempty"` // with "aws:kms"; "": the server chooses
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ArchiveLocation) Reset() {
 	*x = ArchiveLocation{}
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24086,7 +25251,7 @@ func (x *ArchiveLocation) String() string {
 func (*ArchiveLocation) ProtoMessage() {}
 
 func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[228]
+	mi := &file_orrery_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24099,7 +25264,7 @@ func (x *ArchiveLocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLocation.ProtoReflect.Descriptor instead.
 func (*ArchiveLocation) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{228}
+	return file_orrery_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *ArchiveLocation) GetUrl() string {
@@ -24137,6 +25302,20 @@ func (x *ArchiveLocation) GetIdentity() *ArchiveIdentity {
 	return nil
 }
 
+func (x *ArchiveLocation) GetSse() string {
+	if x != nil {
+		return x.Sse
+	}
+	return ""
+}
+
+func (x *ArchiveLocation) GetSseKmsKeyId() string {
+	if x != nil {
+		return x.SseKmsKeyId
+	}
+	return ""
+}
+
 // ArchiveIdentity is stored in the state and in the archive, so that a cluster recognizes its own.
 type ArchiveIdentity struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -24149,7 +25328,7 @@ type ArchiveIdentity struct {
 
 func (x *ArchiveIdentity) Reset() {
 	*x = ArchiveIdentity{}
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24161,7 +25340,7 @@ func (x *ArchiveIdentity) String() string {
 func (*ArchiveIdentity) ProtoMessage() {}
 
 func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[229]
+	mi := &file_orrery_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24174,7 +25353,7 @@ func (x *ArchiveIdentity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveIdentity.ProtoReflect.Descriptor instead.
 func (*ArchiveIdentity) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{229}
+	return file_orrery_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *ArchiveIdentity) GetId() string {
@@ -24227,14 +25406,19 @@ type ArchiveState struct {
 	PendingGaps     []*ArchiveGap          `protobuf:"bytes,404,rep,name=pending_gaps,json=pendingGaps,proto3" json:"pending_gaps,omitempty"`                // that become rows when it is turned on
 	Recovered       bool                   `protobuf:"varint,405,opt,name=recovered,proto3" json:"recovered,omitempty"`                                      // from a lost quorum; the next command with a time allows for what was lost
 	BehindNs        int64                  `protobuf:"varint,406,opt,name=behind_ns,json=behindNs,proto3" json:"behind_ns,omitempty"`                        // since a rollback: the archive may have history from before this that the state never had
+	Prompt          uint64                 `protobuf:"varint,410,opt,name=prompt,proto3" json:"prompt,omitempty"`                                            // version 9, as are the following: the rows up to this number are written within seconds
+	ChangedNs       int64                  `protobuf:"varint,412,opt,name=changed_ns,json=changedNs,proto3" json:"changed_ns,omitempty"`                     // when something last changed that only a snapshot can bring back, such as a job; 0: nothing has
+	Undecided       bool                   `protobuf:"varint,411,opt,name=undecided,proto3" json:"undecided,omitempty"`                                      // a restore has left it off, and nobody has set it or turned it off since
 	ForeignRow      uint64                 `protobuf:"varint,407,opt,name=foreign_row,json=foreignRow,proto3" json:"foreign_row,omitempty"`                  // files that begin up to this number may be of another state, whose ids were skipped
+	Awaited         uint64                 `protobuf:"varint,420,opt,name=awaited,proto3" json:"awaited,omitempty"`                                          // version 9, as is the following: the row of the latest flush; 0: none, or its failure is audited
+	Unsent          []*UnsentOutput        `protobuf:"bytes,421,rep,name=unsent,proto3" json:"unsent,omitempty"`                                             // the latest, oldest first
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ArchiveState) Reset() {
 	*x = ArchiveState{}
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24246,7 +25430,7 @@ func (x *ArchiveState) String() string {
 func (*ArchiveState) ProtoMessage() {}
 
 func (x *ArchiveState) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[230]
+	mi := &file_orrery_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24259,7 +25443,7 @@ func (x *ArchiveState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveState.ProtoReflect.Descriptor instead.
 func (*ArchiveState) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{230}
+	return file_orrery_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *ArchiveState) GetLocation() *ArchiveLocation {
@@ -24444,9 +25628,121 @@ func (x *ArchiveState) GetBehindNs() int64 {
 	return 0
 }
 
+func (x *ArchiveState) GetPrompt() uint64 {
+	if x != nil {
+		return x.Prompt
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetChangedNs() int64 {
+	if x != nil {
+		return x.ChangedNs
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetUndecided() bool {
+	if x != nil {
+		return x.Undecided
+	}
+	return false
+}
+
 func (x *ArchiveState) GetForeignRow() uint64 {
 	if x != nil {
 		return x.ForeignRow
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetAwaited() uint64 {
+	if x != nil {
+		return x.Awaited
+	}
+	return 0
+}
+
+func (x *ArchiveState) GetUnsent() []*UnsentOutput {
+	if x != nil {
+		return x.Unsent
+	}
+	return nil
+}
+
+// UnsentOutput is the output that a remote worker had not sent to the archive when it gave up its key.
+type UnsentOutput struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Member        string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	Admission     uint64                 `protobuf:"varint,2,opt,name=admission,proto3" json:"admission,omitempty"`
+	Scope         string                 `protobuf:"bytes,3,opt,name=scope,proto3" json:"scope,omitempty"` // of the worker
+	Attempts      uint32                 `protobuf:"varint,4,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	AtNs          int64                  `protobuf:"varint,5,opt,name=at_ns,json=atNs,proto3" json:"at_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnsentOutput) Reset() {
+	*x = UnsentOutput{}
+	mi := &file_orrery_proto_msgTypes[241]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnsentOutput) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnsentOutput) ProtoMessage() {}
+
+func (x *UnsentOutput) ProtoReflect() protoreflect.Message {
+	mi := &file_orrery_proto_msgTypes[241]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnsentOutput.ProtoReflect.Descriptor instead.
+func (*UnsentOutput) Descriptor() ([]byte, []int) {
+	return file_orrery_proto_rawDescGZIP(), []int{241}
+}
+
+func (x *UnsentOutput) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *UnsentOutput) GetAdmission() uint64 {
+	if x != nil {
+		return x.Admission
+	}
+	return 0
+}
+
+func (x *UnsentOutput) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *UnsentOutput) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *UnsentOutput) GetAtNs() int64 {
+	if x != nil {
+		return x.AtNs
 	}
 	return 0
 }
@@ -24464,7 +25760,7 @@ type HistoryCopy struct {
 
 func (x *HistoryCopy) Reset() {
 	*x = HistoryCopy{}
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24476,7 +25772,7 @@ func (x *HistoryCopy) String() string {
 func (*HistoryCopy) ProtoMessage() {}
 
 func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[231]
+	mi := &file_orrery_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24489,7 +25785,7 @@ func (x *HistoryCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCopy.ProtoReflect.Descriptor instead.
 func (*HistoryCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{231}
+	return file_orrery_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *HistoryCopy) GetNext() string {
@@ -24525,6 +25821,7 @@ type ArchiveRow struct {
 	//	*ArchiveRow_Execution
 	//	*ArchiveRow_Audit
 	//	*ArchiveRow_Gap
+	//	*ArchiveRow_Accepted
 	Body          isArchiveRow_Body `protobuf_oneof:"body"`
 	Link          *ArchiveLink      `protobuf:"bytes,400,opt,name=link,proto3" json:"link,omitempty"` // version 8: on the first row of a file
 	unknownFields protoimpl.UnknownFields
@@ -24533,7 +25830,7 @@ type ArchiveRow struct {
 
 func (x *ArchiveRow) Reset() {
 	*x = ArchiveRow{}
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24545,7 +25842,7 @@ func (x *ArchiveRow) String() string {
 func (*ArchiveRow) ProtoMessage() {}
 
 func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[232]
+	mi := &file_orrery_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24558,7 +25855,7 @@ func (x *ArchiveRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRow.ProtoReflect.Descriptor instead.
 func (*ArchiveRow) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{232}
+	return file_orrery_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *ArchiveRow) GetNumber() uint64 {
@@ -24616,6 +25913,15 @@ func (x *ArchiveRow) GetGap() *ArchiveGap {
 	return nil
 }
 
+func (x *ArchiveRow) GetAccepted() *Accepted {
+	if x != nil {
+		if x, ok := x.Body.(*ArchiveRow_Accepted); ok {
+			return x.Accepted
+		}
+	}
+	return nil
+}
+
 func (x *ArchiveRow) GetLink() *ArchiveLink {
 	if x != nil {
 		return x.Link
@@ -24639,11 +25945,17 @@ type ArchiveRow_Gap struct {
 	Gap *ArchiveGap `protobuf:"bytes,6,opt,name=gap,proto3,oneof"`
 }
 
+type ArchiveRow_Accepted struct {
+	Accepted *Accepted `protobuf:"bytes,7,opt,name=accepted,proto3,oneof"` // version 9
+}
+
 func (*ArchiveRow_Execution) isArchiveRow_Body() {}
 
 func (*ArchiveRow_Audit) isArchiveRow_Body() {}
 
 func (*ArchiveRow_Gap) isArchiveRow_Body() {}
+
+func (*ArchiveRow_Accepted) isArchiveRow_Body() {}
 
 // ArchiveLink ties a file to those before it, so that a reader notices one that is missing.
 type ArchiveLink struct {
@@ -24656,7 +25968,7 @@ type ArchiveLink struct {
 
 func (x *ArchiveLink) Reset() {
 	*x = ArchiveLink{}
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24668,7 +25980,7 @@ func (x *ArchiveLink) String() string {
 func (*ArchiveLink) ProtoMessage() {}
 
 func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[233]
+	mi := &file_orrery_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24681,7 +25993,7 @@ func (x *ArchiveLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveLink.ProtoReflect.Descriptor instead.
 func (*ArchiveLink) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{233}
+	return file_orrery_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *ArchiveLink) GetPrevious() string {
@@ -24716,7 +26028,7 @@ type ArchiveGap struct {
 
 func (x *ArchiveGap) Reset() {
 	*x = ArchiveGap{}
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24728,7 +26040,7 @@ func (x *ArchiveGap) String() string {
 func (*ArchiveGap) ProtoMessage() {}
 
 func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[234]
+	mi := &file_orrery_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24741,7 +26053,7 @@ func (x *ArchiveGap) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveGap.ProtoReflect.Descriptor instead.
 func (*ArchiveGap) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{234}
+	return file_orrery_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *ArchiveGap) GetExecutions() uint64 {
@@ -24820,7 +26132,7 @@ type FormerScope struct {
 
 func (x *FormerScope) Reset() {
 	*x = FormerScope{}
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24832,7 +26144,7 @@ func (x *FormerScope) String() string {
 func (*FormerScope) ProtoMessage() {}
 
 func (x *FormerScope) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[235]
+	mi := &file_orrery_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24845,7 +26157,7 @@ func (x *FormerScope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerScope.ProtoReflect.Descriptor instead.
 func (*FormerScope) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{235}
+	return file_orrery_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *FormerScope) GetName() string {
@@ -24890,7 +26202,7 @@ type ArchiveFile struct {
 
 func (x *ArchiveFile) Reset() {
 	*x = ArchiveFile{}
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24902,7 +26214,7 @@ func (x *ArchiveFile) String() string {
 func (*ArchiveFile) ProtoMessage() {}
 
 func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[236]
+	mi := &file_orrery_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24915,7 +26227,7 @@ func (x *ArchiveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveFile.ProtoReflect.Descriptor instead.
 func (*ArchiveFile) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{236}
+	return file_orrery_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *ArchiveFile) GetName() string {
@@ -24955,7 +26267,7 @@ type SetArchive struct {
 
 func (x *SetArchive) Reset() {
 	*x = SetArchive{}
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24967,7 +26279,7 @@ func (x *SetArchive) String() string {
 func (*SetArchive) ProtoMessage() {}
 
 func (x *SetArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[237]
+	mi := &file_orrery_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24980,7 +26292,7 @@ func (x *SetArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchive.ProtoReflect.Descriptor instead.
 func (*SetArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{237}
+	return file_orrery_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *SetArchive) GetLocation() *ArchiveLocation {
@@ -25041,7 +26353,7 @@ type FlushArchive struct {
 
 func (x *FlushArchive) Reset() {
 	*x = FlushArchive{}
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25053,7 +26365,7 @@ func (x *FlushArchive) String() string {
 func (*FlushArchive) ProtoMessage() {}
 
 func (x *FlushArchive) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[238]
+	mi := &file_orrery_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25066,7 +26378,7 @@ func (x *FlushArchive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushArchive.ProtoReflect.Descriptor instead.
 func (*FlushArchive) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{238}
+	return file_orrery_proto_rawDescGZIP(), []int{249}
 }
 
 // CopyHistory copies the next part of the history from before the setting into the outbox.
@@ -25078,7 +26390,7 @@ type CopyHistory struct {
 
 func (x *CopyHistory) Reset() {
 	*x = CopyHistory{}
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25090,7 +26402,7 @@ func (x *CopyHistory) String() string {
 func (*CopyHistory) ProtoMessage() {}
 
 func (x *CopyHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[239]
+	mi := &file_orrery_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25103,7 +26415,7 @@ func (x *CopyHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyHistory.ProtoReflect.Descriptor instead.
 func (*CopyHistory) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{239}
+	return file_orrery_proto_rawDescGZIP(), []int{250}
 }
 
 // Seal makes the oldest rows of the outbox a file, unless one is sealed already.
@@ -25115,7 +26427,7 @@ type Seal struct {
 
 func (x *Seal) Reset() {
 	*x = Seal{}
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25127,7 +26439,7 @@ func (x *Seal) String() string {
 func (*Seal) ProtoMessage() {}
 
 func (x *Seal) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[240]
+	mi := &file_orrery_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25140,7 +26452,7 @@ func (x *Seal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seal.ProtoReflect.Descriptor instead.
 func (*Seal) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{240}
+	return file_orrery_proto_rawDescGZIP(), []int{251}
 }
 
 // Archived reports the result of writing the sealed file. Success drops its rows.
@@ -25156,7 +26468,7 @@ type Archived struct {
 
 func (x *Archived) Reset() {
 	*x = Archived{}
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25168,7 +26480,7 @@ func (x *Archived) String() string {
 func (*Archived) ProtoMessage() {}
 
 func (x *Archived) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[241]
+	mi := &file_orrery_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25181,7 +26493,7 @@ func (x *Archived) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Archived.ProtoReflect.Descriptor instead.
 func (*Archived) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{241}
+	return file_orrery_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *Archived) GetName() string {
@@ -25230,7 +26542,7 @@ type ListArchiveRowsRequest struct {
 
 func (x *ListArchiveRowsRequest) Reset() {
 	*x = ListArchiveRowsRequest{}
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25242,7 +26554,7 @@ func (x *ListArchiveRowsRequest) String() string {
 func (*ListArchiveRowsRequest) ProtoMessage() {}
 
 func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[242]
+	mi := &file_orrery_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25255,7 +26567,7 @@ func (x *ListArchiveRowsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListArchiveRowsRequest.ProtoReflect.Descriptor instead.
 func (*ListArchiveRowsRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{242}
+	return file_orrery_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *ListArchiveRowsRequest) GetConsistent() bool {
@@ -25335,7 +26647,7 @@ type NamedView struct {
 
 func (x *NamedView) Reset() {
 	*x = NamedView{}
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25347,7 +26659,7 @@ func (x *NamedView) String() string {
 func (*NamedView) ProtoMessage() {}
 
 func (x *NamedView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[243]
+	mi := &file_orrery_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25360,7 +26672,7 @@ func (x *NamedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedView.ProtoReflect.Descriptor instead.
 func (*NamedView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{243}
+	return file_orrery_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *NamedView) GetRecord() *NamedRecord {
@@ -25412,7 +26724,7 @@ type JobView struct {
 
 func (x *JobView) Reset() {
 	*x = JobView{}
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25424,7 +26736,7 @@ func (x *JobView) String() string {
 func (*JobView) ProtoMessage() {}
 
 func (x *JobView) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[244]
+	mi := &file_orrery_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25437,7 +26749,7 @@ func (x *JobView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobView.ProtoReflect.Descriptor instead.
 func (*JobView) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{244}
+	return file_orrery_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *JobView) GetRecord() *JobRecord {
@@ -25487,7 +26799,7 @@ type NotedAttempt struct {
 
 func (x *NotedAttempt) Reset() {
 	*x = NotedAttempt{}
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25499,7 +26811,7 @@ func (x *NotedAttempt) String() string {
 func (*NotedAttempt) ProtoMessage() {}
 
 func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[245]
+	mi := &file_orrery_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25512,7 +26824,7 @@ func (x *NotedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotedAttempt.ProtoReflect.Descriptor instead.
 func (*NotedAttempt) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{245}
+	return file_orrery_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *NotedAttempt) GetRun() *RunAttempt {
@@ -25555,7 +26867,7 @@ type WorkerRecord struct {
 
 func (x *WorkerRecord) Reset() {
 	*x = WorkerRecord{}
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25567,7 +26879,7 @@ func (x *WorkerRecord) String() string {
 func (*WorkerRecord) ProtoMessage() {}
 
 func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[246]
+	mi := &file_orrery_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25580,7 +26892,7 @@ func (x *WorkerRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRecord.ProtoReflect.Descriptor instead.
 func (*WorkerRecord) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{246}
+	return file_orrery_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *WorkerRecord) GetAdmission() uint64 {
@@ -25716,7 +27028,7 @@ type WorkerCopy struct {
 
 func (x *WorkerCopy) Reset() {
 	*x = WorkerCopy{}
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25728,7 +27040,7 @@ func (x *WorkerCopy) String() string {
 func (*WorkerCopy) ProtoMessage() {}
 
 func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[247]
+	mi := &file_orrery_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25741,7 +27053,7 @@ func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
 func (*WorkerCopy) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{247}
+	return file_orrery_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *WorkerCopy) GetName() string {
@@ -25796,7 +27108,7 @@ type WriteWorker struct {
 
 func (x *WriteWorker) Reset() {
 	*x = WriteWorker{}
-	mi := &file_orrery_proto_msgTypes[248]
+	mi := &file_orrery_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25808,7 +27120,7 @@ func (x *WriteWorker) String() string {
 func (*WriteWorker) ProtoMessage() {}
 
 func (x *WriteWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[248]
+	mi := &file_orrery_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25821,7 +27133,7 @@ func (x *WriteWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteWorker.ProtoReflect.Descriptor instead.
 func (*WriteWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{248}
+	return file_orrery_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *WriteWorker) GetChange() isWriteWorker_Change {
@@ -25929,13 +27241,14 @@ type WorkerRef struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Admission     uint64                 `protobuf:"varint,2,opt,name=admission,proto3" json:"admission,omitempty"`
+	Unsent        uint32                 `protobuf:"varint,420,opt,name=unsent,proto3" json:"unsent,omitempty"` // version 9, with resign: the attempts whose output it has not sent to the archive
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkerRef) Reset() {
 	*x = WorkerRef{}
-	mi := &file_orrery_proto_msgTypes[249]
+	mi := &file_orrery_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25947,7 +27260,7 @@ func (x *WorkerRef) String() string {
 func (*WorkerRef) ProtoMessage() {}
 
 func (x *WorkerRef) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[249]
+	mi := &file_orrery_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25960,7 +27273,7 @@ func (x *WorkerRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRef.ProtoReflect.Descriptor instead.
 func (*WorkerRef) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{249}
+	return file_orrery_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *WorkerRef) GetName() string {
@@ -25977,6 +27290,13 @@ func (x *WorkerRef) GetAdmission() uint64 {
 	return 0
 }
 
+func (x *WorkerRef) GetUnsent() uint32 {
+	if x != nil {
+		return x.Unsent
+	}
+	return 0
+}
+
 // SeenWorkers has what the leader knows about remote workers, where their records differ.
 type SeenWorkers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -25987,7 +27307,7 @@ type SeenWorkers struct {
 
 func (x *SeenWorkers) Reset() {
 	*x = SeenWorkers{}
-	mi := &file_orrery_proto_msgTypes[250]
+	mi := &file_orrery_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25999,7 +27319,7 @@ func (x *SeenWorkers) String() string {
 func (*SeenWorkers) ProtoMessage() {}
 
 func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[250]
+	mi := &file_orrery_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26012,7 +27332,7 @@ func (x *SeenWorkers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorkers.ProtoReflect.Descriptor instead.
 func (*SeenWorkers) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{250}
+	return file_orrery_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *SeenWorkers) GetWorkers() []*SeenWorker {
@@ -26036,7 +27356,7 @@ type SeenWorker struct {
 
 func (x *SeenWorker) Reset() {
 	*x = SeenWorker{}
-	mi := &file_orrery_proto_msgTypes[251]
+	mi := &file_orrery_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26048,7 +27368,7 @@ func (x *SeenWorker) String() string {
 func (*SeenWorker) ProtoMessage() {}
 
 func (x *SeenWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[251]
+	mi := &file_orrery_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26061,7 +27381,7 @@ func (x *SeenWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeenWorker.ProtoReflect.Descriptor instead.
 func (*SeenWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{251}
+	return file_orrery_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *SeenWorker) GetName() string {
@@ -26118,7 +27438,7 @@ type ChangeWorker struct {
 
 func (x *ChangeWorker) Reset() {
 	*x = ChangeWorker{}
-	mi := &file_orrery_proto_msgTypes[252]
+	mi := &file_orrery_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26130,7 +27450,7 @@ func (x *ChangeWorker) String() string {
 func (*ChangeWorker) ProtoMessage() {}
 
 func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[252]
+	mi := &file_orrery_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26143,7 +27463,7 @@ func (x *ChangeWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeWorker.ProtoReflect.Descriptor instead.
 func (*ChangeWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{252}
+	return file_orrery_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *ChangeWorker) GetName() string {
@@ -26178,7 +27498,7 @@ type AdmitWorker struct {
 
 func (x *AdmitWorker) Reset() {
 	*x = AdmitWorker{}
-	mi := &file_orrery_proto_msgTypes[253]
+	mi := &file_orrery_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26190,7 +27510,7 @@ func (x *AdmitWorker) String() string {
 func (*AdmitWorker) ProtoMessage() {}
 
 func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[253]
+	mi := &file_orrery_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26203,7 +27523,7 @@ func (x *AdmitWorker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdmitWorker.ProtoReflect.Descriptor instead.
 func (*AdmitWorker) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{253}
+	return file_orrery_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *AdmitWorker) GetName() string {
@@ -26237,7 +27557,7 @@ type ListWorkersRequest struct {
 
 func (x *ListWorkersRequest) Reset() {
 	*x = ListWorkersRequest{}
-	mi := &file_orrery_proto_msgTypes[254]
+	mi := &file_orrery_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -26249,7 +27569,7 @@ func (x *ListWorkersRequest) String() string {
 func (*ListWorkersRequest) ProtoMessage() {}
 
 func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_orrery_proto_msgTypes[254]
+	mi := &file_orrery_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -26262,7 +27582,7 @@ func (x *ListWorkersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWorkersRequest.ProtoReflect.Descriptor instead.
 func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
-	return file_orrery_proto_rawDescGZIP(), []int{254}
+	return file_orrery_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *ListWorkersRequest) GetConsistent() bool {
@@ -26450,13 +27770,16 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04node\x18\a \x01(\rR\x04node\"(\n" +
 	"\x04Need\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
-	"\x02on\x18\x02 \x01(\rR\x02on\"\xa6\x01\n" +
+	"\x02on\x18\x02 \x01(\rR\x02on\"\x96\x02\n" +
 	"\x06Notify\x12\x0e\n" +
 	"\x02on\x18\x01 \x01(\rR\x02on\x12*\n" +
 	"\x06before\x18\x02 \x01(\v2\x12.orrery.v1.WebhookR\x06before\x12(\n" +
 	"\x05after\x18\x03 \x01(\v2\x12.orrery.v1.WebhookR\x05after\x12\x12\n" +
 	"\x04when\x18\x04 \x01(\rR\x04when\x12\"\n" +
-	"\rslow_after_ns\x18\x05 \x01(\x03R\vslowAfterNs\"\xac\x01\n" +
+	"\rslow_after_ns\x18\x05 \x01(\x03R\vslowAfterNs\x120\n" +
+	"\x14alert_after_failures\x18\x06 \x01(\x03R\x12alertAfterFailures\x12$\n" +
+	"\x0ealert_after_ns\x18\a \x01(\x03R\falertAfterNs\x12\x16\n" +
+	"\x06output\x18\b \x01(\bR\x06output\"\xac\x01\n" +
 	"\aWebhook\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x129\n" +
 	"\aheaders\x18\x02 \x03(\v2\x1f.orrery.v1.Webhook.HeadersEntryR\aheaders\x12\x18\n" +
@@ -26552,7 +27875,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\bcatch_up\x18\x02 \x01(\bR\acatchUp\x12\x12\n" +
 	"\x04date\x18\x03 \x01(\x05R\x04date\x12 \n" +
 	"\vshares_date\x18\x90\x03 \x01(\bR\n" +
-	"sharesDate\"\x97\x03\n" +
+	"sharesDate\"\xd7\x03\n" +
 	"\x06Result\x12\x1c\n" +
 	"\tsucceeded\x18\x01 \x01(\bR\tsucceeded\x12\x1b\n" +
 	"\texit_code\x18\x02 \x01(\x03R\bexitCode\x12\x16\n" +
@@ -26565,7 +27888,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\ttruncated\x18\a \x01(\bR\ttruncated\x128\n" +
 	"\aresults\x18\b \x03(\v2\x1e.orrery.v1.Result.ResultsEntryR\aresults\x12)\n" +
 	"\x06handed\x18Z \x01(\v2\x11.orrery.v1.HandedR\x06handed\x12#\n" +
-	"\x04cost\x18[ \x01(\v2\x0f.orrery.v1.CostR\x04cost\x1a:\n" +
+	"\x04cost\x18[ \x01(\v2\x0f.orrery.v1.CostR\x04cost\x12\x18\n" +
+	"\aexcerpt\x18\\ \x01(\fR\aexcerpt\x12$\n" +
+	"\x0eretry_after_ns\x18] \x01(\x03R\fretryAfterNs\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"f\n" +
@@ -26600,7 +27925,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06Ticket\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x10\n" +
-	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\x8d\x17\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\"\xf3\x17\n" +
 	"\aCommand\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x13\n" +
@@ -26673,7 +27998,10 @@ const file_orrery_proto_rawDesc = "" +
 	"countCalls\x12Q\n" +
 	"\x13acknowledge_problem\x18\xe0\x02 \x01(\v2\x1d.orrery.v1.AcknowledgeProblemH\x00R\x12acknowledgeProblem\x12+\n" +
 	"\x06resume\x18U \x01(\v2\x11.orrery.v1.ResumeH\x00R\x06resume\x12/\n" +
-	"\aapprove\x18\xe8\x02 \x01(\v2\x12.orrery.v1.ApproveH\x00R\aapproveB\x06\n" +
+	"\aapprove\x18\xe8\x02 \x01(\v2\x12.orrery.v1.ApproveH\x00R\aapprove\x12)\n" +
+	"\x05learn\x18\x9a\x03 \x01(\v2\x10.orrery.v1.LearnH\x00R\x05learn\x129\n" +
+	"\vrecord_told\x18\xb8\x03 \x01(\v2\x15.orrery.v1.RecordToldH\x00R\n" +
+	"recordToldB\x06\n" +
 	"\x04body\"\xd2\x02\n" +
 	"\x06Author\x12\x10\n" +
 	"\x03who\x18\x01 \x01(\tR\x03who\x12\x12\n" +
@@ -26785,7 +28113,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0eCancelBackfill\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\bR\arunning\x12\x14\n" +
-	"\x05reach\x18d \x03(\tR\x05reach\"\xe1\x04\n" +
+	"\x05reach\x18d \x03(\tR\x05reach\"\x9a\x05\n" +
 	"\x06Repair\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\bR\x04done\x128\n" +
@@ -26799,7 +28127,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06intent\x18\x90\x03 \x01(\rR\x06intent\x12\x1d\n" +
 	"\tconfirmed\x18\x91\x03 \x01(\bR\tconfirmed\x12\x13\n" +
 	"\x04redo\x18\x92\x03 \x01(\bR\x04redo\x123\n" +
-	"\x05later\x18\x93\x03 \x03(\v2\x1c.orrery.v1.Repair.LaterEntryR\x05later\x1a:\n" +
+	"\x05later\x18\x93\x03 \x03(\v2\x1c.orrery.v1.Repair.LaterEntryR\x05later\x127\n" +
+	"\barchived\x18\x94\x03 \x01(\v2\x1a.orrery.v1.ExecutionRecordR\barchived\x1a:\n" +
 	"\fResultsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
@@ -26904,7 +28233,7 @@ const file_orrery_proto_rawDesc = "" +
 	"occurrence\x18\x90\x03 \x01(\x03R\n" +
 	"occurrence\x12\x17\n" +
 	"\x06origin\x18\x91\x03 \x01(\x04R\x06origin\x12\x15\n" +
-	"\x05input\x18\x92\x03 \x01(\x06R\x05input\"\xa4\x02\n" +
+	"\x05input\x18\x92\x03 \x01(\x06R\x05input\"\xbc\x02\n" +
 	"\vWorkRequest\x12'\n" +
 	"\x05retry\x18\x01 \x01(\v2\x11.orrery.v1.RepairR\x05retry\x12#\n" +
 	"\x03run\x18\x02 \x01(\v2\x11.orrery.v1.ManualR\x03run\x12\x1e\n" +
@@ -26913,15 +28242,16 @@ const file_orrery_proto_rawDesc = "" +
 	"consistent\x12=\n" +
 	"\achanged\x18\x04 \x03(\v2#.orrery.v1.WorkRequest.ChangedEntryR\achanged\x12\x1a\n" +
 	"\bbackfill\x18\x05 \x01(\x04R\bbackfill\x12\x10\n" +
-	"\x03uid\x18\x06 \x01(\x04R\x03uid\x1a:\n" +
+	"\x03uid\x18\x06 \x01(\x04R\x03uid\x12\x16\n" +
+	"\x06booked\x18\a \x01(\bR\x06booked\x1a:\n" +
 	"\fChangedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x88\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9c\x04\n" +
 	"\bStanding\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\x04R\x02by\x12\x14\n" +
-	"\x05doubt\x18\x04 \x01(\tR\x05doubt\x12%\n" +
+	"\x02by\x18\x03 \x01(\x04R\x02by\x12(\n" +
+	"\x06doubts\x18\x04 \x03(\v2\x10.orrery.v1.DoubtR\x06doubts\x12%\n" +
 	"\x0erepeated_items\x18\x05 \x03(\tR\rrepeatedItems\x12%\n" +
 	"\x0erepeated_count\x18\x06 \x01(\rR\rrepeatedCount\x12*\n" +
 	"\adropped\x18\a \x03(\v2\x10.orrery.v1.ValueR\adropped\x12\x1c\n" +
@@ -26934,7 +28264,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03job\x18\r \x01(\tR\x03job\x12\x1d\n" +
 	"\n" +
 	"takes_over\x18\x0f \x01(\bR\ttakesOver\x12#\n" +
-	"\rsettled_dates\x18\x0e \x03(\x05R\fsettledDates\"J\n" +
+	"\rsettled_dates\x18\x0e \x03(\x05R\fsettledDates\"9\n" +
+	"\x05Doubt\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\x04R\texecution\"J\n" +
 	"\n" +
 	"ItemValues\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12(\n" +
@@ -26947,7 +28280,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\x04R\texecution\x12\x12\n" +
 	"\x04date\x18\x03 \x01(\x05R\x04date\x12\x12\n" +
-	"\x04note\x18\x04 \x01(\tR\x04note\"\x91\x02\n" +
+	"\x04note\x18\x04 \x01(\tR\x04note\"\xc1\x02\n" +
 	"\x05Stuck\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12\x19\n" +
 	"\bsince_ns\x18\x02 \x01(\x03R\asinceNs\x12\x19\n" +
@@ -26959,7 +28292,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\aawaited\x18\b \x01(\tR\aawaited\x12\x1a\n" +
 	"\bdisabled\x18\t \x01(\bR\bdisabled\x12\x12\n" +
 	"\x04date\x18\n" +
-	" \x01(\x05R\x04date\"T\n" +
+	" \x01(\x05R\x04date\x12\x17\n" +
+	"\x06beside\x18\xcc\x03 \x01(\x04R\x06beside\x12\x15\n" +
+	"\x05fills\x18\xcd\x03 \x01(\tR\x05fills\"T\n" +
 	"\n" +
 	"CountCalls\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
@@ -26968,7 +28303,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\fRefusedCalls\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x19\n" +
 	"\bsince_ns\x18\x02 \x01(\x03R\asinceNs\x12\x13\n" +
-	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\"\xb6\x01\n" +
+	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\"\xf7\x01\n" +
 	"\x12AcknowledgeProblem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x19\n" +
@@ -26976,11 +28311,28 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x12\x15\n" +
 	"\x06for_ns\x18\x05 \x01(\x03R\x05forNs\x12\x1a\n" +
 	"\bwithdraw\x18\x06 \x01(\bR\bwithdraw\x12\x18\n" +
-	"\bif_at_ns\x18\a \x01(\x03R\x06ifAtNs\"\x7f\n" +
+	"\bif_at_ns\x18\a \x01(\x03R\x06ifAtNs\x12(\n" +
+	"\x04seen\x18\x90\x03 \x03(\v2\x13.orrery.v1.SightingR\x04seen\x12\x15\n" +
+	"\x05ended\x18\x91\x03 \x03(\tR\x05ended\"\xb1\x01\n" +
 	"\fKnownProblem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12D\n" +
 	"\x0facknowledgement\x18\x02 \x01(\v2\x1a.orrery.v1.AcknowledgementR\x0facknowledgement\x12\x19\n" +
-	"\bsince_ns\x18\x03 \x01(\x03R\asinceNs\"\xc7\x01\n" +
+	"\bsince_ns\x18\x03 \x01(\x03R\asinceNs\x120\n" +
+	"\bsighting\x18\x90\x03 \x01(\v2\x13.orrery.v1.SightingR\bsighting\"\xb7\x02\n" +
+	"\bSighting\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x19\n" +
+	"\bsince_ns\x18\x02 \x01(\x03R\asinceNs\x12\x1f\n" +
+	"\vrecorded_ns\x18\x03 \x01(\x03R\n" +
+	"recordedNs\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\x12\x10\n" +
+	"\x03job\x18\x05 \x01(\tR\x03job\x12\x17\n" +
+	"\aback_ns\x18\x06 \x01(\x03R\x06backNs\x12\x16\n" +
+	"\x06server\x18\a \x01(\bR\x06server\x121\n" +
+	"\x04tags\x18\b \x03(\v2\x1d.orrery.v1.Sighting.TagsEntryR\x04tags\x12\x1c\n" +
+	"\texecutors\x18\t \x03(\tR\texecutors\x1a7\n" +
+	"\tTagsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc7\x01\n" +
 	"\x0fAcknowledgement\x12\x14\n" +
 	"\x05kinds\x18\x01 \x03(\tR\x05kinds\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12\x10\n" +
@@ -26989,13 +28341,19 @@ const file_orrery_proto_rawDesc = "" +
 	"\buntil_ns\x18\x05 \x01(\x03R\auntilNs\x12\x14\n" +
 	"\x05scope\x18\x06 \x01(\tR\x05scope\x12\x19\n" +
 	"\alasting\x18\xc0\x02 \x01(\bR\alasting\x12\x17\n" +
-	"\x06scopes\x18\xc1\x02 \x03(\tR\x06scopes\"[\n" +
+	"\x06scopes\x18\xc1\x02 \x03(\tR\x06scopes\"\xe9\x01\n" +
 	"\x10AttentionRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x15\n" +
 	"\x06now_ns\x18\x02 \x01(\x03R\x05nowNs\x12\x10\n" +
-	"\x03job\x18\x03 \x01(\tR\x03job\"\xdb\x06\n" +
+	"\x03job\x18\x03 \x01(\tR\x03job\x12\x13\n" +
+	"\x04slow\x18\xb8\x03 \x01(\bR\x04slow\x12=\n" +
+	"\x05slots\x18\xcc\x03 \x03(\v2&.orrery.v1.AttentionRequest.SlotsEntryR\x05slots\x1a8\n" +
+	"\n" +
+	"SlotsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xdb\x06\n" +
 	"\aConcern\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x14\n" +
@@ -27065,10 +28423,16 @@ const file_orrery_proto_rawDesc = "" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\"$\n" +
 	"\x04Slow\x12\x1c\n" +
-	"\texecution\x18\x01 \x01(\x04R\texecution\"z\n" +
+	"\texecution\x18\x01 \x01(\x04R\texecution\"\xb9\x01\n" +
 	"\x10SetClusterConfig\x120\n" +
 	"\x06config\x18\x01 \x01(\v2\x18.orrery.v1.ClusterConfigR\x06config\x124\n" +
-	"\breplaces\x18\x02 \x01(\v2\x18.orrery.v1.ClusterConfigR\breplaces\"Z\n" +
+	"\breplaces\x18\x02 \x01(\v2\x18.orrery.v1.ClusterConfigR\breplaces\x12=\n" +
+	"\n" +
+	"configured\x18\x03 \x03(\v2\x1d.orrery.v1.ConfiguredSettingsR\n" +
+	"configured\"^\n" +
+	"\x12ConfiguredSettings\x12\x16\n" +
+	"\x06server\x18\x01 \x01(\tR\x06server\x120\n" +
+	"\x06config\x18\x02 \x01(\v2\x18.orrery.v1.ClusterConfigR\x06config\"Z\n" +
 	"\tSetPaused\x12\x16\n" +
 	"\x06paused\x18\x01 \x01(\bR\x06paused\x12\x16\n" +
 	"\x06writes\x18\x02 \x01(\bR\x06writes\x12\x1d\n" +
@@ -27125,9 +28489,32 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04skip\x18\xf4\x03 \x01(\v2\x14.orrery.v1.MovedSkipR\x04skip\"<\n" +
 	"\bSetClock\x12\x13\n" +
 	"\x05by_ns\x18\x01 \x01(\x03R\x04byNs\x12\x1b\n" +
-	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"-\n" +
+	"\tclock_set\x18\x02 \x01(\x04R\bclockSet\"\\\n" +
 	"\aDrained\x12\"\n" +
-	"\fnotification\x18\x01 \x03(\x04R\fnotification\"\xd8\x03\n" +
+	"\fnotification\x18\x01 \x03(\x04R\fnotification\x12-\n" +
+	"\asettled\x18\xc2\x03 \x03(\v2\x12.orrery.v1.SettledR\asettled\"I\n" +
+	"\aSettled\x12\x1a\n" +
+	"\breceiver\x18\x01 \x01(\tR\breceiver\x12\"\n" +
+	"\fnotification\x18\x02 \x03(\x04R\fnotification\"\xbb\x02\n" +
+	"\x04Told\x12\x1a\n" +
+	"\bincident\x18\x01 \x01(\tR\bincident\x12\x14\n" +
+	"\x05title\x18\x02 \x01(\tR\x05title\x12\x1a\n" +
+	"\bseverity\x18\x03 \x01(\tR\bseverity\x12\x14\n" +
+	"\x05kinds\x18\x04 \x03(\tR\x05kinds\x12\x12\n" +
+	"\x04jobs\x18\x05 \x01(\rR\x04jobs\x12\"\n" +
+	"\facknowledged\x18\x06 \x01(\bR\facknowledged\x12\x19\n" +
+	"\bsince_ns\x18\a \x01(\x03R\asinceNs\x12\x17\n" +
+	"\atold_ns\x18\b \x01(\x03R\x06toldNs\x12\x18\n" +
+	"\achanges\x18\t \x01(\x04R\achanges\x12\x1b\n" +
+	"\topened_ns\x18\n" +
+	" \x01(\x03R\bopenedNs\x12\x16\n" +
+	"\x06ending\x18\v \x01(\tR\x06ending\x12\x14\n" +
+	"\x05scope\x18\f \x01(\tR\x05scope\"c\n" +
+	"\n" +
+	"RecordTold\x12\x1a\n" +
+	"\breceiver\x18\x01 \x01(\tR\breceiver\x12#\n" +
+	"\x04open\x18\x02 \x03(\v2\x0f.orrery.v1.ToldR\x04open\x12\x14\n" +
+	"\x05ended\x18\x03 \x03(\tR\x05ended\"\xd8\x03\n" +
 	"\x06Answer\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x10\n" +
@@ -27150,8 +28537,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\x12\x19\n" +
 	"\asettled\x18\xb6\x02 \x01(\x04R\asettled\x12\x1e\n" +
 	"\n" +
-	"still_held\x18\xb7\x02 \x01(\x04R\tstillHeld\"\xcb\n" +
-	"\n" +
+	"still_held\x18\xb7\x02 \x01(\x04R\tstillHeld\"\x8b\v\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -27199,12 +28585,49 @@ const file_orrery_proto_rawDesc = "" +
 	"\brestored\x18\xb6\x02 \x01(\v2\x13.orrery.v1.RestoredR\brestored\x12\x1f\n" +
 	"\n" +
 	"unapproved\x18\xe8\x02 \x01(\x04R\n" +
-	"unapproved\"\x84\x01\n" +
+	"unapproved\x12>\n" +
+	"\n" +
+	"configured\x18\xa4\x03 \x03(\v2\x1d.orrery.v1.ConfiguredSettingsR\n" +
+	"configured\"\xa7\x02\n" +
 	"\bRestored\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12#\n" +
 	"\rversion_floor\x18\x02 \x01(\x04R\fversionFloor\x12\x1a\n" +
 	"\bclusters\x18\x03 \x03(\tR\bclusters\x12\"\n" +
-	"\rtaken_over_ns\x18\x04 \x01(\x03R\vtakenOverNs\"\xa0\x04\n" +
+	"\rtaken_over_ns\x18\x04 \x01(\x03R\vtakenOverNs\x12 \n" +
+	"\vunwitnessed\x18\x05 \x01(\x04R\vunwitnessed\x120\n" +
+	"\x06unread\x18\x06 \x01(\v2\x18.orrery.v1.UnreadArchiveR\x06unread\x12\x14\n" +
+	"\x05drill\x18\a \x01(\bR\x05drill\x12\x18\n" +
+	"\achanged\x18\b \x03(\tR\achanged\x12\x1d\n" +
+	"\n" +
+	"learned_ns\x18\t \x01(\x03R\tlearnedNs\"\xe4\x02\n" +
+	"\rUnreadArchive\x126\n" +
+	"\blocation\x18\x01 \x01(\v2\x1a.orrery.v1.ArchiveLocationR\blocation\x12\x1c\n" +
+	"\n" +
+	"last_at_ns\x18\x02 \x01(\x03R\blastAtNs\x12%\n" +
+	"\x0elast_execution\x18\x03 \x01(\x04R\rlastExecution\x12\x1d\n" +
+	"\n" +
+	"last_audit\x18\x04 \x01(\x04R\tlastAudit\x12\x19\n" +
+	"\blast_row\x18\x05 \x01(\x04R\alastRow\x12\x1d\n" +
+	"\n" +
+	"first_open\x18\x06 \x01(\x04R\tfirstOpen\x12\x18\n" +
+	"\arevokes\x18\a \x01(\bR\arevokes\x12)\n" +
+	"\x06caller\x18\b \x01(\v2\x11.orrery.v1.AuthorR\x06caller\x12\x19\n" +
+	"\bsince_ns\x18\t \x01(\x03R\asinceNs\x12\x1d\n" +
+	"\n" +
+	"holds_keys\x18\n" +
+	" \x01(\bR\tholdsKeys\"l\n" +
+	"\x05Learn\x12\x1f\n" +
+	"\vrestored_ns\x18\x01 \x01(\x03R\n" +
+	"restoredNs\x12)\n" +
+	"\x04rows\x18\x02 \x03(\v2\x15.orrery.v1.ArchiveRowR\x04rows\x12\x17\n" +
+	"\ais_last\x18\x03 \x01(\bR\x06isLast\"\xbe\x01\n" +
+	"\bAccepted\x12\x10\n" +
+	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\tR\x03job\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12,\n" +
+	"\abooking\x18\x04 \x01(\v2\x12.orrery.v1.BookingR\abooking\x128\n" +
+	"\texecution\x18\x05 \x01(\v2\x1a.orrery.v1.ExecutionRecordR\texecution\x12\x14\n" +
+	"\x05scope\x18\x06 \x01(\tR\x05scope\"\xa0\x04\n" +
 	"\tJobRecord\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12 \n" +
@@ -27726,7 +29149,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05at_ns\x18\x03 \x01(\x03R\x04atNs\x12\x1b\n" +
 	"\tissued_ns\x18\x04 \x01(\x03R\bissuedNs\x12\x14\n" +
 	"\x05index\x18\x05 \x01(\x04R\x05index\x12\x14\n" +
-	"\x05scope\x18n \x01(\tR\x05scope\"\xd7\x04\n" +
+	"\x05scope\x18n \x01(\tR\x05scope\"\xc8\x05\n" +
 	"\fNotification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x10\n" +
@@ -27745,10 +29168,19 @@ const file_orrery_proto_rawDesc = "" +
 	"\brecovers\x18\x0e \x01(\rR\brecovers\x12/\n" +
 	"\bforecast\x18\x0f \x01(\v2\x13.orrery.v1.ForecastR\bforecast\x12\x14\n" +
 	"\x05scope\x18\x10 \x01(\tR\x05scope\x12'\n" +
-	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckR\x05stuck\x1a:\n" +
+	"\x05stuck\x18\xde\x02 \x01(\v2\x10.orrery.v1.StuckR\x05stuck\x12\x19\n" +
+	"\asettled\x18\xc2\x03 \x03(\tR\asettled\x12\"\n" +
+	"\fmails_output\x18\xc4\x03 \x01(\bR\vmailsOutput\x120\n" +
+	"\bdelivery\x18\xc3\x03 \x01(\v2\x13.orrery.v1.DeliveryR\bdelivery\x1a:\n" +
 	"\fSecretsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"W\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xb2\x01\n" +
+	"\bDelivery\x12\x10\n" +
+	"\x03try\x18\x01 \x01(\x04R\x03try\x12\x1a\n" +
+	"\breceiver\x18\x02 \x01(\tR\breceiver\x12/\n" +
+	"\x06others\x18\x03 \x03(\v2\x17.orrery.v1.NotificationR\x06others\x121\n" +
+	"\awaiting\x18\x04 \x03(\v2\x17.orrery.v1.NotificationR\awaiting\x12\x14\n" +
+	"\x05owner\x18\x05 \x01(\tR\x05owner\"W\n" +
 	"\bDayCount\x12\x15\n" +
 	"\x06day_ns\x18\x01 \x01(\x03R\x05dayNs\x12\x1c\n" +
 	"\tsucceeded\x18\x02 \x01(\x04R\tsucceeded\x12\x16\n" +
@@ -27781,7 +29213,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x0fforget_after_ns\x18\xa4\x03 \x01(\x03R\rforgetAfterNs\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x80\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd4\x04\n" +
 	"\aBooking\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x13\n" +
 	"\x05at_ns\x18\x02 \x01(\x03R\x04atNs\x12\x14\n" +
@@ -27802,7 +29234,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05scope\x18d \x01(\tR\x05scope\x12\x13\n" +
 	"\x04held\x18\xb6\x02 \x01(\bR\x04held\x12\x1d\n" +
 	"\tcontinues\x18\xb7\x02 \x01(\x04R\tcontinues\x12\x1d\n" +
-	"\tdismissed\x18\xc0\x02 \x01(\bR\tdismissed\"]\n" +
+	"\tdismissed\x18\xc0\x02 \x01(\bR\tdismissed\x12&\n" +
+	"\x0eawaits_archive\x18\x9a\x03 \x01(\bR\rawaitsArchive\x12*\n" +
+	"\x10predates_restore\x18\x9b\x03 \x01(\bR\x0fpredatesRestore\"]\n" +
 	"\x04Body\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x16\n" +
 	"\x06sealed\x18\x02 \x01(\bR\x06sealed\x12#\n" +
@@ -27891,7 +29325,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\x80\t\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\x9a\t\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -27927,7 +29361,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\vknows_items\x18\xdc\x01 \x01(\bR\n" +
 	"knowsItems\x12\x1d\n" +
 	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x1b\n" +
-	"\bfeatures\x18\xac\x02 \x01(\x04R\bfeatures\x12\x19\n" +
+	"\bfeatures\x18\xac\x02 \x01(\x04R\bfeatures\x12\x18\n" +
+	"\aonly_su\x18\xcc\x03 \x01(\tR\x06onlySu\x12\x19\n" +
 	"\atrouble\x18\x90\x03 \x01(\tR\atrouble\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -28032,7 +29467,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x17\n" +
 	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xb7\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xd7\n" +
 	"\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
@@ -28070,7 +29505,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05index\x18\xdc\x01 \x01(\rR\x05index\x12\x15\n" +
 	"\x05total\x18\xdd\x01 \x01(\rR\x05total\x12\x1d\n" +
 	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12$\n" +
-	"\rkeeps_history\x18\x90\x03 \x01(\bR\fkeepsHistory\x1aA\n" +
+	"\rkeeps_history\x18\x90\x03 \x01(\bR\fkeepsHistory\x12\x1e\n" +
+	"\n" +
+	"created_ns\x18\xa4\x03 \x01(\x03R\tcreatedNs\x1aA\n" +
 	"\x13ExecutorConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
@@ -28143,7 +29580,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\vClientReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12/\n" +
-	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\xb6\x1f\n" +
+	"\bresponse\x18\x03 \x01(\v2\x13.orrery.v1.ResponseR\bresponse\"\x9c \n" +
 	"\aRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1b\n" +
@@ -28231,7 +29668,10 @@ const file_orrery_proto_rawDesc = "" +
 	"\trun_items\x18\xe9\x02 \x01(\v2\x15.orrery.v1.RunRequestH\x00R\brunItems\x12>\n" +
 	"\fcancel_items\x18\xea\x02 \x01(\v2\x18.orrery.v1.CancelRequestH\x00R\vcancelItems\x127\n" +
 	"\frepair_items\x18\xeb\x02 \x01(\v2\x11.orrery.v1.RepairH\x00R\vrepairItems\x12-\n" +
-	"\x04work\x18\x90\x03 \x01(\v2\x16.orrery.v1.WorkRequestH\x00R\x04workB\x06\n" +
+	"\x04work\x18\x90\x03 \x01(\v2\x16.orrery.v1.WorkRequestH\x00R\x04work\x12)\n" +
+	"\x05learn\x18\x9a\x03 \x01(\v2\x10.orrery.v1.LearnH\x00R\x05learn\x129\n" +
+	"\vrecord_told\x18\xb8\x03 \x01(\v2\x15.orrery.v1.RecordToldH\x00R\n" +
+	"recordToldB\x06\n" +
 	"\x04body\"I\n" +
 	"\x11ListTokensRequest\x12\x1e\n" +
 	"\n" +
@@ -28297,14 +29737,15 @@ const file_orrery_proto_rawDesc = "" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x02 \x01(\bR\n" +
-	"consistent\"\xc4\x01\n" +
+	"consistent\"\xec\x01\n" +
 	"\rPutJobRequest\x12 \n" +
 	"\x03job\x18\x01 \x01(\v2\x0e.orrery.v1.JobR\x03job\x12#\n" +
 	"\rcheck_version\x18\x02 \x01(\x04R\fcheckVersion\x12\"\n" +
 	"\rrun_on_create\x18\x03 \x01(\bR\vrunOnCreate\x12&\n" +
 	"\x05tally\x18\x04 \x01(\v2\x10.orrery.v1.TallyR\x05tally\x12 \n" +
 	"\vknows_rules\x18\x98\x02 \x01(\bR\n" +
-	"knowsRules\"E\n" +
+	"knowsRules\x12&\n" +
+	"\x0eknows_version9\x18\x90\x03 \x01(\bR\rknowsVersion9\"E\n" +
 	"\n" +
 	"JobRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
@@ -28363,14 +29804,19 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x02 \x01(\bR\n" +
 	"consistent\x12\x16\n" +
-	"\x06former\x18\x03 \x01(\bR\x06former\"\x91\x01\n" +
+	"\x06former\x18\x03 \x01(\bR\x06former\"\xf4\x01\n" +
 	"\rStatusRequest\x12\x1e\n" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x18\n" +
 	"\adropped\x18Z \x01(\bR\adropped\x12\x1e\n" +
 	"\vfills_at_ns\x18n \x01(\x03R\tfillsAtNs\x12&\n" +
-	"\x0eknown_problems\x18\xde\x02 \x01(\bR\rknownProblems\"B\n" +
+	"\x0eknown_problems\x18\xde\x02 \x01(\bR\rknownProblems\x12\x1f\n" +
+	"\n" +
+	"configured\x18\xa4\x03 \x01(\bR\n" +
+	"configured\x12&\n" +
+	"\x0etold_receivers\x18\xb8\x03 \x01(\bR\rtoldReceivers\x12\x18\n" +
+	"\atold_to\x18\xb9\x03 \x01(\tR\x06toldTo\"B\n" +
 	"\fStatsRequest\x12\x12\n" +
 	"\x04days\x18\x01 \x01(\rR\x04days\x12\x1e\n" +
 	"\n" +
@@ -28567,7 +30013,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"consistent\x18\x01 \x01(\bR\n" +
 	"consistent\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\x04R\x02id\"\xb3\x0f\n" +
+	"\x02id\x18\x02 \x01(\x04R\x02id\"\xf3\x10\n" +
 	"\bResponse\x12)\n" +
 	"\x06answer\x18\x01 \x01(\v2\x11.orrery.v1.AnswerR\x06answer\x12&\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x12.orrery.v1.JobViewR\x04jobs\x12:\n" +
@@ -28619,9 +30065,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\fordered_from\x18\x91\x03 \x01(\x04R\vorderedFrom\x12 \n" +
 	"\vrestored_ns\x18\x92\x03 \x01(\x03R\n" +
 	"restoredNs\x120\n" +
+	"\brestored\x18\x9a\x03 \x01(\v2\x13.orrery.v1.RestoredR\brestored\x12&\n" +
+	"\x0etold_receivers\x18\xb8\x03 \x03(\tR\rtoldReceivers\x12$\n" +
+	"\x04told\x18\xb9\x03 \x03(\v2\x0f.orrery.v1.ToldR\x04told\x120\n" +
 	"\bstanding\x18\x93\x03 \x01(\v2\x13.orrery.v1.StandingR\bstanding\x127\n" +
 	"\vasked_items\x18\x94\x03 \x03(\v2\x15.orrery.v1.ItemValuesR\n" +
-	"askedItems\"\x80\x02\n" +
+	"askedItems\x12>\n" +
+	"\n" +
+	"configured\x18\xa4\x03 \x03(\v2\x1d.orrery.v1.ConfiguredSettingsR\n" +
+	"configured\"\x80\x02\n" +
 	"\aJobRuns\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\x04R\arunning\x12\x18\n" +
@@ -28720,7 +30172,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05renew\x18\x02 \x01(\tH\x00R\x05renew\x12\x1a\n" +
 	"\arelease\x18\x03 \x01(\tH\x00R\arelease\x12-\n" +
 	"\x06expire\x18\x04 \x01(\v2\x13.orrery.v1.TestHoldH\x00R\x06expireB\x06\n" +
-	"\x04step\"\xb1\x01\n" +
+	"\x04step\"\xea\x01\n" +
 	"\x0fArchiveLocation\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1a\n" +
 	"\bendpoint\x18\x02 \x01(\tR\bendpoint\x12\x16\n" +
@@ -28728,11 +30180,13 @@ const file_orrery_proto_rawDesc = "" +
 	"\n" +
 	"addressing\x18\x90\x03 \x01(\tR\n" +
 	"addressing\x127\n" +
-	"\bidentity\x18\x91\x03 \x01(\v2\x1a.orrery.v1.ArchiveIdentityR\bidentity\"M\n" +
+	"\bidentity\x18\x91\x03 \x01(\v2\x1a.orrery.v1.ArchiveIdentityR\bidentity\x12\x11\n" +
+	"\x03sse\x18\xa4\x03 \x01(\tR\x03sse\x12$\n" +
+	"\x0esse_kms_key_id\x18\xa5\x03 \x01(\tR\vsseKmsKeyId\"M\n" +
 	"\x0fArchiveIdentity\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06writer\x18\x02 \x01(\tR\x06writer\x12\x12\n" +
-	"\x04term\x18\x03 \x01(\x04R\x04term\"\x8d\a\n" +
+	"\x04term\x18\x03 \x01(\x04R\x04term\"\xb2\b\n" +
 	"\fArchiveState\x126\n" +
 	"\blocation\x18\x01 \x01(\v2\x1a.orrery.v1.ArchiveLocationR\blocation\x12\x19\n" +
 	"\blast_row\x18\x02 \x01(\x04R\alastRow\x12\x18\n" +
@@ -28764,14 +30218,26 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06off_ns\x18\x93\x03 \x01(\x03R\x05offNs\x129\n" +
 	"\fpending_gaps\x18\x94\x03 \x03(\v2\x15.orrery.v1.ArchiveGapR\vpendingGaps\x12\x1d\n" +
 	"\trecovered\x18\x95\x03 \x01(\bR\trecovered\x12\x1c\n" +
-	"\tbehind_ns\x18\x96\x03 \x01(\x03R\bbehindNs\x12 \n" +
+	"\tbehind_ns\x18\x96\x03 \x01(\x03R\bbehindNs\x12\x17\n" +
+	"\x06prompt\x18\x9a\x03 \x01(\x04R\x06prompt\x12\x1e\n" +
+	"\n" +
+	"changed_ns\x18\x9c\x03 \x01(\x03R\tchangedNs\x12\x1d\n" +
+	"\tundecided\x18\x9b\x03 \x01(\bR\tundecided\x12 \n" +
 	"\vforeign_row\x18\x97\x03 \x01(\x04R\n" +
-	"foreignRow\"e\n" +
+	"foreignRow\x12\x19\n" +
+	"\aawaited\x18\xa4\x03 \x01(\x04R\aawaited\x120\n" +
+	"\x06unsent\x18\xa5\x03 \x03(\v2\x17.orrery.v1.UnsentOutputR\x06unsent\"\x8b\x01\n" +
+	"\fUnsentOutput\x12\x16\n" +
+	"\x06member\x18\x01 \x01(\tR\x06member\x12\x1c\n" +
+	"\tadmission\x18\x02 \x01(\x04R\tadmission\x12\x14\n" +
+	"\x05scope\x18\x03 \x01(\tR\x05scope\x12\x1a\n" +
+	"\battempts\x18\x04 \x01(\rR\battempts\x12\x13\n" +
+	"\x05at_ns\x18\x05 \x01(\x03R\x04atNs\"e\n" +
 	"\vHistoryCopy\x12\x12\n" +
 	"\x04next\x18\x01 \x01(\tR\x04next\x12#\n" +
 	"\rdropped_after\x18\x02 \x01(\x04R\fdroppedAfter\x12\x1d\n" +
 	"\n" +
-	"dropped_to\x18\x03 \x01(\x04R\tdroppedTo\"\xa0\x02\n" +
+	"dropped_to\x18\x03 \x01(\x04R\tdroppedTo\"\xd3\x02\n" +
 	"\n" +
 	"ArchiveRow\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x13\n" +
@@ -28779,7 +30245,8 @@ const file_orrery_proto_rawDesc = "" +
 	"\badded_ns\x18\x03 \x01(\x03R\aaddedNs\x12:\n" +
 	"\texecution\x18\x04 \x01(\v2\x1a.orrery.v1.ExecutionRecordH\x00R\texecution\x12.\n" +
 	"\x05audit\x18\x05 \x01(\v2\x16.orrery.v1.AuditRecordH\x00R\x05audit\x12)\n" +
-	"\x03gap\x18\x06 \x01(\v2\x15.orrery.v1.ArchiveGapH\x00R\x03gap\x12+\n" +
+	"\x03gap\x18\x06 \x01(\v2\x15.orrery.v1.ArchiveGapH\x00R\x03gap\x121\n" +
+	"\baccepted\x18\a \x01(\v2\x13.orrery.v1.AcceptedH\x00R\baccepted\x12+\n" +
 	"\x04link\x18\x90\x03 \x01(\v2\x16.orrery.v1.ArchiveLinkR\x04linkB\x06\n" +
 	"\x04body\"H\n" +
 	"\vArchiveLink\x12\x1a\n" +
@@ -28898,10 +30365,11 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06resign\x18\x04 \x01(\v2\x14.orrery.v1.WorkerRefH\x00R\x06resign\x12+\n" +
 	"\x03set\x18\x05 \x01(\v2\x17.orrery.v1.ChangeWorkerH\x00R\x03set\x12/\n" +
 	"\x06copied\x18\x06 \x01(\v2\x15.orrery.v1.WorkerCopyH\x00R\x06copiedB\b\n" +
-	"\x06change\"=\n" +
+	"\x06change\"V\n" +
 	"\tWorkerRef\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
-	"\tadmission\x18\x02 \x01(\x04R\tadmission\">\n" +
+	"\tadmission\x18\x02 \x01(\x04R\tadmission\x12\x17\n" +
+	"\x06unsent\x18\xa4\x03 \x01(\rR\x06unsent\">\n" +
 	"\vSeenWorkers\x12/\n" +
 	"\aworkers\x18\x01 \x03(\v2\x15.orrery.v1.SeenWorkerR\aworkers\"\xb8\x01\n" +
 	"\n" +
@@ -28943,7 +30411,7 @@ func file_orrery_proto_rawDescGZIP() []byte {
 	return file_orrery_proto_rawDescData
 }
 
-var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 300)
+var file_orrery_proto_msgTypes = make([]protoimpl.MessageInfo, 313)
 var file_orrery_proto_goTypes = []any{
 	(*Job)(nil),                    // 0: orrery.v1.Job
 	(*CanaryStep)(nil),             // 1: orrery.v1.CanaryStep
@@ -29014,276 +30482,289 @@ var file_orrery_proto_goTypes = []any{
 	(*Undone)(nil),                 // 66: orrery.v1.Undone
 	(*WorkRequest)(nil),            // 67: orrery.v1.WorkRequest
 	(*Standing)(nil),               // 68: orrery.v1.Standing
-	(*ItemValues)(nil),             // 69: orrery.v1.ItemValues
-	(*EditedDefault)(nil),          // 70: orrery.v1.EditedDefault
-	(*Dismiss)(nil),                // 71: orrery.v1.Dismiss
-	(*Stuck)(nil),                  // 72: orrery.v1.Stuck
-	(*CountCalls)(nil),             // 73: orrery.v1.CountCalls
-	(*RefusedCalls)(nil),           // 74: orrery.v1.RefusedCalls
-	(*AcknowledgeProblem)(nil),     // 75: orrery.v1.AcknowledgeProblem
-	(*KnownProblem)(nil),           // 76: orrery.v1.KnownProblem
-	(*Acknowledgement)(nil),        // 77: orrery.v1.Acknowledgement
-	(*AttentionRequest)(nil),       // 78: orrery.v1.AttentionRequest
-	(*Concern)(nil),                // 79: orrery.v1.Concern
-	(*Holds)(nil),                  // 80: orrery.v1.Holds
-	(*Hold)(nil),                   // 81: orrery.v1.Hold
-	(*Release)(nil),                // 82: orrery.v1.Release
-	(*Approve)(nil),                // 83: orrery.v1.Approve
-	(*Cancel)(nil),                 // 84: orrery.v1.Cancel
-	(*Forget)(nil),                 // 85: orrery.v1.Forget
-	(*ExpiredJob)(nil),             // 86: orrery.v1.ExpiredJob
-	(*Slow)(nil),                   // 87: orrery.v1.Slow
-	(*SetClusterConfig)(nil),       // 88: orrery.v1.SetClusterConfig
-	(*SetPaused)(nil),              // 89: orrery.v1.SetPaused
-	(*RaiseVersion)(nil),           // 90: orrery.v1.RaiseVersion
-	(*DroppedWrite)(nil),           // 91: orrery.v1.DroppedWrite
-	(*ClearHistory)(nil),           // 92: orrery.v1.ClearHistory
-	(*PutSecret)(nil),              // 93: orrery.v1.PutSecret
-	(*RemoveSecret)(nil),           // 94: orrery.v1.RemoveSecret
-	(*WriteToken)(nil),             // 95: orrery.v1.WriteToken
-	(*Note)(nil),                   // 96: orrery.v1.Note
-	(*MoveDue)(nil),                // 97: orrery.v1.MoveDue
-	(*MovedDue)(nil),               // 98: orrery.v1.MovedDue
-	(*SetClock)(nil),               // 99: orrery.v1.SetClock
-	(*Drained)(nil),                // 100: orrery.v1.Drained
-	(*Answer)(nil),                 // 101: orrery.v1.Answer
-	(*StateMeta)(nil),              // 102: orrery.v1.StateMeta
-	(*Restored)(nil),               // 103: orrery.v1.Restored
-	(*JobRecord)(nil),              // 104: orrery.v1.JobRecord
-	(*JobState)(nil),               // 105: orrery.v1.JobState
-	(*UsualItems)(nil),             // 106: orrery.v1.UsualItems
-	(*FormerName)(nil),             // 107: orrery.v1.FormerName
-	(*FiredSpan)(nil),              // 108: orrery.v1.FiredSpan
-	(*FinishCheck)(nil),            // 109: orrery.v1.FinishCheck
-	(*Forecast)(nil),               // 110: orrery.v1.Forecast
-	(*ForecastStep)(nil),           // 111: orrery.v1.ForecastStep
-	(*BackfillRecord)(nil),         // 112: orrery.v1.BackfillRecord
-	(*BackfillJob)(nil),            // 113: orrery.v1.BackfillJob
-	(*Spans)(nil),                  // 114: orrery.v1.Spans
-	(*ExecutionRecord)(nil),        // 115: orrery.v1.ExecutionRecord
-	(*Waiver)(nil),                 // 116: orrery.v1.Waiver
-	(*Item)(nil),                   // 117: orrery.v1.Item
-	(*ItemRow)(nil),                // 118: orrery.v1.ItemRow
-	(*ItemTable)(nil),              // 119: orrery.v1.ItemTable
-	(*Approval)(nil),               // 120: orrery.v1.Approval
-	(*Progress)(nil),               // 121: orrery.v1.Progress
-	(*Watch)(nil),                  // 122: orrery.v1.Watch
-	(*Parent)(nil),                 // 123: orrery.v1.Parent
-	(*SlotRecord)(nil),             // 124: orrery.v1.SlotRecord
-	(*AttemptRecord)(nil),          // 125: orrery.v1.AttemptRecord
-	(*OutboxRow)(nil),              // 126: orrery.v1.OutboxRow
-	(*TreeRecord)(nil),             // 127: orrery.v1.TreeRecord
-	(*Correction)(nil),             // 128: orrery.v1.Correction
-	(*RequestRecord)(nil),          // 129: orrery.v1.RequestRecord
-	(*Notification)(nil),           // 130: orrery.v1.Notification
-	(*DayCount)(nil),               // 131: orrery.v1.DayCount
-	(*SecretRecord)(nil),           // 132: orrery.v1.SecretRecord
-	(*TokenRecord)(nil),            // 133: orrery.v1.TokenRecord
-	(*Booking)(nil),                // 134: orrery.v1.Booking
-	(*Body)(nil),                   // 135: orrery.v1.Body
-	(*NamedRecord)(nil),            // 136: orrery.v1.NamedRecord
-	(*Catalog)(nil),                // 137: orrery.v1.Catalog
-	(*AuditRecord)(nil),            // 138: orrery.v1.AuditRecord
-	(*SnapshotHeader)(nil),         // 139: orrery.v1.SnapshotHeader
-	(*SnapshotChunk)(nil),          // 140: orrery.v1.SnapshotChunk
-	(*SnapshotTrailer)(nil),        // 141: orrery.v1.SnapshotTrailer
-	(*Event)(nil),                  // 142: orrery.v1.Event
-	(*Envelope)(nil),               // 143: orrery.v1.Envelope
-	(*Heartbeat)(nil),              // 144: orrery.v1.Heartbeat
-	(*HeldAttempt)(nil),            // 145: orrery.v1.HeldAttempt
-	(*HeartbeatGranted)(nil),       // 146: orrery.v1.HeartbeatGranted
-	(*Watches)(nil),                // 147: orrery.v1.Watches
-	(*AskHash)(nil),                // 148: orrery.v1.AskHash
-	(*HashKnown)(nil),              // 149: orrery.v1.HashKnown
-	(*WatchedTrigger)(nil),         // 150: orrery.v1.WatchedTrigger
-	(*FormerTrigger)(nil),          // 151: orrery.v1.FormerTrigger
-	(*NotLeader)(nil),              // 152: orrery.v1.NotLeader
-	(*LeaderKnown)(nil),            // 153: orrery.v1.LeaderKnown
-	(*AskLeader)(nil),              // 154: orrery.v1.AskLeader
-	(*CheckRoute)(nil),             // 155: orrery.v1.CheckRoute
-	(*AskLeases)(nil),              // 156: orrery.v1.AskLeases
-	(*LeasesLeft)(nil),             // 157: orrery.v1.LeasesLeft
-	(*OfferAttempts)(nil),          // 158: orrery.v1.OfferAttempts
-	(*OfferAccepted)(nil),          // 159: orrery.v1.OfferAccepted
-	(*RunAttempt)(nil),             // 160: orrery.v1.RunAttempt
-	(*ExpectCalls)(nil),            // 161: orrery.v1.ExpectCalls
-	(*ExpectedCalls)(nil),          // 162: orrery.v1.ExpectedCalls
-	(*Confinement)(nil),            // 163: orrery.v1.Confinement
-	(*AttemptStarted)(nil),         // 164: orrery.v1.AttemptStarted
-	(*AttemptRefused)(nil),         // 165: orrery.v1.AttemptRefused
-	(*CancelAttempt)(nil),          // 166: orrery.v1.CancelAttempt
-	(*UpdateAttempt)(nil),          // 167: orrery.v1.UpdateAttempt
-	(*AttemptDone)(nil),            // 168: orrery.v1.AttemptDone
-	(*AttemptDoneAck)(nil),         // 169: orrery.v1.AttemptDoneAck
-	(*ClientRequest)(nil),          // 170: orrery.v1.ClientRequest
-	(*ClientReply)(nil),            // 171: orrery.v1.ClientReply
-	(*Request)(nil),                // 172: orrery.v1.Request
-	(*ListTokensRequest)(nil),      // 173: orrery.v1.ListTokensRequest
-	(*IdentifyRequest)(nil),        // 174: orrery.v1.IdentifyRequest
-	(*TrialRequest)(nil),           // 175: orrery.v1.TrialRequest
-	(*Objection)(nil),              // 176: orrery.v1.Objection
-	(*Detach)(nil),                 // 177: orrery.v1.Detach
-	(*RenameJob)(nil),              // 178: orrery.v1.RenameJob
-	(*RenameJobRequest)(nil),       // 179: orrery.v1.RenameJobRequest
-	(*Pipeline)(nil),               // 180: orrery.v1.Pipeline
-	(*WriteJobsRequest)(nil),       // 181: orrery.v1.WriteJobsRequest
-	(*RecallRequest)(nil),          // 182: orrery.v1.RecallRequest
-	(*PutJobRequest)(nil),          // 183: orrery.v1.PutJobRequest
-	(*JobRequest)(nil),             // 184: orrery.v1.JobRequest
-	(*ToggleRequest)(nil),          // 185: orrery.v1.ToggleRequest
-	(*RunRequest)(nil),             // 186: orrery.v1.RunRequest
-	(*ClearHistoryRequest)(nil),    // 187: orrery.v1.ClearHistoryRequest
-	(*BackfillRequest)(nil),        // 188: orrery.v1.BackfillRequest
-	(*StartBackfillRequest)(nil),   // 189: orrery.v1.StartBackfillRequest
-	(*ListBackfillsRequest)(nil),   // 190: orrery.v1.ListBackfillsRequest
-	(*ForecastRequest)(nil),        // 191: orrery.v1.ForecastRequest
-	(*CancelRequest)(nil),          // 192: orrery.v1.CancelRequest
-	(*PauseRequest)(nil),           // 193: orrery.v1.PauseRequest
-	(*GetJobRequest)(nil),          // 194: orrery.v1.GetJobRequest
-	(*StatusRequest)(nil),          // 195: orrery.v1.StatusRequest
-	(*StatsRequest)(nil),           // 196: orrery.v1.StatsRequest
-	(*ListJobsRequest)(nil),        // 197: orrery.v1.ListJobsRequest
-	(*ListPart)(nil),               // 198: orrery.v1.ListPart
-	(*ListRest)(nil),               // 199: orrery.v1.ListRest
-	(*ListPosition)(nil),           // 200: orrery.v1.ListPosition
-	(*SchedulesRequest)(nil),       // 201: orrery.v1.SchedulesRequest
-	(*ScheduleGroup)(nil),          // 202: orrery.v1.ScheduleGroup
-	(*ListRunsRequest)(nil),        // 203: orrery.v1.ListRunsRequest
-	(*CountRequest)(nil),           // 204: orrery.v1.CountRequest
-	(*ChainRequest)(nil),           // 205: orrery.v1.ChainRequest
-	(*HistoryCut)(nil),             // 206: orrery.v1.HistoryCut
-	(*ListExecutionsRequest)(nil),  // 207: orrery.v1.ListExecutionsRequest
-	(*ListSecretsRequest)(nil),     // 208: orrery.v1.ListSecretsRequest
-	(*ListNamedRequest)(nil),       // 209: orrery.v1.ListNamedRequest
-	(*BookRequest)(nil),            // 210: orrery.v1.BookRequest
-	(*PingRequest)(nil),            // 211: orrery.v1.PingRequest
-	(*ListBookingsRequest)(nil),    // 212: orrery.v1.ListBookingsRequest
-	(*ResourceUseRequest)(nil),     // 213: orrery.v1.ResourceUseRequest
-	(*ListAuditRequest)(nil),       // 214: orrery.v1.ListAuditRequest
-	(*GetExecutionRequest)(nil),    // 215: orrery.v1.GetExecutionRequest
-	(*Response)(nil),               // 216: orrery.v1.Response
-	(*JobRuns)(nil),                // 217: orrery.v1.JobRuns
-	(*Streak)(nil),                 // 218: orrery.v1.Streak
-	(*Run)(nil),                    // 219: orrery.v1.Run
-	(*Count)(nil),                  // 220: orrery.v1.Count
-	(*ReadyJob)(nil),               // 221: orrery.v1.ReadyJob
-	(*SecretView)(nil),             // 222: orrery.v1.SecretView
-	(*ResourceUse)(nil),            // 223: orrery.v1.ResourceUse
-	(*Fill)(nil),                   // 224: orrery.v1.Fill
-	(*ResourceUser)(nil),           // 225: orrery.v1.ResourceUser
-	(*TestHold)(nil),               // 226: orrery.v1.TestHold
-	(*HoldForTest)(nil),            // 227: orrery.v1.HoldForTest
-	(*ArchiveLocation)(nil),        // 228: orrery.v1.ArchiveLocation
-	(*ArchiveIdentity)(nil),        // 229: orrery.v1.ArchiveIdentity
-	(*ArchiveState)(nil),           // 230: orrery.v1.ArchiveState
-	(*HistoryCopy)(nil),            // 231: orrery.v1.HistoryCopy
-	(*ArchiveRow)(nil),             // 232: orrery.v1.ArchiveRow
-	(*ArchiveLink)(nil),            // 233: orrery.v1.ArchiveLink
-	(*ArchiveGap)(nil),             // 234: orrery.v1.ArchiveGap
-	(*FormerScope)(nil),            // 235: orrery.v1.FormerScope
-	(*ArchiveFile)(nil),            // 236: orrery.v1.ArchiveFile
-	(*SetArchive)(nil),             // 237: orrery.v1.SetArchive
-	(*FlushArchive)(nil),           // 238: orrery.v1.FlushArchive
-	(*CopyHistory)(nil),            // 239: orrery.v1.CopyHistory
-	(*Seal)(nil),                   // 240: orrery.v1.Seal
-	(*Archived)(nil),               // 241: orrery.v1.Archived
-	(*ListArchiveRowsRequest)(nil), // 242: orrery.v1.ListArchiveRowsRequest
-	(*NamedView)(nil),              // 243: orrery.v1.NamedView
-	(*JobView)(nil),                // 244: orrery.v1.JobView
-	(*NotedAttempt)(nil),           // 245: orrery.v1.NotedAttempt
-	(*WorkerRecord)(nil),           // 246: orrery.v1.WorkerRecord
-	(*WorkerCopy)(nil),             // 247: orrery.v1.WorkerCopy
-	(*WriteWorker)(nil),            // 248: orrery.v1.WriteWorker
-	(*WorkerRef)(nil),              // 249: orrery.v1.WorkerRef
-	(*SeenWorkers)(nil),            // 250: orrery.v1.SeenWorkers
-	(*SeenWorker)(nil),             // 251: orrery.v1.SeenWorker
-	(*ChangeWorker)(nil),           // 252: orrery.v1.ChangeWorker
-	(*AdmitWorker)(nil),            // 253: orrery.v1.AdmitWorker
-	(*ListWorkersRequest)(nil),     // 254: orrery.v1.ListWorkersRequest
-	nil,                            // 255: orrery.v1.Job.TagsEntry
-	nil,                            // 256: orrery.v1.Job.MetadataEntry
-	nil,                            // 257: orrery.v1.Job.LabelsEntry
-	nil,                            // 258: orrery.v1.Job.ExecutorConfigEntry
-	nil,                            // 259: orrery.v1.Job.ProcessorsEntry
-	nil,                            // 260: orrery.v1.Job.ParamsEntry
-	nil,                            // 261: orrery.v1.Job.UsesEntry
-	nil,                            // 262: orrery.v1.Each.ParamsEntry
-	nil,                            // 263: orrery.v1.JobTrigger.OptionsEntry
-	nil,                            // 264: orrery.v1.Values.PlainEntry
-	nil,                            // 265: orrery.v1.Values.SealedEntry
-	nil,                            // 266: orrery.v1.Webhook.HeadersEntry
-	nil,                            // 267: orrery.v1.Processor.ConfigEntry
-	nil,                            // 268: orrery.v1.Scope.MembersEntry
-	nil,                            // 269: orrery.v1.Scope.QuotasEntry
-	nil,                            // 270: orrery.v1.Pause.MembersEntry
-	nil,                            // 271: orrery.v1.Result.ResultsEntry
-	nil,                            // 272: orrery.v1.Handed.SealedEntry
-	nil,                            // 273: orrery.v1.Repair.ResultsEntry
-	nil,                            // 274: orrery.v1.Repair.SealedEntry
-	nil,                            // 275: orrery.v1.Repair.LaterEntry
-	nil,                            // 276: orrery.v1.WorkRequest.ChangedEntry
-	nil,                            // 277: orrery.v1.ExecutionRecord.CarriedEntry
-	nil,                            // 278: orrery.v1.ExecutionRecord.ResultsEntry
-	nil,                            // 279: orrery.v1.ExecutionRecord.SealedResultsEntry
-	nil,                            // 280: orrery.v1.ExecutionRecord.OutputsEntry
-	nil,                            // 281: orrery.v1.Parent.ResultsEntry
-	nil,                            // 282: orrery.v1.Notification.SecretsEntry
-	nil,                            // 283: orrery.v1.TokenRecord.TagsEntry
-	nil,                            // 284: orrery.v1.Heartbeat.ResourcesEntry
-	nil,                            // 285: orrery.v1.Heartbeat.WatchProblemsEntry
-	nil,                            // 286: orrery.v1.WatchedTrigger.ParamsEntry
-	nil,                            // 287: orrery.v1.WatchedTrigger.SecretsEntry
-	nil,                            // 288: orrery.v1.LeasesLeft.LeftNsEntry
-	nil,                            // 289: orrery.v1.RunAttempt.ExecutorConfigEntry
-	nil,                            // 290: orrery.v1.RunAttempt.ProcessorsEntry
-	nil,                            // 291: orrery.v1.RunAttempt.SecretsEntry
-	nil,                            // 292: orrery.v1.ExpectedCalls.OptionsEntry
-	nil,                            // 293: orrery.v1.Confinement.MembersEntry
-	nil,                            // 294: orrery.v1.TrialRequest.JobsAddedEntry
-	nil,                            // 295: orrery.v1.Pipeline.ClaimsEntry
-	nil,                            // 296: orrery.v1.ListJobsRequest.MetadataEntry
-	nil,                            // 297: orrery.v1.ListJobsRequest.LabelsEntry
-	nil,                            // 298: orrery.v1.TestHold.UsesEntry
-	nil,                            // 299: orrery.v1.WorkerRecord.TagsEntry
+	(*Doubt)(nil),                  // 69: orrery.v1.Doubt
+	(*ItemValues)(nil),             // 70: orrery.v1.ItemValues
+	(*EditedDefault)(nil),          // 71: orrery.v1.EditedDefault
+	(*Dismiss)(nil),                // 72: orrery.v1.Dismiss
+	(*Stuck)(nil),                  // 73: orrery.v1.Stuck
+	(*CountCalls)(nil),             // 74: orrery.v1.CountCalls
+	(*RefusedCalls)(nil),           // 75: orrery.v1.RefusedCalls
+	(*AcknowledgeProblem)(nil),     // 76: orrery.v1.AcknowledgeProblem
+	(*KnownProblem)(nil),           // 77: orrery.v1.KnownProblem
+	(*Sighting)(nil),               // 78: orrery.v1.Sighting
+	(*Acknowledgement)(nil),        // 79: orrery.v1.Acknowledgement
+	(*AttentionRequest)(nil),       // 80: orrery.v1.AttentionRequest
+	(*Concern)(nil),                // 81: orrery.v1.Concern
+	(*Holds)(nil),                  // 82: orrery.v1.Holds
+	(*Hold)(nil),                   // 83: orrery.v1.Hold
+	(*Release)(nil),                // 84: orrery.v1.Release
+	(*Approve)(nil),                // 85: orrery.v1.Approve
+	(*Cancel)(nil),                 // 86: orrery.v1.Cancel
+	(*Forget)(nil),                 // 87: orrery.v1.Forget
+	(*ExpiredJob)(nil),             // 88: orrery.v1.ExpiredJob
+	(*Slow)(nil),                   // 89: orrery.v1.Slow
+	(*SetClusterConfig)(nil),       // 90: orrery.v1.SetClusterConfig
+	(*ConfiguredSettings)(nil),     // 91: orrery.v1.ConfiguredSettings
+	(*SetPaused)(nil),              // 92: orrery.v1.SetPaused
+	(*RaiseVersion)(nil),           // 93: orrery.v1.RaiseVersion
+	(*DroppedWrite)(nil),           // 94: orrery.v1.DroppedWrite
+	(*ClearHistory)(nil),           // 95: orrery.v1.ClearHistory
+	(*PutSecret)(nil),              // 96: orrery.v1.PutSecret
+	(*RemoveSecret)(nil),           // 97: orrery.v1.RemoveSecret
+	(*WriteToken)(nil),             // 98: orrery.v1.WriteToken
+	(*Note)(nil),                   // 99: orrery.v1.Note
+	(*MoveDue)(nil),                // 100: orrery.v1.MoveDue
+	(*MovedDue)(nil),               // 101: orrery.v1.MovedDue
+	(*SetClock)(nil),               // 102: orrery.v1.SetClock
+	(*Drained)(nil),                // 103: orrery.v1.Drained
+	(*Settled)(nil),                // 104: orrery.v1.Settled
+	(*Told)(nil),                   // 105: orrery.v1.Told
+	(*RecordTold)(nil),             // 106: orrery.v1.RecordTold
+	(*Answer)(nil),                 // 107: orrery.v1.Answer
+	(*StateMeta)(nil),              // 108: orrery.v1.StateMeta
+	(*Restored)(nil),               // 109: orrery.v1.Restored
+	(*UnreadArchive)(nil),          // 110: orrery.v1.UnreadArchive
+	(*Learn)(nil),                  // 111: orrery.v1.Learn
+	(*Accepted)(nil),               // 112: orrery.v1.Accepted
+	(*JobRecord)(nil),              // 113: orrery.v1.JobRecord
+	(*JobState)(nil),               // 114: orrery.v1.JobState
+	(*UsualItems)(nil),             // 115: orrery.v1.UsualItems
+	(*FormerName)(nil),             // 116: orrery.v1.FormerName
+	(*FiredSpan)(nil),              // 117: orrery.v1.FiredSpan
+	(*FinishCheck)(nil),            // 118: orrery.v1.FinishCheck
+	(*Forecast)(nil),               // 119: orrery.v1.Forecast
+	(*ForecastStep)(nil),           // 120: orrery.v1.ForecastStep
+	(*BackfillRecord)(nil),         // 121: orrery.v1.BackfillRecord
+	(*BackfillJob)(nil),            // 122: orrery.v1.BackfillJob
+	(*Spans)(nil),                  // 123: orrery.v1.Spans
+	(*ExecutionRecord)(nil),        // 124: orrery.v1.ExecutionRecord
+	(*Waiver)(nil),                 // 125: orrery.v1.Waiver
+	(*Item)(nil),                   // 126: orrery.v1.Item
+	(*ItemRow)(nil),                // 127: orrery.v1.ItemRow
+	(*ItemTable)(nil),              // 128: orrery.v1.ItemTable
+	(*Approval)(nil),               // 129: orrery.v1.Approval
+	(*Progress)(nil),               // 130: orrery.v1.Progress
+	(*Watch)(nil),                  // 131: orrery.v1.Watch
+	(*Parent)(nil),                 // 132: orrery.v1.Parent
+	(*SlotRecord)(nil),             // 133: orrery.v1.SlotRecord
+	(*AttemptRecord)(nil),          // 134: orrery.v1.AttemptRecord
+	(*OutboxRow)(nil),              // 135: orrery.v1.OutboxRow
+	(*TreeRecord)(nil),             // 136: orrery.v1.TreeRecord
+	(*Correction)(nil),             // 137: orrery.v1.Correction
+	(*RequestRecord)(nil),          // 138: orrery.v1.RequestRecord
+	(*Notification)(nil),           // 139: orrery.v1.Notification
+	(*Delivery)(nil),               // 140: orrery.v1.Delivery
+	(*DayCount)(nil),               // 141: orrery.v1.DayCount
+	(*SecretRecord)(nil),           // 142: orrery.v1.SecretRecord
+	(*TokenRecord)(nil),            // 143: orrery.v1.TokenRecord
+	(*Booking)(nil),                // 144: orrery.v1.Booking
+	(*Body)(nil),                   // 145: orrery.v1.Body
+	(*NamedRecord)(nil),            // 146: orrery.v1.NamedRecord
+	(*Catalog)(nil),                // 147: orrery.v1.Catalog
+	(*AuditRecord)(nil),            // 148: orrery.v1.AuditRecord
+	(*SnapshotHeader)(nil),         // 149: orrery.v1.SnapshotHeader
+	(*SnapshotChunk)(nil),          // 150: orrery.v1.SnapshotChunk
+	(*SnapshotTrailer)(nil),        // 151: orrery.v1.SnapshotTrailer
+	(*Event)(nil),                  // 152: orrery.v1.Event
+	(*Envelope)(nil),               // 153: orrery.v1.Envelope
+	(*Heartbeat)(nil),              // 154: orrery.v1.Heartbeat
+	(*HeldAttempt)(nil),            // 155: orrery.v1.HeldAttempt
+	(*HeartbeatGranted)(nil),       // 156: orrery.v1.HeartbeatGranted
+	(*Watches)(nil),                // 157: orrery.v1.Watches
+	(*AskHash)(nil),                // 158: orrery.v1.AskHash
+	(*HashKnown)(nil),              // 159: orrery.v1.HashKnown
+	(*WatchedTrigger)(nil),         // 160: orrery.v1.WatchedTrigger
+	(*FormerTrigger)(nil),          // 161: orrery.v1.FormerTrigger
+	(*NotLeader)(nil),              // 162: orrery.v1.NotLeader
+	(*LeaderKnown)(nil),            // 163: orrery.v1.LeaderKnown
+	(*AskLeader)(nil),              // 164: orrery.v1.AskLeader
+	(*CheckRoute)(nil),             // 165: orrery.v1.CheckRoute
+	(*AskLeases)(nil),              // 166: orrery.v1.AskLeases
+	(*LeasesLeft)(nil),             // 167: orrery.v1.LeasesLeft
+	(*OfferAttempts)(nil),          // 168: orrery.v1.OfferAttempts
+	(*OfferAccepted)(nil),          // 169: orrery.v1.OfferAccepted
+	(*RunAttempt)(nil),             // 170: orrery.v1.RunAttempt
+	(*ExpectCalls)(nil),            // 171: orrery.v1.ExpectCalls
+	(*ExpectedCalls)(nil),          // 172: orrery.v1.ExpectedCalls
+	(*Confinement)(nil),            // 173: orrery.v1.Confinement
+	(*AttemptStarted)(nil),         // 174: orrery.v1.AttemptStarted
+	(*AttemptRefused)(nil),         // 175: orrery.v1.AttemptRefused
+	(*CancelAttempt)(nil),          // 176: orrery.v1.CancelAttempt
+	(*UpdateAttempt)(nil),          // 177: orrery.v1.UpdateAttempt
+	(*AttemptDone)(nil),            // 178: orrery.v1.AttemptDone
+	(*AttemptDoneAck)(nil),         // 179: orrery.v1.AttemptDoneAck
+	(*ClientRequest)(nil),          // 180: orrery.v1.ClientRequest
+	(*ClientReply)(nil),            // 181: orrery.v1.ClientReply
+	(*Request)(nil),                // 182: orrery.v1.Request
+	(*ListTokensRequest)(nil),      // 183: orrery.v1.ListTokensRequest
+	(*IdentifyRequest)(nil),        // 184: orrery.v1.IdentifyRequest
+	(*TrialRequest)(nil),           // 185: orrery.v1.TrialRequest
+	(*Objection)(nil),              // 186: orrery.v1.Objection
+	(*Detach)(nil),                 // 187: orrery.v1.Detach
+	(*RenameJob)(nil),              // 188: orrery.v1.RenameJob
+	(*RenameJobRequest)(nil),       // 189: orrery.v1.RenameJobRequest
+	(*Pipeline)(nil),               // 190: orrery.v1.Pipeline
+	(*WriteJobsRequest)(nil),       // 191: orrery.v1.WriteJobsRequest
+	(*RecallRequest)(nil),          // 192: orrery.v1.RecallRequest
+	(*PutJobRequest)(nil),          // 193: orrery.v1.PutJobRequest
+	(*JobRequest)(nil),             // 194: orrery.v1.JobRequest
+	(*ToggleRequest)(nil),          // 195: orrery.v1.ToggleRequest
+	(*RunRequest)(nil),             // 196: orrery.v1.RunRequest
+	(*ClearHistoryRequest)(nil),    // 197: orrery.v1.ClearHistoryRequest
+	(*BackfillRequest)(nil),        // 198: orrery.v1.BackfillRequest
+	(*StartBackfillRequest)(nil),   // 199: orrery.v1.StartBackfillRequest
+	(*ListBackfillsRequest)(nil),   // 200: orrery.v1.ListBackfillsRequest
+	(*ForecastRequest)(nil),        // 201: orrery.v1.ForecastRequest
+	(*CancelRequest)(nil),          // 202: orrery.v1.CancelRequest
+	(*PauseRequest)(nil),           // 203: orrery.v1.PauseRequest
+	(*GetJobRequest)(nil),          // 204: orrery.v1.GetJobRequest
+	(*StatusRequest)(nil),          // 205: orrery.v1.StatusRequest
+	(*StatsRequest)(nil),           // 206: orrery.v1.StatsRequest
+	(*ListJobsRequest)(nil),        // 207: orrery.v1.ListJobsRequest
+	(*ListPart)(nil),               // 208: orrery.v1.ListPart
+	(*ListRest)(nil),               // 209: orrery.v1.ListRest
+	(*ListPosition)(nil),           // 210: orrery.v1.ListPosition
+	(*SchedulesRequest)(nil),       // 211: orrery.v1.SchedulesRequest
+	(*ScheduleGroup)(nil),          // 212: orrery.v1.ScheduleGroup
+	(*ListRunsRequest)(nil),        // 213: orrery.v1.ListRunsRequest
+	(*CountRequest)(nil),           // 214: orrery.v1.CountRequest
+	(*ChainRequest)(nil),           // 215: orrery.v1.ChainRequest
+	(*HistoryCut)(nil),             // 216: orrery.v1.HistoryCut
+	(*ListExecutionsRequest)(nil),  // 217: orrery.v1.ListExecutionsRequest
+	(*ListSecretsRequest)(nil),     // 218: orrery.v1.ListSecretsRequest
+	(*ListNamedRequest)(nil),       // 219: orrery.v1.ListNamedRequest
+	(*BookRequest)(nil),            // 220: orrery.v1.BookRequest
+	(*PingRequest)(nil),            // 221: orrery.v1.PingRequest
+	(*ListBookingsRequest)(nil),    // 222: orrery.v1.ListBookingsRequest
+	(*ResourceUseRequest)(nil),     // 223: orrery.v1.ResourceUseRequest
+	(*ListAuditRequest)(nil),       // 224: orrery.v1.ListAuditRequest
+	(*GetExecutionRequest)(nil),    // 225: orrery.v1.GetExecutionRequest
+	(*Response)(nil),               // 226: orrery.v1.Response
+	(*JobRuns)(nil),                // 227: orrery.v1.JobRuns
+	(*Streak)(nil),                 // 228: orrery.v1.Streak
+	(*Run)(nil),                    // 229: orrery.v1.Run
+	(*Count)(nil),                  // 230: orrery.v1.Count
+	(*ReadyJob)(nil),               // 231: orrery.v1.ReadyJob
+	(*SecretView)(nil),             // 232: orrery.v1.SecretView
+	(*ResourceUse)(nil),            // 233: orrery.v1.ResourceUse
+	(*Fill)(nil),                   // 234: orrery.v1.Fill
+	(*ResourceUser)(nil),           // 235: orrery.v1.ResourceUser
+	(*TestHold)(nil),               // 236: orrery.v1.TestHold
+	(*HoldForTest)(nil),            // 237: orrery.v1.HoldForTest
+	(*ArchiveLocation)(nil),        // 238: orrery.v1.ArchiveLocation
+	(*ArchiveIdentity)(nil),        // 239: orrery.v1.ArchiveIdentity
+	(*ArchiveState)(nil),           // 240: orrery.v1.ArchiveState
+	(*UnsentOutput)(nil),           // 241: orrery.v1.UnsentOutput
+	(*HistoryCopy)(nil),            // 242: orrery.v1.HistoryCopy
+	(*ArchiveRow)(nil),             // 243: orrery.v1.ArchiveRow
+	(*ArchiveLink)(nil),            // 244: orrery.v1.ArchiveLink
+	(*ArchiveGap)(nil),             // 245: orrery.v1.ArchiveGap
+	(*FormerScope)(nil),            // 246: orrery.v1.FormerScope
+	(*ArchiveFile)(nil),            // 247: orrery.v1.ArchiveFile
+	(*SetArchive)(nil),             // 248: orrery.v1.SetArchive
+	(*FlushArchive)(nil),           // 249: orrery.v1.FlushArchive
+	(*CopyHistory)(nil),            // 250: orrery.v1.CopyHistory
+	(*Seal)(nil),                   // 251: orrery.v1.Seal
+	(*Archived)(nil),               // 252: orrery.v1.Archived
+	(*ListArchiveRowsRequest)(nil), // 253: orrery.v1.ListArchiveRowsRequest
+	(*NamedView)(nil),              // 254: orrery.v1.NamedView
+	(*JobView)(nil),                // 255: orrery.v1.JobView
+	(*NotedAttempt)(nil),           // 256: orrery.v1.NotedAttempt
+	(*WorkerRecord)(nil),           // 257: orrery.v1.WorkerRecord
+	(*WorkerCopy)(nil),             // 258: orrery.v1.WorkerCopy
+	(*WriteWorker)(nil),            // 259: orrery.v1.WriteWorker
+	(*WorkerRef)(nil),              // 260: orrery.v1.WorkerRef
+	(*SeenWorkers)(nil),            // 261: orrery.v1.SeenWorkers
+	(*SeenWorker)(nil),             // 262: orrery.v1.SeenWorker
+	(*ChangeWorker)(nil),           // 263: orrery.v1.ChangeWorker
+	(*AdmitWorker)(nil),            // 264: orrery.v1.AdmitWorker
+	(*ListWorkersRequest)(nil),     // 265: orrery.v1.ListWorkersRequest
+	nil,                            // 266: orrery.v1.Job.TagsEntry
+	nil,                            // 267: orrery.v1.Job.MetadataEntry
+	nil,                            // 268: orrery.v1.Job.LabelsEntry
+	nil,                            // 269: orrery.v1.Job.ExecutorConfigEntry
+	nil,                            // 270: orrery.v1.Job.ProcessorsEntry
+	nil,                            // 271: orrery.v1.Job.ParamsEntry
+	nil,                            // 272: orrery.v1.Job.UsesEntry
+	nil,                            // 273: orrery.v1.Each.ParamsEntry
+	nil,                            // 274: orrery.v1.JobTrigger.OptionsEntry
+	nil,                            // 275: orrery.v1.Values.PlainEntry
+	nil,                            // 276: orrery.v1.Values.SealedEntry
+	nil,                            // 277: orrery.v1.Webhook.HeadersEntry
+	nil,                            // 278: orrery.v1.Processor.ConfigEntry
+	nil,                            // 279: orrery.v1.Scope.MembersEntry
+	nil,                            // 280: orrery.v1.Scope.QuotasEntry
+	nil,                            // 281: orrery.v1.Pause.MembersEntry
+	nil,                            // 282: orrery.v1.Result.ResultsEntry
+	nil,                            // 283: orrery.v1.Handed.SealedEntry
+	nil,                            // 284: orrery.v1.Repair.ResultsEntry
+	nil,                            // 285: orrery.v1.Repair.SealedEntry
+	nil,                            // 286: orrery.v1.Repair.LaterEntry
+	nil,                            // 287: orrery.v1.WorkRequest.ChangedEntry
+	nil,                            // 288: orrery.v1.Sighting.TagsEntry
+	nil,                            // 289: orrery.v1.AttentionRequest.SlotsEntry
+	nil,                            // 290: orrery.v1.ExecutionRecord.CarriedEntry
+	nil,                            // 291: orrery.v1.ExecutionRecord.ResultsEntry
+	nil,                            // 292: orrery.v1.ExecutionRecord.SealedResultsEntry
+	nil,                            // 293: orrery.v1.ExecutionRecord.OutputsEntry
+	nil,                            // 294: orrery.v1.Parent.ResultsEntry
+	nil,                            // 295: orrery.v1.Notification.SecretsEntry
+	nil,                            // 296: orrery.v1.TokenRecord.TagsEntry
+	nil,                            // 297: orrery.v1.Heartbeat.ResourcesEntry
+	nil,                            // 298: orrery.v1.Heartbeat.WatchProblemsEntry
+	nil,                            // 299: orrery.v1.WatchedTrigger.ParamsEntry
+	nil,                            // 300: orrery.v1.WatchedTrigger.SecretsEntry
+	nil,                            // 301: orrery.v1.LeasesLeft.LeftNsEntry
+	nil,                            // 302: orrery.v1.RunAttempt.ExecutorConfigEntry
+	nil,                            // 303: orrery.v1.RunAttempt.ProcessorsEntry
+	nil,                            // 304: orrery.v1.RunAttempt.SecretsEntry
+	nil,                            // 305: orrery.v1.ExpectedCalls.OptionsEntry
+	nil,                            // 306: orrery.v1.Confinement.MembersEntry
+	nil,                            // 307: orrery.v1.TrialRequest.JobsAddedEntry
+	nil,                            // 308: orrery.v1.Pipeline.ClaimsEntry
+	nil,                            // 309: orrery.v1.ListJobsRequest.MetadataEntry
+	nil,                            // 310: orrery.v1.ListJobsRequest.LabelsEntry
+	nil,                            // 311: orrery.v1.TestHold.UsesEntry
+	nil,                            // 312: orrery.v1.WorkerRecord.TagsEntry
 }
 var file_orrery_proto_depIdxs = []int32{
-	255, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
-	256, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
-	257, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
+	266, // 0: orrery.v1.Job.tags:type_name -> orrery.v1.Job.TagsEntry
+	267, // 1: orrery.v1.Job.metadata:type_name -> orrery.v1.Job.MetadataEntry
+	268, // 2: orrery.v1.Job.labels:type_name -> orrery.v1.Job.LabelsEntry
 	9,   // 3: orrery.v1.Job.retry:type_name -> orrery.v1.Retry
 	10,  // 4: orrery.v1.Job.needs:type_name -> orrery.v1.Need
-	258, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
-	259, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
+	269, // 5: orrery.v1.Job.executor_config:type_name -> orrery.v1.Job.ExecutorConfigEntry
+	270, // 6: orrery.v1.Job.processors:type_name -> orrery.v1.Job.ProcessorsEntry
 	11,  // 7: orrery.v1.Job.notify:type_name -> orrery.v1.Notify
 	8,   // 8: orrery.v1.Job.days:type_name -> orrery.v1.Days
 	10,  // 9: orrery.v1.Job.wait_for:type_name -> orrery.v1.Need
-	260, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
+	271, // 10: orrery.v1.Job.params:type_name -> orrery.v1.Job.ParamsEntry
 	5,   // 11: orrery.v1.Job.triggers:type_name -> orrery.v1.JobTrigger
-	261, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
+	272, // 12: orrery.v1.Job.uses:type_name -> orrery.v1.Job.UsesEntry
 	3,   // 13: orrery.v1.Job.each:type_name -> orrery.v1.Each
 	1,   // 14: orrery.v1.Job.canary:type_name -> orrery.v1.CanaryStep
 	2,   // 15: orrery.v1.Job.approval:type_name -> orrery.v1.ApprovalRule
-	262, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
-	263, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
-	264, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
-	265, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
+	273, // 16: orrery.v1.Each.params:type_name -> orrery.v1.Each.ParamsEntry
+	274, // 17: orrery.v1.JobTrigger.options:type_name -> orrery.v1.JobTrigger.OptionsEntry
+	275, // 18: orrery.v1.Values.plain:type_name -> orrery.v1.Values.PlainEntry
+	276, // 19: orrery.v1.Values.sealed:type_name -> orrery.v1.Values.SealedEntry
 	12,  // 20: orrery.v1.Notify.before:type_name -> orrery.v1.Webhook
 	12,  // 21: orrery.v1.Notify.after:type_name -> orrery.v1.Webhook
-	266, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
-	267, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
+	277, // 22: orrery.v1.Webhook.headers:type_name -> orrery.v1.Webhook.HeadersEntry
+	278, // 23: orrery.v1.Processor.config:type_name -> orrery.v1.Processor.ConfigEntry
 	17,  // 24: orrery.v1.Named.pause:type_name -> orrery.v1.Pause
 	15,  // 25: orrery.v1.Named.team:type_name -> orrery.v1.Scope
-	268, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
+	279, // 26: orrery.v1.Scope.members:type_name -> orrery.v1.Scope.MembersEntry
 	16,  // 27: orrery.v1.Scope.roles:type_name -> orrery.v1.Grant
-	180, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
-	269, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
+	190, // 28: orrery.v1.Scope.pipelines:type_name -> orrery.v1.Pipeline
+	280, // 29: orrery.v1.Scope.quotas:type_name -> orrery.v1.Scope.QuotasEntry
 	8,   // 30: orrery.v1.Pause.days:type_name -> orrery.v1.Days
-	270, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
+	281, // 31: orrery.v1.Pause.members:type_name -> orrery.v1.Pause.MembersEntry
 	20,  // 32: orrery.v1.Decision.fires:type_name -> orrery.v1.FireTime
-	271, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
+	282, // 33: orrery.v1.Result.results:type_name -> orrery.v1.Result.ResultsEntry
 	24,  // 34: orrery.v1.Result.handed:type_name -> orrery.v1.Handed
 	22,  // 35: orrery.v1.Result.cost:type_name -> orrery.v1.Cost
-	272, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
+	283, // 36: orrery.v1.Handed.sealed:type_name -> orrery.v1.Handed.SealedEntry
 	27,  // 37: orrery.v1.Entry.ticket:type_name -> orrery.v1.Ticket
 	28,  // 38: orrery.v1.Entry.commands:type_name -> orrery.v1.Command
 	29,  // 39: orrery.v1.Command.author:type_name -> orrery.v1.Author
@@ -29295,20 +30776,20 @@ var file_orrery_proto_depIdxs = []int32{
 	55,  // 45: orrery.v1.Command.assign:type_name -> orrery.v1.Assign
 	58,  // 46: orrery.v1.Command.finish:type_name -> orrery.v1.Finish
 	60,  // 47: orrery.v1.Command.lost:type_name -> orrery.v1.Lost
-	84,  // 48: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
-	85,  // 49: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
-	88,  // 50: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
-	89,  // 51: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
-	90,  // 52: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
-	100, // 53: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
-	92,  // 54: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
-	93,  // 55: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
-	94,  // 56: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
-	96,  // 57: orrery.v1.Command.note:type_name -> orrery.v1.Note
-	97,  // 58: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
-	87,  // 59: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
+	86,  // 48: orrery.v1.Command.cancel:type_name -> orrery.v1.Cancel
+	87,  // 49: orrery.v1.Command.forget:type_name -> orrery.v1.Forget
+	90,  // 50: orrery.v1.Command.set_cluster_config:type_name -> orrery.v1.SetClusterConfig
+	92,  // 51: orrery.v1.Command.set_paused:type_name -> orrery.v1.SetPaused
+	93,  // 52: orrery.v1.Command.raise_version:type_name -> orrery.v1.RaiseVersion
+	103, // 53: orrery.v1.Command.drained:type_name -> orrery.v1.Drained
+	95,  // 54: orrery.v1.Command.clear_history:type_name -> orrery.v1.ClearHistory
+	96,  // 55: orrery.v1.Command.put_secret:type_name -> orrery.v1.PutSecret
+	97,  // 56: orrery.v1.Command.remove_secret:type_name -> orrery.v1.RemoveSecret
+	99,  // 57: orrery.v1.Command.note:type_name -> orrery.v1.Note
+	100, // 58: orrery.v1.Command.move_due:type_name -> orrery.v1.MoveDue
+	89,  // 59: orrery.v1.Command.slow:type_name -> orrery.v1.Slow
 	35,  // 60: orrery.v1.Command.write_jobs:type_name -> orrery.v1.WriteJobs
-	99,  // 61: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
+	102, // 61: orrery.v1.Command.set_clock:type_name -> orrery.v1.SetClock
 	34,  // 62: orrery.v1.Command.write_named:type_name -> orrery.v1.WriteNamed
 	46,  // 63: orrery.v1.Command.start_backfill:type_name -> orrery.v1.StartBackfill
 	47,  // 64: orrery.v1.Command.cancel_backfill:type_name -> orrery.v1.CancelBackfill
@@ -29316,400 +30797,429 @@ var file_orrery_proto_depIdxs = []int32{
 	50,  // 66: orrery.v1.Command.book:type_name -> orrery.v1.Book
 	52,  // 67: orrery.v1.Command.cancel_booking:type_name -> orrery.v1.CancelBooking
 	48,  // 68: orrery.v1.Command.repair:type_name -> orrery.v1.Repair
-	95,  // 69: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
+	98,  // 69: orrery.v1.Command.write_token:type_name -> orrery.v1.WriteToken
 	51,  // 70: orrery.v1.Command.ping:type_name -> orrery.v1.Ping
-	177, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
-	178, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
+	187, // 71: orrery.v1.Command.detach:type_name -> orrery.v1.Detach
+	188, // 72: orrery.v1.Command.rename_job:type_name -> orrery.v1.RenameJob
 	62,  // 73: orrery.v1.Command.mark_orphan:type_name -> orrery.v1.MarkOrphan
 	64,  // 74: orrery.v1.Command.rerun_early:type_name -> orrery.v1.RerunEarly
-	80,  // 75: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
-	82,  // 76: orrery.v1.Command.release:type_name -> orrery.v1.Release
+	82,  // 75: orrery.v1.Command.holds:type_name -> orrery.v1.Holds
+	84,  // 76: orrery.v1.Command.release:type_name -> orrery.v1.Release
 	65,  // 77: orrery.v1.Command.acknowledge:type_name -> orrery.v1.Acknowledge
-	237, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
-	238, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
-	239, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
-	240, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
-	241, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
-	248, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
-	227, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
+	248, // 78: orrery.v1.Command.set_archive:type_name -> orrery.v1.SetArchive
+	249, // 79: orrery.v1.Command.flush_archive:type_name -> orrery.v1.FlushArchive
+	250, // 80: orrery.v1.Command.copy_history:type_name -> orrery.v1.CopyHistory
+	251, // 81: orrery.v1.Command.seal:type_name -> orrery.v1.Seal
+	252, // 82: orrery.v1.Command.archived:type_name -> orrery.v1.Archived
+	259, // 83: orrery.v1.Command.write_worker:type_name -> orrery.v1.WriteWorker
+	237, // 84: orrery.v1.Command.hold_for_test:type_name -> orrery.v1.HoldForTest
 	53,  // 85: orrery.v1.Command.settle_held:type_name -> orrery.v1.SettleHeld
-	71,  // 86: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
-	72,  // 87: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
-	73,  // 88: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
-	75,  // 89: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	72,  // 86: orrery.v1.Command.dismiss:type_name -> orrery.v1.Dismiss
+	73,  // 87: orrery.v1.Command.stuck:type_name -> orrery.v1.Stuck
+	74,  // 88: orrery.v1.Command.count_calls:type_name -> orrery.v1.CountCalls
+	76,  // 89: orrery.v1.Command.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
 	63,  // 90: orrery.v1.Command.resume:type_name -> orrery.v1.Resume
-	83,  // 91: orrery.v1.Command.approve:type_name -> orrery.v1.Approve
-	29,  // 92: orrery.v1.Author.maker:type_name -> orrery.v1.Author
-	30,  // 93: orrery.v1.Author.run:type_name -> orrery.v1.PipelineRun
-	0,   // 94: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
-	31,  // 95: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
-	19,  // 96: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
-	36,  // 97: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
-	33,  // 98: orrery.v1.PutJob.skip:type_name -> orrery.v1.MovedSkip
-	14,  // 99: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
-	32,  // 100: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
-	37,  // 101: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
-	31,  // 102: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
-	19,  // 103: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
-	31,  // 104: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
-	19,  // 105: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
-	33,  // 106: orrery.v1.SetEnabled.skip:type_name -> orrery.v1.MovedSkip
-	40,  // 107: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
-	19,  // 108: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
-	41,  // 109: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
-	44,  // 110: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
-	54,  // 111: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
-	45,  // 112: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
-	43,  // 113: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
-	41,  // 114: orrery.v1.Boot.place:type_name -> orrery.v1.Place
-	31,  // 115: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
-	6,   // 116: orrery.v1.Manual.values:type_name -> orrery.v1.Values
-	6,   // 117: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
-	45,  // 118: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
-	189, // 119: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
-	273, // 120: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
-	6,   // 121: orrery.v1.Repair.values:type_name -> orrery.v1.Values
-	274, // 122: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
-	275, // 123: orrery.v1.Repair.later:type_name -> orrery.v1.Repair.LaterEntry
-	110, // 124: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
-	109, // 125: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
-	210, // 126: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
-	31,  // 127: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
-	211, // 128: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
-	31,  // 129: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
-	19,  // 130: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
-	56,  // 131: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
-	57,  // 132: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
-	41,  // 133: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
-	59,  // 134: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
-	25,  // 135: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 136: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
-	61,  // 137: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
-	25,  // 138: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 139: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 140: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
-	41,  // 141: orrery.v1.Resume.place:type_name -> orrery.v1.Place
-	31,  // 142: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
-	46,  // 143: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
-	6,   // 144: orrery.v1.Undone.values:type_name -> orrery.v1.Values
-	48,  // 145: orrery.v1.WorkRequest.retry:type_name -> orrery.v1.Repair
-	44,  // 146: orrery.v1.WorkRequest.run:type_name -> orrery.v1.Manual
-	276, // 147: orrery.v1.WorkRequest.changed:type_name -> orrery.v1.WorkRequest.ChangedEntry
-	7,   // 148: orrery.v1.Standing.dropped:type_name -> orrery.v1.Value
-	70,  // 149: orrery.v1.Standing.edited:type_name -> orrery.v1.EditedDefault
-	7,   // 150: orrery.v1.Standing.overwritten:type_name -> orrery.v1.Value
-	68,  // 151: orrery.v1.Standing.later:type_name -> orrery.v1.Standing
-	7,   // 152: orrery.v1.ItemValues.values:type_name -> orrery.v1.Value
-	77,  // 153: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	218, // 154: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
-	110, // 155: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
-	77,  // 156: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	66,  // 157: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
-	72,  // 158: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
-	120, // 159: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
-	68,  // 160: orrery.v1.Concern.standing:type_name -> orrery.v1.Standing
-	81,  // 161: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
-	86,  // 162: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
-	18,  // 163: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
-	18,  // 164: orrery.v1.SetClusterConfig.replaces:type_name -> orrery.v1.ClusterConfig
-	91,  // 165: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
-	0,   // 166: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
-	31,  // 167: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
-	133, // 168: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
-	98,  // 169: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
-	33,  // 170: orrery.v1.MovedDue.skip:type_name -> orrery.v1.MovedSkip
-	18,  // 171: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
-	230, // 172: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
-	206, // 173: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
-	206, // 174: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
-	226, // 175: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
-	103, // 176: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
-	0,   // 177: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
-	29,  // 178: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
-	151, // 179: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
-	29,  // 180: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
-	114, // 181: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
-	114, // 182: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
-	109, // 183: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
-	110, // 184: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
-	108, // 185: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
-	108, // 186: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
-	77,  // 187: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
-	206, // 188: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
-	107, // 189: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
-	106, // 190: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
-	72,  // 191: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
-	74,  // 192: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
-	111, // 193: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
-	189, // 194: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
-	113, // 195: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
-	47,  // 196: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
-	29,  // 197: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
-	123, // 198: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
-	124, // 199: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
-	122, // 200: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
-	6,   // 201: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
-	6,   // 202: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
-	29,  // 203: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
-	277, // 204: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
-	278, // 205: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
-	23,  // 206: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
-	279, // 207: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
-	7,   // 208: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
-	121, // 209: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
-	117, // 210: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
-	116, // 211: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
-	280, // 212: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
-	118, // 213: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
-	120, // 214: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
-	6,   // 215: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
-	118, // 216: orrery.v1.ExecutionRecord.done_elsewhere:type_name -> orrery.v1.ItemRow
-	117, // 217: orrery.v1.ExecutionRecord.lacking:type_name -> orrery.v1.Item
-	118, // 218: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
-	6,   // 219: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
-	118, // 220: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
-	2,   // 221: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
-	29,  // 222: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
-	29,  // 223: orrery.v1.Approval.by:type_name -> orrery.v1.Author
-	22,  // 224: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
-	281, // 225: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
-	6,   // 226: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
-	119, // 227: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
-	125, // 228: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
-	24,  // 229: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
-	117, // 230: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
-	22,  // 231: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
-	21,  // 232: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
-	54,  // 233: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
-	123, // 234: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
-	6,   // 235: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
-	123, // 236: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
-	6,   // 237: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
-	115, // 238: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
-	128, // 239: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
-	29,  // 240: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
-	119, // 241: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
-	128, // 242: orrery.v1.TreeRecord.given:type_name -> orrery.v1.Correction
-	6,   // 243: orrery.v1.Correction.values:type_name -> orrery.v1.Values
-	101, // 244: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
-	12,  // 245: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
-	115, // 246: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
-	282, // 247: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
-	110, // 248: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
-	72,  // 249: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
-	29,  // 250: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
-	29,  // 251: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
-	283, // 252: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
-	6,   // 253: orrery.v1.Booking.values:type_name -> orrery.v1.Values
-	29,  // 254: orrery.v1.Booking.author:type_name -> orrery.v1.Author
-	135, // 255: orrery.v1.Booking.body:type_name -> orrery.v1.Body
-	14,  // 256: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
-	29,  // 257: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
-	136, // 258: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
-	18,  // 259: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
-	29,  // 260: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
-	25,  // 261: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
-	226, // 262: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
-	145, // 263: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
-	284, // 264: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
-	285, // 265: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
-	25,  // 266: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	150, // 267: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
-	5,   // 268: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	286, // 269: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
-	287, // 270: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
-	151, // 271: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
-	163, // 272: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
-	5,   // 273: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
-	288, // 274: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
-	25,  // 275: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	289, // 276: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
-	290, // 277: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
-	123, // 278: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
-	291, // 279: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
-	6,   // 280: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
-	163, // 281: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
-	23,  // 282: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	162, // 283: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	292, // 284: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	163, // 285: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	293, // 286: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	25,  // 287: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 288: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 289: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 290: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 291: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 292: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	172, // 293: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	216, // 294: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	29,  // 295: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	183, // 296: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	184, // 297: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	185, // 298: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	186, // 299: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	192, // 300: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	193, // 301: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	88,  // 302: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	194, // 303: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	197, // 304: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	207, // 305: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	215, // 306: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	188, // 307: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	195, // 308: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	187, // 309: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	196, // 310: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	93,  // 311: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	94,  // 312: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	208, // 313: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	96,  // 314: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	214, // 315: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	197, // 316: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	203, // 317: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	204, // 318: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	205, // 319: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	181, // 320: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	182, // 321: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	34,  // 322: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	209, // 323: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	186, // 324: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	189, // 325: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	47,  // 326: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	190, // 327: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	191, // 328: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	210, // 329: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	52,  // 330: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	212, // 331: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	213, // 332: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	48,  // 333: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	95,  // 334: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	173, // 335: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	174, // 336: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	175, // 337: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	177, // 338: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	179, // 339: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	211, // 340: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	184, // 341: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	82,  // 342: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	78,  // 343: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	65,  // 344: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	237, // 345: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	238, // 346: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	242, // 347: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	201, // 348: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	248, // 349: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	254, // 350: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	227, // 351: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	53,  // 352: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	71,  // 353: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	72,  // 354: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	73,  // 355: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	75,  // 356: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	83,  // 357: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	186, // 358: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	192, // 359: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	48,  // 360: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	67,  // 361: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
-	294, // 362: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 363: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	35,  // 364: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	31,  // 365: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 366: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	33,  // 367: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
-	295, // 368: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	183, // 369: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	184, // 370: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 371: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	36,  // 372: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 373: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 374: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	296, // 375: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	297, // 376: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	198, // 377: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	200, // 378: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	200, // 379: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	104, // 380: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	198, // 381: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 382: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	135, // 383: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	101, // 384: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	244, // 385: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	115, // 386: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 387: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	131, // 388: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	222, // 389: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	138, // 390: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	217, // 391: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	220, // 392: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	243, // 393: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	112, // 394: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	110, // 395: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	134, // 396: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	223, // 397: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 398: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	133, // 399: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 400: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	176, // 401: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	91,  // 402: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	79,  // 403: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	199, // 404: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	202, // 405: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	224, // 406: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	224, // 407: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	230, // 408: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	232, // 409: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	246, // 410: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	76,  // 411: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	235, // 412: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	68,  // 413: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
-	69,  // 414: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
-	219, // 415: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	218, // 416: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	221, // 417: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	29,  // 418: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	225, // 419: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	225, // 420: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	298, // 421: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	226, // 422: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	226, // 423: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	229, // 424: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	228, // 425: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	236, // 426: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	234, // 427: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	231, // 428: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	229, // 429: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	234, // 430: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	115, // 431: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	138, // 432: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	234, // 433: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	233, // 434: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	228, // 435: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	228, // 436: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	136, // 437: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	136, // 438: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	104, // 439: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	105, // 440: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	104, // 441: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	160, // 442: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 443: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	299, // 444: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	247, // 445: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	253, // 446: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	250, // 447: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	249, // 448: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	252, // 449: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	247, // 450: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	251, // 451: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 452: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 453: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 454: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 455: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 456: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 457: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	458, // [458:458] is the sub-list for method output_type
-	458, // [458:458] is the sub-list for method input_type
-	458, // [458:458] is the sub-list for extension type_name
-	458, // [458:458] is the sub-list for extension extendee
-	0,   // [0:458] is the sub-list for field type_name
+	85,  // 91: orrery.v1.Command.approve:type_name -> orrery.v1.Approve
+	111, // 92: orrery.v1.Command.learn:type_name -> orrery.v1.Learn
+	106, // 93: orrery.v1.Command.record_told:type_name -> orrery.v1.RecordTold
+	29,  // 94: orrery.v1.Author.maker:type_name -> orrery.v1.Author
+	30,  // 95: orrery.v1.Author.run:type_name -> orrery.v1.PipelineRun
+	0,   // 96: orrery.v1.PutJob.job:type_name -> orrery.v1.Job
+	31,  // 97: orrery.v1.PutJob.base:type_name -> orrery.v1.JobBase
+	19,  // 98: orrery.v1.PutJob.settle:type_name -> orrery.v1.Decision
+	36,  // 99: orrery.v1.PutJob.tally:type_name -> orrery.v1.Tally
+	33,  // 100: orrery.v1.PutJob.skip:type_name -> orrery.v1.MovedSkip
+	14,  // 101: orrery.v1.WriteNamed.named:type_name -> orrery.v1.Named
+	32,  // 102: orrery.v1.WriteJobs.puts:type_name -> orrery.v1.PutJob
+	37,  // 103: orrery.v1.WriteJobs.deletes:type_name -> orrery.v1.DeleteJob
+	31,  // 104: orrery.v1.DeleteJob.base:type_name -> orrery.v1.JobBase
+	19,  // 105: orrery.v1.DeleteJob.settle:type_name -> orrery.v1.Decision
+	31,  // 106: orrery.v1.SetEnabled.base:type_name -> orrery.v1.JobBase
+	19,  // 107: orrery.v1.SetEnabled.settle:type_name -> orrery.v1.Decision
+	33,  // 108: orrery.v1.SetEnabled.skip:type_name -> orrery.v1.MovedSkip
+	40,  // 109: orrery.v1.Fire.items:type_name -> orrery.v1.FireItem
+	19,  // 110: orrery.v1.FireItem.decision:type_name -> orrery.v1.Decision
+	41,  // 111: orrery.v1.FireItem.members:type_name -> orrery.v1.Place
+	44,  // 112: orrery.v1.Trigger.manual:type_name -> orrery.v1.Manual
+	54,  // 113: orrery.v1.Trigger.chain:type_name -> orrery.v1.OutboxKey
+	45,  // 114: orrery.v1.Trigger.backfill:type_name -> orrery.v1.Backfill
+	43,  // 115: orrery.v1.Trigger.boot:type_name -> orrery.v1.Boot
+	41,  // 116: orrery.v1.Boot.place:type_name -> orrery.v1.Place
+	31,  // 117: orrery.v1.Boot.jobs:type_name -> orrery.v1.JobBase
+	6,   // 118: orrery.v1.Manual.values:type_name -> orrery.v1.Values
+	6,   // 119: orrery.v1.Backfill.values:type_name -> orrery.v1.Values
+	45,  // 120: orrery.v1.StartBackfill.jobs:type_name -> orrery.v1.Backfill
+	199, // 121: orrery.v1.StartBackfill.request:type_name -> orrery.v1.StartBackfillRequest
+	284, // 122: orrery.v1.Repair.results:type_name -> orrery.v1.Repair.ResultsEntry
+	6,   // 123: orrery.v1.Repair.values:type_name -> orrery.v1.Values
+	285, // 124: orrery.v1.Repair.sealed:type_name -> orrery.v1.Repair.SealedEntry
+	286, // 125: orrery.v1.Repair.later:type_name -> orrery.v1.Repair.LaterEntry
+	124, // 126: orrery.v1.Repair.archived:type_name -> orrery.v1.ExecutionRecord
+	119, // 127: orrery.v1.CheckFinish.late:type_name -> orrery.v1.Forecast
+	118, // 128: orrery.v1.CheckFinish.next:type_name -> orrery.v1.FinishCheck
+	220, // 129: orrery.v1.Book.request:type_name -> orrery.v1.BookRequest
+	31,  // 130: orrery.v1.Book.base:type_name -> orrery.v1.JobBase
+	221, // 131: orrery.v1.Ping.request:type_name -> orrery.v1.PingRequest
+	31,  // 132: orrery.v1.Ping.base:type_name -> orrery.v1.JobBase
+	19,  // 133: orrery.v1.Ping.decision:type_name -> orrery.v1.Decision
+	56,  // 134: orrery.v1.Assign.items:type_name -> orrery.v1.AssignItem
+	57,  // 135: orrery.v1.AssignItem.slots:type_name -> orrery.v1.SlotAssignment
+	41,  // 136: orrery.v1.SlotAssignment.place:type_name -> orrery.v1.Place
+	59,  // 137: orrery.v1.Finish.items:type_name -> orrery.v1.FinishItem
+	25,  // 138: orrery.v1.FinishItem.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 139: orrery.v1.FinishItem.result:type_name -> orrery.v1.Result
+	61,  // 140: orrery.v1.Lost.items:type_name -> orrery.v1.LostItem
+	25,  // 141: orrery.v1.LostItem.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 142: orrery.v1.MarkOrphan.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 143: orrery.v1.Resume.attempt:type_name -> orrery.v1.AttemptRef
+	41,  // 144: orrery.v1.Resume.place:type_name -> orrery.v1.Place
+	31,  // 145: orrery.v1.RerunEarly.base:type_name -> orrery.v1.JobBase
+	46,  // 146: orrery.v1.RerunEarly.passed:type_name -> orrery.v1.StartBackfill
+	6,   // 147: orrery.v1.Undone.values:type_name -> orrery.v1.Values
+	48,  // 148: orrery.v1.WorkRequest.retry:type_name -> orrery.v1.Repair
+	44,  // 149: orrery.v1.WorkRequest.run:type_name -> orrery.v1.Manual
+	287, // 150: orrery.v1.WorkRequest.changed:type_name -> orrery.v1.WorkRequest.ChangedEntry
+	69,  // 151: orrery.v1.Standing.doubts:type_name -> orrery.v1.Doubt
+	7,   // 152: orrery.v1.Standing.dropped:type_name -> orrery.v1.Value
+	71,  // 153: orrery.v1.Standing.edited:type_name -> orrery.v1.EditedDefault
+	7,   // 154: orrery.v1.Standing.overwritten:type_name -> orrery.v1.Value
+	68,  // 155: orrery.v1.Standing.later:type_name -> orrery.v1.Standing
+	7,   // 156: orrery.v1.ItemValues.values:type_name -> orrery.v1.Value
+	78,  // 157: orrery.v1.AcknowledgeProblem.seen:type_name -> orrery.v1.Sighting
+	79,  // 158: orrery.v1.KnownProblem.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	78,  // 159: orrery.v1.KnownProblem.sighting:type_name -> orrery.v1.Sighting
+	288, // 160: orrery.v1.Sighting.tags:type_name -> orrery.v1.Sighting.TagsEntry
+	289, // 161: orrery.v1.AttentionRequest.slots:type_name -> orrery.v1.AttentionRequest.SlotsEntry
+	228, // 162: orrery.v1.Concern.streak:type_name -> orrery.v1.Streak
+	119, // 163: orrery.v1.Concern.late:type_name -> orrery.v1.Forecast
+	79,  // 164: orrery.v1.Concern.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	66,  // 165: orrery.v1.Concern.undone:type_name -> orrery.v1.Undone
+	73,  // 166: orrery.v1.Concern.stuck:type_name -> orrery.v1.Stuck
+	129, // 167: orrery.v1.Concern.approval:type_name -> orrery.v1.Approval
+	68,  // 168: orrery.v1.Concern.standing:type_name -> orrery.v1.Standing
+	83,  // 169: orrery.v1.Holds.holds:type_name -> orrery.v1.Hold
+	88,  // 170: orrery.v1.Forget.expired:type_name -> orrery.v1.ExpiredJob
+	18,  // 171: orrery.v1.SetClusterConfig.config:type_name -> orrery.v1.ClusterConfig
+	18,  // 172: orrery.v1.SetClusterConfig.replaces:type_name -> orrery.v1.ClusterConfig
+	91,  // 173: orrery.v1.SetClusterConfig.configured:type_name -> orrery.v1.ConfiguredSettings
+	18,  // 174: orrery.v1.ConfiguredSettings.config:type_name -> orrery.v1.ClusterConfig
+	94,  // 175: orrery.v1.RaiseVersion.dropped:type_name -> orrery.v1.DroppedWrite
+	0,   // 176: orrery.v1.DroppedWrite.definition:type_name -> orrery.v1.Job
+	31,  // 177: orrery.v1.DroppedWrite.found:type_name -> orrery.v1.JobBase
+	143, // 178: orrery.v1.WriteToken.create:type_name -> orrery.v1.TokenRecord
+	101, // 179: orrery.v1.MoveDue.jobs:type_name -> orrery.v1.MovedDue
+	33,  // 180: orrery.v1.MovedDue.skip:type_name -> orrery.v1.MovedSkip
+	104, // 181: orrery.v1.Drained.settled:type_name -> orrery.v1.Settled
+	105, // 182: orrery.v1.RecordTold.open:type_name -> orrery.v1.Told
+	18,  // 183: orrery.v1.StateMeta.config:type_name -> orrery.v1.ClusterConfig
+	240, // 184: orrery.v1.StateMeta.archive:type_name -> orrery.v1.ArchiveState
+	216, // 185: orrery.v1.StateMeta.cut:type_name -> orrery.v1.HistoryCut
+	216, // 186: orrery.v1.StateMeta.unowned_cut:type_name -> orrery.v1.HistoryCut
+	236, // 187: orrery.v1.StateMeta.test_holds:type_name -> orrery.v1.TestHold
+	109, // 188: orrery.v1.StateMeta.restored:type_name -> orrery.v1.Restored
+	91,  // 189: orrery.v1.StateMeta.configured:type_name -> orrery.v1.ConfiguredSettings
+	110, // 190: orrery.v1.Restored.unread:type_name -> orrery.v1.UnreadArchive
+	238, // 191: orrery.v1.UnreadArchive.location:type_name -> orrery.v1.ArchiveLocation
+	29,  // 192: orrery.v1.UnreadArchive.caller:type_name -> orrery.v1.Author
+	243, // 193: orrery.v1.Learn.rows:type_name -> orrery.v1.ArchiveRow
+	144, // 194: orrery.v1.Accepted.booking:type_name -> orrery.v1.Booking
+	124, // 195: orrery.v1.Accepted.execution:type_name -> orrery.v1.ExecutionRecord
+	0,   // 196: orrery.v1.JobRecord.job:type_name -> orrery.v1.Job
+	29,  // 197: orrery.v1.JobRecord.author:type_name -> orrery.v1.Author
+	161, // 198: orrery.v1.JobRecord.former_triggers:type_name -> orrery.v1.FormerTrigger
+	29,  // 199: orrery.v1.JobRecord.editor:type_name -> orrery.v1.Author
+	123, // 200: orrery.v1.JobState.succeeded:type_name -> orrery.v1.Spans
+	123, // 201: orrery.v1.JobState.failed:type_name -> orrery.v1.Spans
+	118, // 202: orrery.v1.JobState.finish:type_name -> orrery.v1.FinishCheck
+	119, // 203: orrery.v1.JobState.late:type_name -> orrery.v1.Forecast
+	117, // 204: orrery.v1.JobState.fired:type_name -> orrery.v1.FiredSpan
+	117, // 205: orrery.v1.JobState.early:type_name -> orrery.v1.FiredSpan
+	79,  // 206: orrery.v1.JobState.acknowledgement:type_name -> orrery.v1.Acknowledgement
+	216, // 207: orrery.v1.JobState.cut:type_name -> orrery.v1.HistoryCut
+	116, // 208: orrery.v1.JobState.former_names:type_name -> orrery.v1.FormerName
+	115, // 209: orrery.v1.JobState.usual_items:type_name -> orrery.v1.UsualItems
+	73,  // 210: orrery.v1.JobState.stuck:type_name -> orrery.v1.Stuck
+	75,  // 211: orrery.v1.JobState.refused_calls:type_name -> orrery.v1.RefusedCalls
+	120, // 212: orrery.v1.Forecast.steps:type_name -> orrery.v1.ForecastStep
+	199, // 213: orrery.v1.BackfillRecord.request:type_name -> orrery.v1.StartBackfillRequest
+	122, // 214: orrery.v1.BackfillRecord.jobs:type_name -> orrery.v1.BackfillJob
+	47,  // 215: orrery.v1.BackfillRecord.cancelled:type_name -> orrery.v1.CancelBackfill
+	29,  // 216: orrery.v1.BackfillRecord.author:type_name -> orrery.v1.Author
+	132, // 217: orrery.v1.ExecutionRecord.parents:type_name -> orrery.v1.Parent
+	133, // 218: orrery.v1.ExecutionRecord.slots:type_name -> orrery.v1.SlotRecord
+	131, // 219: orrery.v1.ExecutionRecord.watch:type_name -> orrery.v1.Watch
+	6,   // 220: orrery.v1.ExecutionRecord.given:type_name -> orrery.v1.Values
+	6,   // 221: orrery.v1.ExecutionRecord.inherited:type_name -> orrery.v1.Values
+	29,  // 222: orrery.v1.ExecutionRecord.author:type_name -> orrery.v1.Author
+	290, // 223: orrery.v1.ExecutionRecord.carried:type_name -> orrery.v1.ExecutionRecord.CarriedEntry
+	291, // 224: orrery.v1.ExecutionRecord.results:type_name -> orrery.v1.ExecutionRecord.ResultsEntry
+	23,  // 225: orrery.v1.ExecutionRecord.hand_over:type_name -> orrery.v1.HandOver
+	292, // 226: orrery.v1.ExecutionRecord.sealed_results:type_name -> orrery.v1.ExecutionRecord.SealedResultsEntry
+	7,   // 227: orrery.v1.ExecutionRecord.values:type_name -> orrery.v1.Value
+	130, // 228: orrery.v1.ExecutionRecord.progress:type_name -> orrery.v1.Progress
+	126, // 229: orrery.v1.ExecutionRecord.rerun:type_name -> orrery.v1.Item
+	125, // 230: orrery.v1.ExecutionRecord.waiver:type_name -> orrery.v1.Waiver
+	293, // 231: orrery.v1.ExecutionRecord.outputs:type_name -> orrery.v1.ExecutionRecord.OutputsEntry
+	127, // 232: orrery.v1.ExecutionRecord.others:type_name -> orrery.v1.ItemRow
+	129, // 233: orrery.v1.ExecutionRecord.approval:type_name -> orrery.v1.Approval
+	6,   // 234: orrery.v1.ExecutionRecord.shared_given:type_name -> orrery.v1.Values
+	127, // 235: orrery.v1.ExecutionRecord.done_elsewhere:type_name -> orrery.v1.ItemRow
+	126, // 236: orrery.v1.ExecutionRecord.lacking:type_name -> orrery.v1.Item
+	127, // 237: orrery.v1.Item.source:type_name -> orrery.v1.ItemRow
+	6,   // 238: orrery.v1.ItemRow.results:type_name -> orrery.v1.Values
+	127, // 239: orrery.v1.ItemTable.rows:type_name -> orrery.v1.ItemRow
+	2,   // 240: orrery.v1.Approval.rule:type_name -> orrery.v1.ApprovalRule
+	29,  // 241: orrery.v1.Approval.barred:type_name -> orrery.v1.Author
+	29,  // 242: orrery.v1.Approval.by:type_name -> orrery.v1.Author
+	22,  // 243: orrery.v1.Progress.cost:type_name -> orrery.v1.Cost
+	294, // 244: orrery.v1.Parent.results:type_name -> orrery.v1.Parent.ResultsEntry
+	6,   // 245: orrery.v1.Parent.sealed:type_name -> orrery.v1.Values
+	128, // 246: orrery.v1.Parent.table:type_name -> orrery.v1.ItemTable
+	134, // 247: orrery.v1.SlotRecord.attempts:type_name -> orrery.v1.AttemptRecord
+	24,  // 248: orrery.v1.SlotRecord.handed:type_name -> orrery.v1.Handed
+	126, // 249: orrery.v1.SlotRecord.item:type_name -> orrery.v1.Item
+	22,  // 250: orrery.v1.SlotRecord.cost:type_name -> orrery.v1.Cost
+	21,  // 251: orrery.v1.AttemptRecord.result:type_name -> orrery.v1.Result
+	54,  // 252: orrery.v1.OutboxRow.key:type_name -> orrery.v1.OutboxKey
+	132, // 253: orrery.v1.OutboxRow.parents:type_name -> orrery.v1.Parent
+	6,   // 254: orrery.v1.OutboxRow.inherited:type_name -> orrery.v1.Values
+	132, // 255: orrery.v1.TreeRecord.ended:type_name -> orrery.v1.Parent
+	6,   // 256: orrery.v1.TreeRecord.inherited:type_name -> orrery.v1.Values
+	124, // 257: orrery.v1.TreeRecord.forgotten:type_name -> orrery.v1.ExecutionRecord
+	137, // 258: orrery.v1.TreeRecord.corrections:type_name -> orrery.v1.Correction
+	29,  // 259: orrery.v1.TreeRecord.starters:type_name -> orrery.v1.Author
+	128, // 260: orrery.v1.TreeRecord.tables:type_name -> orrery.v1.ItemTable
+	137, // 261: orrery.v1.TreeRecord.given:type_name -> orrery.v1.Correction
+	6,   // 262: orrery.v1.Correction.values:type_name -> orrery.v1.Values
+	107, // 263: orrery.v1.RequestRecord.answer:type_name -> orrery.v1.Answer
+	12,  // 264: orrery.v1.Notification.webhook:type_name -> orrery.v1.Webhook
+	124, // 265: orrery.v1.Notification.record:type_name -> orrery.v1.ExecutionRecord
+	295, // 266: orrery.v1.Notification.secrets:type_name -> orrery.v1.Notification.SecretsEntry
+	119, // 267: orrery.v1.Notification.forecast:type_name -> orrery.v1.Forecast
+	73,  // 268: orrery.v1.Notification.stuck:type_name -> orrery.v1.Stuck
+	140, // 269: orrery.v1.Notification.delivery:type_name -> orrery.v1.Delivery
+	139, // 270: orrery.v1.Delivery.others:type_name -> orrery.v1.Notification
+	139, // 271: orrery.v1.Delivery.waiting:type_name -> orrery.v1.Notification
+	29,  // 272: orrery.v1.SecretRecord.author:type_name -> orrery.v1.Author
+	29,  // 273: orrery.v1.TokenRecord.author:type_name -> orrery.v1.Author
+	296, // 274: orrery.v1.TokenRecord.tags:type_name -> orrery.v1.TokenRecord.TagsEntry
+	6,   // 275: orrery.v1.Booking.values:type_name -> orrery.v1.Values
+	29,  // 276: orrery.v1.Booking.author:type_name -> orrery.v1.Author
+	145, // 277: orrery.v1.Booking.body:type_name -> orrery.v1.Body
+	14,  // 278: orrery.v1.NamedRecord.named:type_name -> orrery.v1.Named
+	29,  // 279: orrery.v1.NamedRecord.author:type_name -> orrery.v1.Author
+	146, // 280: orrery.v1.Catalog.records:type_name -> orrery.v1.NamedRecord
+	18,  // 281: orrery.v1.Catalog.config:type_name -> orrery.v1.ClusterConfig
+	29,  // 282: orrery.v1.AuditRecord.author:type_name -> orrery.v1.Author
+	25,  // 283: orrery.v1.Event.attempt:type_name -> orrery.v1.AttemptRef
+	236, // 284: orrery.v1.Event.test_hold:type_name -> orrery.v1.TestHold
+	155, // 285: orrery.v1.Heartbeat.held:type_name -> orrery.v1.HeldAttempt
+	297, // 286: orrery.v1.Heartbeat.resources:type_name -> orrery.v1.Heartbeat.ResourcesEntry
+	298, // 287: orrery.v1.Heartbeat.watch_problems:type_name -> orrery.v1.Heartbeat.WatchProblemsEntry
+	25,  // 288: orrery.v1.HeldAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	160, // 289: orrery.v1.Watches.watches:type_name -> orrery.v1.WatchedTrigger
+	5,   // 290: orrery.v1.WatchedTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	299, // 291: orrery.v1.WatchedTrigger.params:type_name -> orrery.v1.WatchedTrigger.ParamsEntry
+	300, // 292: orrery.v1.WatchedTrigger.secrets:type_name -> orrery.v1.WatchedTrigger.SecretsEntry
+	161, // 293: orrery.v1.WatchedTrigger.former:type_name -> orrery.v1.FormerTrigger
+	173, // 294: orrery.v1.WatchedTrigger.confinement:type_name -> orrery.v1.Confinement
+	5,   // 295: orrery.v1.FormerTrigger.trigger:type_name -> orrery.v1.JobTrigger
+	301, // 296: orrery.v1.LeasesLeft.left_ns:type_name -> orrery.v1.LeasesLeft.LeftNsEntry
+	25,  // 297: orrery.v1.RunAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	302, // 298: orrery.v1.RunAttempt.executor_config:type_name -> orrery.v1.RunAttempt.ExecutorConfigEntry
+	303, // 299: orrery.v1.RunAttempt.processors:type_name -> orrery.v1.RunAttempt.ProcessorsEntry
+	132, // 300: orrery.v1.RunAttempt.parents:type_name -> orrery.v1.Parent
+	304, // 301: orrery.v1.RunAttempt.secrets:type_name -> orrery.v1.RunAttempt.SecretsEntry
+	6,   // 302: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
+	173, // 303: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
+	23,  // 304: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
+	172, // 305: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	305, // 306: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	173, // 307: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	306, // 308: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	25,  // 309: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 310: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 311: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 312: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 313: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 314: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	182, // 315: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	226, // 316: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	29,  // 317: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	193, // 318: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	194, // 319: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	195, // 320: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	196, // 321: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	202, // 322: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	203, // 323: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	90,  // 324: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	204, // 325: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	207, // 326: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	217, // 327: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	225, // 328: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	198, // 329: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	205, // 330: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	197, // 331: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	206, // 332: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	96,  // 333: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	97,  // 334: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	218, // 335: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	99,  // 336: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	224, // 337: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	207, // 338: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	213, // 339: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	214, // 340: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	215, // 341: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	191, // 342: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	192, // 343: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	34,  // 344: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	219, // 345: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	196, // 346: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	199, // 347: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	47,  // 348: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	200, // 349: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	201, // 350: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	220, // 351: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	52,  // 352: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	222, // 353: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	223, // 354: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	48,  // 355: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	98,  // 356: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	183, // 357: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	184, // 358: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	185, // 359: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	187, // 360: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	189, // 361: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	221, // 362: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	194, // 363: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	84,  // 364: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	80,  // 365: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	65,  // 366: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	248, // 367: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	249, // 368: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	253, // 369: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	211, // 370: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	259, // 371: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	265, // 372: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	237, // 373: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	53,  // 374: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	72,  // 375: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	73,  // 376: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	74,  // 377: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	76,  // 378: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	85,  // 379: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	196, // 380: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	202, // 381: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	48,  // 382: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	67,  // 383: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
+	111, // 384: orrery.v1.Request.learn:type_name -> orrery.v1.Learn
+	106, // 385: orrery.v1.Request.record_told:type_name -> orrery.v1.RecordTold
+	307, // 386: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 387: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	35,  // 388: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	31,  // 389: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 390: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	33,  // 391: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
+	308, // 392: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	193, // 393: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	194, // 394: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 395: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	36,  // 396: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 397: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 398: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	309, // 399: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	310, // 400: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	208, // 401: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	210, // 402: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	210, // 403: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	113, // 404: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	208, // 405: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 406: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	145, // 407: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	107, // 408: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	255, // 409: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	124, // 410: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 411: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	141, // 412: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	232, // 413: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	148, // 414: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	227, // 415: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	230, // 416: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	254, // 417: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	121, // 418: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	119, // 419: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	144, // 420: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	233, // 421: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 422: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	143, // 423: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 424: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	186, // 425: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	94,  // 426: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	81,  // 427: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	209, // 428: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	212, // 429: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	234, // 430: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	234, // 431: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	240, // 432: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	243, // 433: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	257, // 434: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	77,  // 435: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	246, // 436: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	109, // 437: orrery.v1.Response.restored:type_name -> orrery.v1.Restored
+	105, // 438: orrery.v1.Response.told:type_name -> orrery.v1.Told
+	68,  // 439: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
+	70,  // 440: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
+	91,  // 441: orrery.v1.Response.configured:type_name -> orrery.v1.ConfiguredSettings
+	229, // 442: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	228, // 443: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	231, // 444: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 445: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	235, // 446: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	235, // 447: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	311, // 448: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	236, // 449: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	236, // 450: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	239, // 451: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	238, // 452: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	247, // 453: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	245, // 454: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	242, // 455: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	239, // 456: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	245, // 457: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	241, // 458: orrery.v1.ArchiveState.unsent:type_name -> orrery.v1.UnsentOutput
+	124, // 459: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	148, // 460: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	245, // 461: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	112, // 462: orrery.v1.ArchiveRow.accepted:type_name -> orrery.v1.Accepted
+	244, // 463: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	238, // 464: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	238, // 465: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	146, // 466: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	146, // 467: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	113, // 468: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	114, // 469: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	113, // 470: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	170, // 471: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 472: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	312, // 473: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	258, // 474: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	264, // 475: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	261, // 476: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	260, // 477: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	263, // 478: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	258, // 479: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	262, // 480: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 481: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 482: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 483: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 484: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 485: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 486: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	487, // [487:487] is the sub-list for method output_type
+	487, // [487:487] is the sub-list for method input_type
+	487, // [487:487] is the sub-list for extension type_name
+	487, // [487:487] is the sub-list for extension extendee
+	0,   // [0:487] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }
@@ -29771,6 +31281,8 @@ func file_orrery_proto_init() {
 		(*Command_AcknowledgeProblem)(nil),
 		(*Command_Resume)(nil),
 		(*Command_Approve)(nil),
+		(*Command_Learn)(nil),
+		(*Command_RecordTold)(nil),
 	}
 	file_orrery_proto_msgTypes[42].OneofWrappers = []any{
 		(*Trigger_Manual)(nil),
@@ -29778,14 +31290,14 @@ func file_orrery_proto_init() {
 		(*Trigger_Backfill)(nil),
 		(*Trigger_Boot)(nil),
 	}
-	file_orrery_proto_msgTypes[95].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[98].OneofWrappers = []any{
 		(*WriteToken_Create)(nil),
 		(*WriteToken_Used)(nil),
 		(*WriteToken_Revoke)(nil),
 		(*WriteToken_RevokeBy)(nil),
 		(*WriteToken_EndLogins)(nil),
 	}
-	file_orrery_proto_msgTypes[172].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[182].OneofWrappers = []any{
 		(*Request_PutJob)(nil),
 		(*Request_DeleteJob)(nil),
 		(*Request_Toggle)(nil),
@@ -29852,24 +31364,27 @@ func file_orrery_proto_init() {
 		(*Request_CancelItems)(nil),
 		(*Request_RepairItems)(nil),
 		(*Request_Work)(nil),
+		(*Request_Learn)(nil),
+		(*Request_RecordTold)(nil),
 	}
-	file_orrery_proto_msgTypes[211].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[221].OneofWrappers = []any{
 		(*PingRequest_Start)(nil),
 		(*PingRequest_Log)(nil),
 		(*PingRequest_ExitCode)(nil),
 	}
-	file_orrery_proto_msgTypes[227].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[237].OneofWrappers = []any{
 		(*HoldForTest_Take)(nil),
 		(*HoldForTest_Renew)(nil),
 		(*HoldForTest_Release)(nil),
 		(*HoldForTest_Expire)(nil),
 	}
-	file_orrery_proto_msgTypes[232].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[243].OneofWrappers = []any{
 		(*ArchiveRow_Execution)(nil),
 		(*ArchiveRow_Audit)(nil),
 		(*ArchiveRow_Gap)(nil),
+		(*ArchiveRow_Accepted)(nil),
 	}
-	file_orrery_proto_msgTypes[248].OneofWrappers = []any{
+	file_orrery_proto_msgTypes[259].OneofWrappers = []any{
 		(*WriteWorker_Admit)(nil),
 		(*WriteWorker_Remove)(nil),
 		(*WriteWorker_Seen)(nil),
@@ -29877,14 +31392,14 @@ func file_orrery_proto_init() {
 		(*WriteWorker_Set)(nil),
 		(*WriteWorker_Copied)(nil),
 	}
-	file_orrery_proto_msgTypes[252].OneofWrappers = []any{}
+	file_orrery_proto_msgTypes[263].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_orrery_proto_rawDesc), len(file_orrery_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   300,
+			NumMessages:   313,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

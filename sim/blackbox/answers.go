@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/internal/reference"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -129,7 +131,9 @@ func (j *judge) answerToWrite(r *orrerypb.Request) answer {
 func (j *judge) answerAboutCluster(r *orrerypb.Request) answer {
 	switch body := r.GetBody().(type) {
 	case *orrerypb.Request_Config:
-		return answer{asked: "write the settings"}
+		replaces := body.Config.GetReplaces() // a server names those that it has read
+		isOvertaken := replaces != nil && j.config != nil && !proto.Equal(replaces, j.config)
+		return answer{asked: "write the settings", mayRefuse: isOvertaken}
 	case *orrerypb.Request_PutSecret:
 		w := body.PutSecret
 		return answer{asked: "write secret " + w.Name, refusal: j.ref.CheckPutSecret(w.Name, w.Scope)}

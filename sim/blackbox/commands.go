@@ -13,7 +13,9 @@ import (
 // commit takes the reference through an entry of the log, and compares the effects.
 func (j *judge) commit(c *promise.Commit) {
 	j.doers = c.Doers
-	if j.recallCommit(c) {
+	j.noticeOldWork(c)
+	j.noteStandIns(c)
+	if !j.going() || j.recallCommit(c) {
 		return
 	}
 	e := j.effectsOf(c)
@@ -67,10 +69,13 @@ func (j *judge) request(entry *promise.Commit, c *orrerypb.Command, a *orrerypb.
 		j.ref.Book(j.jobs[body.Book.GetBase().GetUid()], j.bookingOf(r))
 	case *orrerypb.Command_CancelBooking:
 		j.ref.CancelBooking(j.jobs[a.GetUid()], body.CancelBooking.GetKey())
+	case *orrerypb.Command_SettleHeld:
+		j.ref.SettleHeld(j.jobs[a.GetUid()], body.SettleHeld.GetKey(), body.SettleHeld.GetRun())
 	case *orrerypb.Command_ClearHistory:
 		j.ref.ClearHistory(j.jobs[a.GetUid()])
 	case *orrerypb.Command_Dismiss:
 		j.ref.Dismiss(j.jobs[a.GetUid()], j.runs[body.Dismiss.GetExecution()], dateOf(body.Dismiss.GetDate()))
+		j.recallDiscards(entry, a.GetUid())
 	case *orrerypb.Command_Ping:
 		r, delayed := body.Ping.GetRequest(), !j.steady && body.Ping.GetDecision().GetDueNs() <= c.GetAtNs()
 		j.ref.Ping(j.jobs[body.Ping.GetBase().GetUid()], reference.Ping{

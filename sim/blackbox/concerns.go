@@ -1,6 +1,7 @@
 package blackbox
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -76,8 +77,11 @@ func (j *judge) endOf(r *reference.Run, end *orrerypb.Event) mention {
 // comparison adds to the verdict of timely what the other promises need.
 func (j *judge) comparison(timely promise.Verdict) promise.Comparison {
 	c := promise.Comparison{Timely: timely, Until: j.now, Recalled: map[uint64]bool{}}
-	for r, id := range j.ids {
-		if r.Recalled {
+	c.Stopped = !j.going()
+	c.Unknown = maps.Clone(j.restores.unknown)
+	maps.DeleteFunc(c.Unknown, func(id uint64, _ bool) bool { return id <= j.restores.lastID })
+	for _, r := range j.ref.Runs[j.restores.epochRuns:] {
+		if id, ok := j.ids[r]; ok && r.Recalled && !r.PredatesRestore {
 			c.Recalled[id] = true
 		}
 	}
@@ -106,6 +110,7 @@ func (j *judge) features() (all []scenario.PromiseName) {
 			all = append(all, name)
 		}
 	}
+	add(scenario.Booked, j.about.Kind == reference.OpenBooking || (r != nil && r.Cause == reference.Booked && !created))
 	add(scenario.Heard, job.Elsewhere)
 	add(scenario.Waits, job.WaitsFor != nil && created)
 	add(scenario.Paused, job.PauseAfter > 0 && !created)

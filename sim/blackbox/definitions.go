@@ -163,7 +163,7 @@ func needsOf(needs []*orrerypb.Need) (all []scenario.Need) {
 	for _, n := range needs {
 		all = append(all, scenario.Need{
 			Job: n.GetJob(),
-			On:  word(n.GetOn(), scenario.OnSuccess, scenario.OnFailure, scenario.OnLoss, scenario.OnAlways),
+			On:  word(n.GetOn(), scenario.OnSuccess, scenario.OnFailure, scenario.OnLoss, scenario.OnAlways, scenario.OnFailureOrLoss),
 		})
 	}
 	return all
@@ -220,12 +220,18 @@ func (ns *numberedScheduler) definitionOf(w *orrerypb.Named) scenario.Definition
 }
 
 func (ns *numberedScheduler) bookingOf(w *orrerypb.BookRequest) reference.Booking {
-	return reference.Booking{
+	b := reference.Booking{
 		Key:    w.GetKey(),
 		At:     ns.time(w.GetAtNs()),
 		Values: w.GetValues().GetPlain(),
 		Member: w.GetMember(),
+
+		AskedFor: w.GetSource() == "" && !w.GetIsNew(),
 	}
+	if w.GetSource() != "" && !w.GetIsNew() {
+		b.Arrived = cmp.Or(ns.time(w.GetArrivedNs()), epoch) // an unknown time may be any
+	}
+	return b
 }
 
 func backfillOf(w *orrerypb.StartBackfillRequest) scenario.Backfill {

@@ -52,7 +52,7 @@ func TestTheJudgeNotices_heavy(t *testing.T) {
 			}
 			for seed := uint64(1); seed <= seeds; seed++ {
 				s := draw(seed)
-				counts.measure(s, run(t, s, seed), seed)
+				counts.measure(s, run(t, s, seed).Until(0), seed) // a restore keeps a copy, which no damage reaches
 			}
 			for _, damage := range []string{"erased", "stalled"} {
 				for _, phase := range []string{faultless, secondPhase, otherwise} {

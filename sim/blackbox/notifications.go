@@ -27,7 +27,8 @@ func (j *judge) notifications() {
 		return
 	}
 	sent, due := map[notice]bool{}, map[notice]bool{}
-	for _, e := range h.Effects {
+	effects := h.Effects[j.restores.epochEffects:]
+	for _, e := range effects {
 		sent[noticeOf(e)] = true
 	}
 	dropped := map[uint64]bool{} // the executions whose notifications did not fit into the outbox
@@ -41,17 +42,17 @@ func (j *judge) notifications() {
 			}
 		}
 	}
-	for _, n := range j.ref.Notices {
+	for i, n := range j.ref.Notices {
 		want := notice{n.Name, j.ids[n.Run], n.Kind, n.Own}
 		due[want] = true
 		owed := !dropped[want.execution] && !h.Stopped && n.At < h.Healed && n.Kind != "before"
-		if owed && !sent[want] && j.knows(want) {
+		if owed && i >= j.restores.epochNotices && !sent[want] && j.knows(want) {
 			j.now = n.At
 			j.breach("%s: the notification %q about execution %d never went to %s",
 				want.job, want.kind, want.execution, want.receiver())
 		}
 	}
-	for _, e := range h.Effects {
+	for _, e := range effects {
 		if got := noticeOf(e); !due[got] && j.knows(got) {
 			j.now = e.At
 			j.breach("%s: the notification %q about execution %d went to %s without a reason",
@@ -63,7 +64,10 @@ func (j *judge) notifications() {
 // knows reports whether the reference can tell if a notification is due.
 func (j *judge) knows(n notice) bool {
 	r := j.runs[n.execution]
-	return r == nil || r.KnowsNotice(n.kind, n.own)
+	if r == nil {
+		return n.execution == 0 || (!j.isUnknown(n.execution) && j.restores.cluster == 0)
+	}
+	return r.KnowsNotice(n.kind, n.own)
 }
 
 func noticeOf(e promise.Effect) notice {

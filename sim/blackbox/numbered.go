@@ -25,8 +25,9 @@ type numberedScheduler struct {
 	version   int                              // of the state, whose rules a definition gets
 	onePause  bool                             // the schedule and writes were paused as one
 
-	configured     time.Duration    // when the settings were last written, in real time
-	formerSettings scenario.Cluster // until then
+	configured     time.Duration           // when the settings were last written, in real time
+	formerSettings scenario.Cluster        // until then
+	config         *orrerypb.ClusterConfig // as it was written; nil: it never was
 }
 
 // epoch is how much earlier the times of the reference begin than those of a history, so that no due time is 0.
@@ -86,6 +87,7 @@ func memberOf(m promise.Member) *reference.Member {
 	}
 	if m.Slots > 0 {
 		member.Has["slots"] = m.Slots
+		member.HasSpare = m.HasSpare
 	}
 	return member
 }
@@ -109,6 +111,7 @@ func (ns *numberedScheduler) define(entry *promise.Commit, c *orrerypb.Command, 
 		config := body.SetClusterConfig.GetConfig()
 		ns.formerSettings = ns.ref.Settings
 		ns.configured = entry.At
+		ns.config = config
 		ns.ref.Configure(time.Duration(config.GetMisfireAfterNs()), news[config.GetNotifyWhen()])
 	case *orrerypb.Command_PutSecret:
 		ns.ref.PutSecret(body.PutSecret.GetName(), body.PutSecret.GetScope())

@@ -35,10 +35,24 @@ func processesOf(h *promise.History) processes {
 		lost:    map[uint64]*reference.Part{},
 		prompt:  map[*reference.Part]bool{},
 	}
-	for i := range h.Processes {
-		ps.byFence[uint64(h.Processes[i].Fence)] = &h.Processes[i]
-	}
+	ps.follow(h.Processes, 0)
 	return ps
+}
+
+// follow replaces the known processes by those of a longer history, and expects what they do from a time on.
+func (ps *processes) follow(all []promise.Process, from time.Duration) {
+	clear(ps.byFence)
+	ps.coming = nil
+	for i := range all {
+		p, fence := &all[i], uint64(all[i].Fence)
+		ps.byFence[fence] = p
+		if ps.parts[fence] != nil && p.Started >= from {
+			ps.push(sighting{p.Started, false, fence})
+		}
+		if ps.parts[fence] != nil && p.Ended >= from {
+			ps.push(sighting{p.Ended, true, fence})
+		}
+	}
 }
 
 func (ps *processes) next() time.Duration {

@@ -44,6 +44,9 @@ func (j *judge) startRecall() {
 }
 
 func (j *judge) tryTakeOver() {
+	if j.restores.isEmpty || len(j.restores.unknownOpen) > 0 {
+		return
+	}
 	if r := &j.recall; r.on && r.current && !r.unconfigured && r.outbox == 0 && (j.steady || !r.stepped) {
 		r.on = false
 		r.stepped = false
@@ -85,6 +88,9 @@ func (j *judge) recallCommit(c *promise.Commit) bool {
 }
 
 func (j *judge) recallEvent(c *promise.Commit, e *orrerypb.Event) {
+	if j.followUnknown(e) {
+		return
+	}
 	job := j.jobs[e.GetUid()]
 	switch e.GetKind() {
 	case "version_raised":
@@ -142,6 +148,9 @@ func (j *judge) recallRun(c *promise.Commit, e *orrerypb.Event, cause reference.
 			m.Values = request.GetTrigger().GetManual().GetValues().GetPlain()
 			m.Items = request.GetTrigger().GetManual().GetItems()
 		}
+		m.InDoubt = slices.ContainsFunc(c.Events, func(end *orrerypb.Event) bool {
+			return end.GetExecution() == e.GetExecution() && end.GetReason() == "restored"
+		})
 		m.Repair.FollowUp = c.FollowsUp(e)
 		r = j.ref.RecallRun(m)
 		j.runs[e.GetExecution()] = r

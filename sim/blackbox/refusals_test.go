@@ -129,3 +129,15 @@ func TestAJudgeThatTakesTooLongIsABreach(t *testing.T) {
 	}
 	wantBreach(t, s, h, "the judge has failed: reference: no result after")
 }
+
+func TestAWriteOfSettingsMayBeRefusedIfItReplacesOthers(t *testing.T) {
+	s, h, r := stepAt(t, "put cluster misfire-after 1m\nat 22s put cluster misfire-after 1m")
+	answerInLog(h, r, "conflict")
+	write := r.Request.GetConfig()
+	write.Replaces = write.Config
+	wantBreach(t, s, h, "had to be accepted")
+	write.Replaces = &orrerypb.ClusterConfig{}
+	if v := blackbox.Timely(s, h, 0, zone); !v.Kept() {
+		t.Error(v.Evidence)
+	}
+}

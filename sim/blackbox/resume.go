@@ -40,7 +40,7 @@ func (j *judge) resumeForResults(items []*orrerypb.FinishItem, e *effects) {
 // checkLate requires that the loss of an attempt was final, since its result has changed nothing.
 func (j *judge) checkLate(late *orrerypb.Event, e *effects) {
 	part := j.attempts.lost[late.GetAttempt().GetFence()]
-	if part == nil {
+	if part == nil || part.Run.PredatesRestore {
 		return
 	}
 	r, reason := part.Run, reportedResult(e.commit, late).Reason

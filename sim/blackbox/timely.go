@@ -8,6 +8,7 @@ package blackbox
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -37,7 +38,22 @@ func Compare(
 		limit = 5 * time.Second
 	}
 	j := newJudge(s, h, cmp.Or(limit, time.Second), zone)
-	j.replay()
+	j.replay(0, h.Breaks)
+	c := j.conclude()
+	for i := 0; i < len(h.Breaks) && j.going(); i++ {
+		from := len(j.history.Commits)
+		if h.Breaks[i].IsLesson() {
+			from++
+		}
+		j.safely(func() { j.cross(h.Breaks[i], h.Until(i+1)) })
+		j.replay(from, h.Breaks[i+1:])
+		c.Later = append(c.Later, j.conclude())
+	}
+	return c
+}
+
+// conclude returns the result of the current epoch.
+func (j *judge) conclude() promise.Comparison {
 	v := promise.Conclude(string(scenario.Timely), j.judged, j.found)
 	if j.unreadable != nil {
 		v.Notes = []string{j.unreadable.Error()}
@@ -69,12 +85,14 @@ type judge struct {
 	seen     map[reference.Subject]pending    // its steps
 	spent    map[*reference.Run]time.Duration // how much of the limit the steps before a start have used
 
+	restores restores
+
 	recall recall
 	about  mention // in the difference
 
 	judged     int
 	found      []promise.Evidence
-	unreadable error // the reference does not know a definition
+	unreadable error // the reference does not know a definition, or how to restore something
 }
 
 // pending is a step of the agenda.
@@ -87,15 +105,16 @@ type pending struct {
 func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zone func(string) *time.Location) *judge {
 	j := &judge{
 		numberedScheduler: newNumberedScheduler(s, h, zone),
-		history:           h,
+		history:           h.Until(0),
+		restores:          newRestores(),
 		limit:             limit,
 		ignoresTerm:       map[string]bool{},
 		askedDate:         map[string]string{},
 		clients:           clientRequestsOf(h),
-		clock:             clusterClock{exact: !slices.ContainsFunc(h.Faults, hitsClock)},
+		clock:             clusterClock{exact: !slices.ContainsFunc(h.Until(0).Faults, hitsClock)},
 		periods:           steadyPeriods(s, h),
 		members:           map[string]*reference.Member{},
-		attempts:          processesOf(h),
+		attempts:          processesOf(h.Until(0)),
 		spent:             map[*reference.Run]time.Duration{},
 	}
 	for _, m := range j.ref.Members {
@@ -106,8 +125,8 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 			j.ignoresTerm[name] = j.ignoresTerm[name] || job.IgnoresTerm
 		}
 	}
-	for _, r := range h.Requests {
-		if r.Request.GetConfig() != nil && !h.API {
+	for i, r := range h.Requests {
+		if r.Request.GetConfig() != nil && !h.API && i < len(j.history.Requests) {
 			j.recall.unconfigured = true
 		}
 		if run := cmp.Or(r.Request.GetRunForDate(), r.Request.GetRunItems()); run != nil {
@@ -120,16 +139,25 @@ func newJudge(s *scenario.Scenario, h *promise.History, limit time.Duration, zon
 	return j
 }
 
-// replay takes the reference through the whole history. If that panics, as it does when it takes too long, nothing is
-// known of the rest, which is a finding.
-func (j *judge) replay() {
+// safely calls do. If that panics, as it does when it takes too long, nothing is known of the rest, which is a finding.
+func (j *judge) safely(do func()) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			j.breach("the judge has failed: %v", reason)
 		}
 	}()
+	do()
+}
+
+// replay takes the reference through an epoch, from the commit at a position on. breaks are those that are to come.
+func (j *judge) replay(from int, breaks []promise.Break) {
+	j.safely(func() { j.replayCommits(from, breaks) })
+}
+
+func (j *judge) replayCommits(from int, breaks []promise.Break) {
 	h := j.history
-	for i := 0; i < len(h.Commits) && j.going(); i++ {
+	for i := from; i < len(h.Commits) && j.going(); i++ {
+		j.saveBefore(h.Commits[i].Index, breaks)
 		if c := &h.Commits[i]; c.Entry != nil && c.Entry.GetTerm() == c.Term {
 			j.advance(c.At)
 			if c.Term != j.term {
@@ -138,6 +166,7 @@ func (j *judge) replay() {
 			j.commit(c)
 		}
 	}
+	j.saveBefore(math.MaxUint64, breaks)
 	j.advance(h.End)
 	if j.going() {
 		j.notifications()

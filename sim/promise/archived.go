@@ -28,6 +28,8 @@ type ArchiveWrite struct {
 	Name   string
 	Rows   []*orrerypb.ArchiveRow
 	Stored bool // by the end of the run, whatever the answer was
+
+	Confirmed bool // the bucket has stored it at once, and said so
 }
 
 // finish records what the state has at the end.
@@ -80,6 +82,7 @@ func archived(t *checker) {
 	t.checkLinks()
 	t.checkCovered(all)
 	found, written := indexRows(all), indexRows(stored)
+	t.checkAccepted(set, found)
 	kept := map[uint64]bool{}
 	for _, id := range t.Archive.Kept {
 		kept[uint64(id)] = true

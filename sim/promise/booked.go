@@ -20,6 +20,19 @@ type booking struct {
 	former    *booking // with the same key; nil: none
 	withdrawn point    // cancelled or replaced
 	runs      []*execution
+	held      bool // it may have run before a restore, and waits for a person
+}
+
+// standsIn reports whether an execution only stands for a booking that was held in the same entry. It never runs.
+func (x *execution) standsIn() bool {
+	return x.booking != nil && x.booking.held && x.booking.at == x.closed.at && len(x.attempts) == 0 &&
+		x.outcome == orrery.OutcomeSkipped && x.reason == orrery.ReasonRestored
+}
+
+// endHold lets the undone work of a held booking go, which is released, discarded or replaced. b may be nil.
+func (r *reader) endHold(j *job, b *booking) {
+	j.backlog.remove(func(u *undone) bool { return u.x.booking == b && u.x.standsIn() })
+	j.backlog.count(r.commit.Index)
 }
 
 // source returns the request of an execution's booking, or nil.
@@ -41,6 +54,13 @@ func (r *reader) booked(j *job, e *orrerypb.Event) {
 		r.books = slices.Delete(r.books, i, i+1)
 		b.due = cmp.Or(b.request.GetAtNs(), r.stamp)
 	}
+	switch orrery.Reason(e.GetReason()) {
+	case orrery.ReasonRestored:
+		b.held = b.request.GetSource() != "" || (b.request != nil && r.isUnread)
+	case orrery.ReasonReplaced:
+		b.held = b.former == nil || b.former.held // one from before the history may be held
+	}
+	r.endHold(j, b.former)
 	if b.former != nil && !b.former.withdrawn.happened() {
 		b.former.withdrawn = r.point
 	}
@@ -52,7 +72,8 @@ func (r *reader) booked(j *job, e *orrerypb.Event) {
 // job has room, and that each complete file and each message is booked once.
 func booked(t *checker) {
 	if t.Opening != nil {
-		if slices.ContainsFunc(t.ledger().executions, func(x *execution) bool { return x.cause == orrery.CauseBooking }) {
+		isBooked := func(x *execution) bool { return x.cause == orrery.CauseBooking }
+		if t.comparison() == nil && slices.ContainsFunc(t.ledger().executions, isBooked) {
 			t.noteOnce("earlier keys are not known")
 		}
 		return

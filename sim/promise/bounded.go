@@ -164,8 +164,8 @@ func newLoads(h *History) *loads {
 		kept := 0
 		for _, v := range j.versions {
 			kept = max(kept, v.def.WithDefaults(v.config).History)
-			if v.def.History == 0 {
-				kept = max(kept, defaultHistory+notable[j])
+			if v.def.History == 0 || v.def.History >= defaultHistory {
+				kept = max(kept, max(v.def.History, defaultHistory)+notable[j])
 			}
 		}
 		l.undone += j.backlog.most

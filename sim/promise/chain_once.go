@@ -243,6 +243,8 @@ func satisfies(on orrery.NeedOn, outcome orrery.Outcome) bool {
 		return outcome == orrery.OutcomeFailed
 	case orrery.NeedLost:
 		return outcome == orrery.OutcomeLost
+	case orrery.NeedFailureOrLoss:
+		return outcome == orrery.OutcomeFailed || outcome == orrery.OutcomeLost
 	}
 	return true
 }

@@ -22,7 +22,16 @@ type Break struct {
 
 	before  *History // all of it until then
 	opening *Opening
+
+	*aftermath
+	isLesson bool // it only completes its Restore; see learned.go
 }
+
+// IsLesson reports whether a break only completes its restore, by the commit after the epoch before.
+func (b Break) IsLesson() bool { return b.isLesson }
+
+// Opening returns the state that follows.
+func (b Break) Opening() *Opening { return b.opening }
 
 // Restore is what an operator has restored, and was told.
 type Restore struct {
@@ -30,7 +39,15 @@ type Restore struct {
 	Snapshot  []Booking     // its bookings
 	RunMissed bool
 	Archived  []*orrerypb.ArchiveRow // that could be read
+	Learned   []*orrerypb.ArchiveRow // that were read later, because the bucket was away
 	Plan      []Planned
+
+	SavedIndex uint64    // of the last entry of the log that the snapshot has
+	Time       time.Time // by the leader's clock
+
+	state     *Opening      // of the snapshot
+	at        time.Duration // when it was committed
+	learnedAt time.Duration // when the state had got all of Learned; 0: never
 }
 
 // Planned is an effect that the plan of a restore has named, in the words of the API.
@@ -46,8 +63,22 @@ type Booking struct {
 	Pending  bool // it waits, is held, or has an open execution
 }
 
+// StoredBooking is the record of a key in a state.
+type StoredBooking struct {
+	Job, Key    string
+	Record      *orrerypb.Booking // nil if it has an open execution
+	Interrupted bool              // it waits again, because a restore has cancelled its execution
+}
+
 // BookingsOf returns the bookings of all jobs in a state.
 func BookingsOf(state *store.State) (all []Booking) {
+	for _, b := range storedBookings(state) {
+		all = append(all, Booking{Job: b.Job, Key: b.Key, Pending: b.Record.GetOutcome() == 0})
+	}
+	return all
+}
+
+func storedBookings(state *store.State) (all []StoredBooking) {
 	for _, view := range jobsOf(state) {
 		job := view.GetRecord().GetJob().GetName()
 		for _, list := range []*orrerypb.ListBookingsRequest{{}, {Held: true}, {Failed: true}, {Done: true}} {
@@ -55,7 +86,9 @@ func BookingsOf(state *store.State) (all []Booking) {
 			for more := true; more; {
 				page := state.Answer(&orrerypb.Request{Body: &orrerypb.Request_ListBookings{ListBookings: list}})
 				for _, b := range page.GetBookings() {
-					all = append(all, Booking{Job: job, Key: b.GetKey(), Pending: b.GetOutcome() == 0})
+					all = append(all, StoredBooking{
+						Job: job, Key: b.GetKey(), Record: proto.CloneOf(b), Interrupted: wasInterrupted(state, b),
+					})
 					list.AfterNs = b.GetAtNs()
 					list.AfterKey = b.GetKey()
 				}
@@ -65,10 +98,19 @@ func BookingsOf(state *store.State) (all []Booking) {
 	}
 	for _, x := range openOf(state) {
 		if key := store.BookingKeyOf(x); key != "" {
-			all = append(all, Booking{Job: x.GetJobName(), Key: key, Pending: true})
+			all = append(all, StoredBooking{Job: x.GetJobName(), Key: key})
 		}
 	}
 	return all
+}
+
+func wasInterrupted(state *store.State, b *orrerypb.Booking) bool {
+	if b.GetContinues() == 0 {
+		return false
+	}
+	get := &orrerypb.Request_GetExecution{GetExecution: &orrerypb.GetExecutionRequest{Id: b.GetContinues()}}
+	return !slices.ContainsFunc(state.Answer(&orrerypb.Request{Body: get}).GetExecutions(),
+		func(x *orrerypb.ExecutionRecord) bool { return orrery.Outcome(x.GetOutcome()) == orrery.OutcomeSkipped })
 }
 
 // OpeningOf returns the opening of a history that begins with a state, at a time. It shares nothing that Apply changes.
@@ -103,10 +145,11 @@ func (h *History) Break(replica *store.State, now time.Duration, r *Restore, rep
 	before.Finish(replica)
 	h.Panics = slices.Clone(before.Panics)
 	next := replace()
-	h.Breaks = append(h.Breaks, Break{At: now, Restore: r, before: before, opening: OpeningOf(next, now)})
+	h.addBreak(Break{At: now, Restore: r, before: before}, next)
 	if r == nil {
 		return
 	}
+	r.at = now
 	h.Hashes = append(h.Hashes, StateHash{At: now, Member: replay, Index: next.Index(), Hash: next.Hash()})
 	if err := next.CheckInvariants(); err != nil {
 		h.Panics = append(h.Panics, Panic{At: now, Member: replay, Actor: "restored state", Reason: err.Error()})
@@ -140,8 +183,8 @@ func (h *History) wasLost(from, to time.Duration) bool {
 	return slices.ContainsFunc(h.Breaks, func(b Break) bool { return b.Restore == nil && from <= b.At && b.At <= to })
 }
 
-// until returns the history up to the break with an index, or all of it after the last one.
-func (h *History) until(i int) *History {
+// Until returns the history up to the break with an index, or all of it after the last one.
+func (h *History) Until(i int) *History {
 	if i < len(h.Breaks) {
 		return h.Breaks[i].before
 	}
@@ -155,7 +198,7 @@ func (h *History) clusters() (all []*History) {
 		if i < len(h.Breaks) && h.Breaks[i].Restore != nil {
 			continue
 		}
-		to := h.until(i)
+		to := h.Until(i)
 		all = append(all, &History{
 			Commits: to.Commits[len(from.Commits):], Leaders: to.Leaders[len(from.Leaders):],
 			Logged: to.Logged[len(from.Logged):], Hashes: to.Hashes[len(from.Hashes):],
@@ -205,10 +248,12 @@ func (h *History) withDistinctIDs() *History {
 // epoch returns the history between the break with an index and the next. It leaves out the processes of executions
 // that are older, and the answers to older requests.
 func (h *History) epoch(i int) *History {
-	b, e := h.Breaks[i], *h.until(i + 1)
+	b, e := h.Breaks[i], *h.Until(i + 1)
 	e.log = nil
 	e.Breaks = nil
+	e.compared = h.comparison().after(i)
 	e.Opening = b.opening
+	e.began = &b
 	e.Archive.Writes = slices.Clone(e.Archive.Writes)
 	for n, earlier := range h.Breaks[:i+1] {
 		if earlier.Restore == nil {
@@ -216,8 +261,8 @@ func (h *History) epoch(i int) *History {
 			e.Archive.leaveOutLate(earlier.before.Archive.Writes, h.Breaks[min(n+1, i)].before.Archive.Writes)
 		}
 	}
-	e.earlier = b.before.Commits
-	e.Commits = e.Commits[len(b.before.Commits):]
+	e.earlier = e.Commits[:b.firstCommit()]
+	e.Commits = e.Commits[b.firstCommit():]
 	e.Logged = e.Logged[len(b.before.Logged):]
 	e.Disclosures = e.Disclosures[len(b.before.Disclosures):]
 	e.Refusals = e.Refusals[len(b.before.Refusals):]
@@ -284,14 +329,14 @@ var reaches = map[string]reach{
 
 	"states-agree": eachCluster, "one-leader-per-term": eachCluster, "log-matching": eachCluster,
 
-	"timely": firstEpoch, "booked": firstEpoch, "handed": firstEpoch, "foretold": firstEpoch,
-	"each-item-once": firstEpoch, "items-go-on": firstEpoch, "jobs-linearizable": firstEpoch,
-	"workers-tracked": firstEpoch,
+	"foretold": firstEpoch, "jobs-linearizable": firstEpoch, "workers-tracked": firstEpoch,
 }
 
 // alsoLeftOut has what else a checker leaves out in the epochs after the first.
 var alsoLeftOut = map[string]string{
 	"every-due-decided-once": "the due times that a restore skips, and @reboot after it",
+	"timely":                 "what a restore itself decides about earlier work, and the retries of that work",
+	"booked":                 "the search for files and messages that were never booked after a restore",
 	"chain-once":             "the search for missing decisions after a restore",
 	"archived":               "the rows that a new cluster writes again, and those of a lost one that arrive after the rebuild",
 }
@@ -303,6 +348,7 @@ func (h *History) InEpochs(name string, check func(*History) Verdict) Verdict {
 	if len(h.Breaks) == 0 || r == wholeRun {
 		return check(h)
 	}
+	h.Breaks[0].before.compared = h.comparison()
 	parts := []*History{h.Breaks[0].before}
 	switch r {
 	case outside:

@@ -479,6 +479,9 @@ func (t *checker) checkSkip(x *execution) {
 		return
 	}
 	t.checks++
+	if x.standsIn() && t.Opening != nil && t.Opening.Meta.GetRestored() != nil {
+		return
+	}
 	allowed := false
 	if x.reason == orrery.ReasonUnmet { // the end of a backfill also skips the runs of a job that is being deleted
 		allowed = x.waitsAt(x.closed) &&

@@ -45,6 +45,7 @@ type History struct {
 	Logged    []Logged  // entries as written by servers, each variant once
 	Peaks     []Peak    // the maximum of everything that has a bound
 	Effects   []Effect  // notifications that were sent
+	Monitored bool      // a monitor is to get whatever the members' webhook gets
 	Files     []File
 	Messages  []Message
 	Counters  []Counter            // of the jobs that existed at the end
@@ -67,8 +68,10 @@ type History struct {
 	// Of an epoch after a break.
 	founded time.Duration // when the cluster before its own was lost; 0: there was none
 	earlier []Commit
+	began   *Break
 
-	Archive Archive
+	Archive   Archive
+	Incidents Incidents
 
 	Breaks   []Break   // where the state was lost or replaced. After a loss, indexes and terms count from 1 again
 	Bookings []Booking // in the state at the end, if there are breaks or MayBreak is set
@@ -93,6 +96,7 @@ type Member struct {
 	Tags   map[string]string
 	Slots  int // concurrent attempts; 0: no limit
 
+	HasSpare  bool             // Slots is the agent's default, so a job that holds them all keeps no other job out
 	Resources map[string]int64 // that it has besides slots
 	RunAs     string           // its users, comma-separated
 	Remote    *Remote          // nil unless it is a remote worker
@@ -342,6 +346,8 @@ type Effect struct {
 	Kind      string // as in package store; "" is the start or the end, according to Start
 	Own       bool   // to the job's own webhook instead of the members'
 	Corrects  bool   // it is about another end of an execution that was reopened
+	Monitor   bool   // to the members' monitor instead of their webhook
+	Failed    bool   // the sender got an error or no answer; it may have been received all the same
 }
 
 // key identifies the notification: the start or the end of an execution, or a problem with it.
@@ -419,6 +425,7 @@ func (h *History) Commit(
 			return nil, err
 		}
 	}
+	defer h.beginLesson(replica, &c)()
 	c.askDoers(replica)
 	c.Answers, c.Events = replica.Apply(index, term, c.Entry)
 	c.askTakers(replica)

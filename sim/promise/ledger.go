@@ -266,6 +266,8 @@ type execution struct {
 	// It was missed, which the lists of events leave out for the members' receivers.
 	missedUnasked bool
 
+	restatesFailure bool // it is a repair that has run nothing, and has left items undone
+
 	assigned  bool          // an attempt was assigned, whether or not it ever started
 	missed    point         // when it was found not to start in time
 	slow      point         // when it was reported as slow
@@ -380,12 +382,13 @@ func readLog(h *History) *ledger {
 		},
 	}
 	r := reader{
-		ledger:  l,
-		members: h.Members,
-		openIn:  map[orrery.ExecutionID]int{},
-		after:   map[chainKey]work{},
-		config:  orrery.ClusterConfig{}.WithDefaults(),
-		wrote:   make(map[uint64]*Logged, len(h.Logged)),
+		ledger:   l,
+		members:  h.Members,
+		isUnread: h.Opening != nil && h.Opening.Meta.GetRestored().GetUnread() != nil,
+		openIn:   map[orrery.ExecutionID]int{},
+		after:    map[chainKey]work{},
+		config:   orrery.ClusterConfig{}.WithDefaults(),
+		wrote:    make(map[uint64]*Logged, len(h.Logged)),
 	}
 	for i := range h.Logged {
 		r.wrote[h.Logged[i].Index] = &h.Logged[i] // the latest variant is the one that is committed
@@ -434,6 +437,10 @@ type Opening struct {
 	Open []orrery.ExecutionID // the executions that had not ended
 
 	Named []*orrerypb.NamedRecord // all versions of the calendars and pauses
+
+	// Only after a break.
+	Executions []*orrerypb.ExecutionRecord // the open ones
+	Bookings   []StoredBooking
 }
 
 // start returns when the log of the history begins.

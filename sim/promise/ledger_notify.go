@@ -38,6 +38,9 @@ func (r *reader) requireEnd(x *execution) {
 	case r.raised < newsFrom:
 		own, members := x.version.def.Notify.NotifiesEnd(r.config.Notify, x.outcome)
 		r.require(x, store.NotificationAfter, own, members)
+	case r.raised >= fineWorkFrom && x.repairs != nil && x.reason == orrery.ReasonIncomplete && len(x.attempts) == 0:
+		x.restatesFailure = true
+		r.endOf(x)
 	case x.formerEnds == nil:
 		r.requireNews(x, store.NotificationAfter, r.endOf(x))
 	case x.formerEnds[len(x.formerEnds)-1].outcome == x.outcome:

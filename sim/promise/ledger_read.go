@@ -20,6 +20,7 @@ type reader struct {
 	paused   bool
 	raised   uint64 // version of Apply; 0: the first
 	upgraded bool   // the state has had a version before 7
+	isUnread bool   // the archive of a restore, so that requests with new keys are held
 	open     int    // executions, so far
 	alive    int    // jobs, so far
 	latest   int64  // of all stamps since the cluster's time was set
@@ -235,6 +236,7 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventBookingCancelled:
 		if b := r.job(e).keys[e.GetName()]; b != nil {
 			b.withdrawn = r.point
+			r.endHold(r.job(e), b)
 		}
 	case store.EventPauseDeleted:
 		r.deletedPause = r.catalogAt(r.point).pauses[e.GetName()]

@@ -1,6 +1,7 @@
 package promise
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -67,8 +68,8 @@ func (e *errands) checkRepeats(x *errand) (unknowable string) {
 		switch {
 		case x.kind == ofKey && former.uid != run.uid && anyBetween(x.booked, former.created+1, run.created):
 			// Keys belong to a job, and this is another one of the same name.
-		case forgot != nil && (anyBetween(x.released, forgot.At, run.created) || e.ranMissed(forgot.At, run.created)):
-		case forgot != nil && x.kind == ofKey && !forgot.knew(x) && anyBetween(x.booked, forgot.At, run.created):
+		case forgot != nil && (forgot.releasedBlindly(x, former, run.created) || e.ranMissed(forgot.At, run.created)):
+		case forgot != nil && x.kind == ofKey && forgot.askedBlindly(x, run.created):
 			unknowable = askedAgain
 		default:
 			e.violation(run.began(), "%s ran on %s at %s as execution %d, and at %s before as execution %d",
@@ -117,7 +118,7 @@ func (e *errands) checkValues(x *errand, p *Process) {
 // restores returns the restores within a period.
 func (e *errands) restores(from, to time.Duration) (all []*Break) {
 	for i := range e.Breaks {
-		if b := &e.Breaks[i]; b.Restore != nil && from <= b.At && b.At <= to {
+		if b := &e.Breaks[i]; b.Restore != nil && !b.isLesson && from <= b.At && b.At <= to {
 			all = append(all, b)
 		}
 	}
@@ -134,9 +135,7 @@ func (e *errands) ranMissed(from, to time.Duration) bool {
 func (e *errands) forgot(x *errand, run *errandRun, until time.Duration) *Break {
 	for _, b := range e.restores(run.created, until) {
 		inSnapshot := run.closed != 0 && run.closed < b.Restore.Saved
-		inArchive := slices.ContainsFunc(b.Restore.Archived, func(row *orrerypb.ArchiveRow) bool {
-			return row.GetExecution().GetId() == run.id && row.GetExecution().GetBooking() == x.key
-		})
+		inArchive := b.hadEnd(x, run, b.At)
 		inState := !e.wasLost(run.created, b.At) && !anyBetween(e.deleted[x.job], run.created, b.At)
 		if !inSnapshot && !inArchive && !inState {
 			return b
@@ -145,9 +144,49 @@ func (e *errands) forgot(x *errand, run *errandRun, until time.Duration) *Break 
 	return nil
 }
 
-// knew reports whether the snapshot of a restore has the key of an errand.
-func (b *Break) knew(x *errand) bool {
-	return slices.ContainsFunc(b.Restore.Snapshot, func(k Booking) bool { return k.Job == x.job && k.Key == x.key })
+// hadEnd reports whether the archive has told a restore by a time how a run has really ended.
+func (b *Break) hadEnd(x *errand, run *errandRun, at time.Duration) bool {
+	return slices.ContainsFunc(b.Restore.rows(at), func(row *orrerypb.ArchiveRow) bool {
+		end := row.GetExecution()
+		return end.GetId() == run.id && end.GetBooking() == x.key && orrery.Reason(end.GetReason()) != orrery.ReasonRestored
+	})
+}
+
+// releasedBlindly reports whether a person has released an errand between a restore and a time, while the archive had
+// not told the end of its former run.
+func (b *Break) releasedBlindly(x *errand, former *errandRun, until time.Duration) bool {
+	return slices.ContainsFunc(x.released, func(at time.Duration) bool {
+		return b.At <= at && at <= until && !b.hadEnd(x, former, at-1)
+	})
+}
+
+// askedBlindly reports whether a client has booked a key between a restore and a time, and neither the snapshot nor the
+// archive had that key. An archive that was read only later is no excuse.
+func (b *Break) askedBlindly(x *errand, until time.Duration) bool {
+	return anyBetween(x.booked, b.At, until) && !b.knew(x, max(b.At, b.Restore.learnedAt))
+}
+
+// knew reports whether the snapshot of a restore has the key of an errand, or the archive has told it by a time.
+func (b *Break) knew(x *errand, at time.Duration) bool {
+	return slices.Contains(b.Restore.Snapshot, Booking{x.job, x.key, true}) ||
+		slices.Contains(b.Restore.Snapshot, Booking{x.job, x.key, false}) || b.hadBooking(x, at)
+}
+
+// accepted returns the rows about the key of an errand that the archive has told a restore by a time, if the restored
+// state has their job.
+func (b *Break) accepted(x *errand, at time.Duration) []*orrerypb.ArchiveRow {
+	return slices.DeleteFunc(b.Restore.rowsSinceSnapshot(at), func(row *orrerypb.ArchiveRow) bool {
+		work := row.GetAccepted()
+		isItsJob := func(j *orrerypb.JobView) bool { return j.GetRecord().GetUid() == work.GetUid() }
+		return work.GetJob() != x.job || work.GetKey() != x.key || !slices.ContainsFunc(b.opening.Jobs, isItsJob)
+	})
+}
+
+// hadBooking reports whether the last that the archive has told a restore by a time is that the key is in use.
+func (b *Break) hadBooking(x *errand, at time.Duration) bool {
+	rows := b.accepted(x, at)
+	byNumber := func(p, q *orrerypb.ArchiveRow) int { return cmp.Compare(p.Number, q.Number) }
+	return len(rows) > 0 && slices.MaxFunc(rows, byNumber).GetAccepted().GetBooking() != nil
 }
 
 // audited reports whether the archive had an action on the key of an errand at a restore, from a time on.
@@ -163,12 +202,15 @@ func (e *errands) audited(b *Break, x *errand, action string, from time.Duration
 // again. It returns what could not be known, or "".
 func (e *errands) checkWithdrawn(x *errand) (unknowable string) {
 	for _, run := range x.started() {
-		for _, at := range x.withdrawn {
+		for i, at := range x.withdrawn {
 			asked := anyBetween(x.released, at, run.created) ||
 				(x.kind == ofKey && anyBetween(x.booked, at, run.created))
 			forgotten := slices.ContainsFunc(e.restores(at, run.created), func(b *Break) bool {
 				isGone := e.wasLost(at, b.At) || anyBetween(e.deleted[x.job], at, b.At)
-				return isGone && b.Restore.Saved <= at && !e.audited(b, x, store.ActionCancelBooking, at)
+				isArchived := slices.ContainsFunc(b.accepted(x, run.created-1), func(row *orrerypb.ArchiveRow) bool {
+					return row.AtNs == x.withdrawnNs[i]
+				})
+				return isGone && b.Restore.Saved <= at && !isArchived && !e.audited(b, x, store.ActionCancelBooking, at)
 			})
 			switch {
 			case at >= run.created || asked:
@@ -190,7 +232,7 @@ func (e *errands) checkKept(x *errand) (unknowable string) {
 		return ""
 	}
 	forgotten := slices.ContainsFunc(e.restores(x.accepted, e.End), func(b *Break) bool {
-		wasKnown := b.knew(x) || e.audited(b, x, store.ActionBookJob, x.accepted)
+		wasKnown := b.knew(x, e.End) || e.audited(b, x, store.ActionBookJob, x.accepted)
 		return x.booked != nil && e.wasLost(x.accepted, b.At) && !wasKnown
 	})
 	switch {
@@ -209,13 +251,13 @@ func (e *errands) checkKept(x *errand) (unknowable string) {
 }
 
 // isAccountedFor reports whether an errand is pending, a person has withdrawn it or its job, its execution has ended,
-// or a plan has named its end.
+// or a plan has named its end. No plan may drop a booking that the archive had.
 func (e *errands) isAccountedFor(x *errand) bool {
 	return slices.Contains(e.Bookings, Booking{Job: x.job, Key: x.key, Pending: true}) ||
 		x.withdrawn != nil || anyBetween(e.deleted[x.job], x.accepted, e.End) ||
 		slices.ContainsFunc(x.runs, func(r *errandRun) bool { return r.closed != 0 }) ||
 		slices.ContainsFunc(e.restores(x.accepted, e.End), func(b *Break) bool {
-			return slices.ContainsFunc(b.Restore.Plan, x.isEndedBy)
+			return slices.ContainsFunc(b.Restore.Plan, x.isEndedBy) && !b.hadBooking(x, b.At)
 		})
 }
 

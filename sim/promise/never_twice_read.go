@@ -26,6 +26,8 @@ type errand struct {
 
 	// When the log had these.
 	booked, released, withdrawn []time.Duration
+
+	withdrawnNs []int64 // the stamps of withdrawn
 }
 
 // errandID has a key of a client or a message, or the position of a file with the member if each runs its own.
@@ -71,7 +73,7 @@ func readErrands(t *checker) *errands {
 	}
 	breaks := t.Breaks
 	for i := range t.Commits {
-		for ; len(breaks) > 0 && len(breaks[0].before.Commits) == i; breaks = breaks[1:] {
+		for ; len(breaks) > 0 && breaks[0].firstCommit() <= i; breaks = breaks[1:] {
 			for _, view := range breaks[0].opening.Jobs {
 				e.put(&orrerypb.PutJob{Job: view.GetRecord().GetJob()})
 			}
@@ -135,16 +137,20 @@ func (e *errands) readCommit(c *Commit) {
 			e.written[key.job] = c.At
 			e.deleted[key.job] = append(e.deleted[key.job], c.At)
 		case kind == store.EventExecutionClosed, kind == store.EventSkipped:
-			if run := e.runAt(event.GetExecution(), c.At); run != nil {
+			isGuess := orrery.Reason(event.GetReason()) == orrery.ReasonRestored // its booking is still to be settled
+			if run := e.runAt(event.GetExecution(), c.At); run != nil && !isGuess {
 				run.closed = cmp.Or(run.closed, c.At)
 			}
 		case x == nil:
+		case kind == store.EventBooked && !booked[key] && orrery.Reason(event.GetReason()) == orrery.ReasonRestored:
+			// The archive has brought it back, and nobody has asked again.
 		case kind == store.EventBooked && releases[key.job] && !booked[key]:
 			x.released = append(x.released, c.At)
 		case kind == store.EventBooked:
 			x.booked = append(x.booked, c.At)
 		case kind == store.EventBookingCancelled:
 			x.withdrawn = append(x.withdrawn, c.At)
+			x.withdrawnNs = append(x.withdrawnNs, event.GetAtNs())
 		case kind == store.EventExecutionCreated && orrery.CauseKind(event.GetCause()) == orrery.CauseBooking:
 			run := &errandRun{id: event.GetExecution(), uid: event.GetUid(), created: c.At}
 			x.runs = append(x.runs, run)

@@ -59,6 +59,9 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 	if command.GetNote() != nil {
 		return // members record operations themselves before they run
 	}
+	if t.isOfMonitor(command) {
+		return
+	}
 	if t.member(command.GetWriteWorker().GetAdmit().GetName()).Remote != nil || command.GetWriteToken().GetUsed() != 0 {
 		return // a remote worker has presented its token
 	}
@@ -110,6 +113,15 @@ func (t *checker) checkOrigin(c *Commit, n int, asked map[string]*Request) {
 			id, requestText(r.Request),
 			moment(c.At), moment(t.wall(command.GetIssuedNs())), moment(t.wall(r.Request.GetIssuedNs())))
 	}
+}
+
+// isOfMonitor reports whether a real server has sent a command while it checked the status: which problems it has seen,
+// that a run is stuck, or what it has sent to a receiver of incidents.
+func (h *History) isOfMonitor(command *orrerypb.Command) bool {
+	sender, _, _ := strings.Cut(command.GetRequestId(), "/")
+	problem := command.GetAcknowledgeProblem()
+	isSighting := len(problem.GetSeen())+len(problem.GetEnded()) > 0
+	return h.API && h.member(sender).Server && (isSighting || command.GetStuck() != nil || command.GetRecordTold() != nil)
 }
 
 // clientOnlyCommand names the kind of a command that only clients send, or returns "" for

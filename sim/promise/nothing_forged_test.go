@@ -46,7 +46,29 @@ func TestNothingForged(t *testing.T) {
 			}
 		})
 	}
+	// sent replaces a client's command by one that a real agent sends.
+	sent := func(member string, body any) func(*model) {
+		return func(m *model) {
+			m.API = true
+			asked(2, func(c *orrerypb.Command) {
+				c.RequestId = member + "/1/1"
+				c.Body = command(body).Body
+			})(m)
+		}
+	}
+	told := &orrerypb.Command_RecordTold{RecordTold: &orrerypb.RecordTold{Receiver: "pager"}}
+	problem := func(p *orrerypb.AcknowledgeProblem) any {
+		return &orrerypb.Command_AcknowledgeProblem{AcknowledgeProblem: p}
+	}
 	runCases(t, "nothing-forged", map[string]testCase{
+		"a server stores what it has sent": {setup: sent("m1", told)},
+		"a worker does":                    {setup: sent("m4", told), violation: "which no client sent"},
+		"a server stores the end of a problem": {
+			setup: sent("m1", problem(&orrerypb.AcknowledgeProblem{Ended: []string{"member:m2"}})),
+		},
+		"a server acknowledges a problem": {
+			setup: sent("m1", problem(&orrerypb.AcknowledgeProblem{Id: "member:m2"})), violation: "which no client sent",
+		},
 		"all that was asked for": {setup: history(func(*model) {}), checks: 7},
 		"corrupted frames are rejected": {setup: history(func(m *model) {
 			m.Forged = []Forgery{{At: s, From: "m1", To: "m2", What: "Heartbeat", Kind: "corrupt"}}

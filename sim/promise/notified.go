@@ -16,57 +16,125 @@ type notificationKey struct {
 	own       bool
 }
 
-// notified compares the outbox with the notifications that were received. Each requested notification
-// must be received at least once, those of one execution in order, and may leave the outbox only after
-// that. While a receiver fails, it is retried with exponential back-off. If a start, or a report that
-// an execution is slow, cannot be delivered, it is dropped a while after the next notification is due.
+// notified compares the outbox with the notifications that were received. Each requested notification must reach each of its
+// receivers at least once, those of one execution in order, and may leave the outbox only after that. A monitor gets all ends
+// of a job in order. While a receiver fails, it is retried with exponential back-off. If a start cannot be
+// delivered, it is dropped a while after the next notification is due.
 func notified(t *checker) {
+	subjects := slices.Concat(t.ledger().executions, t.ledger().gaps)
+	newDeliveries(t, false).check(subjects)
+	if t.Monitored {
+		n := newDeliveries(t, true)
+		n.check(subjects)
+		n.checkEndsInOrder(subjects)
+	}
+}
+
+// deliveries has the notifications that were sent to the webhooks, or to the monitor.
+type deliveries struct {
+	*checker
+	isMonitor bool
+	delivered map[uint64]*Effect         // first, by the row in the outbox
+	of        map[uint64]notificationKey // likewise
+	tries     map[notificationKey][]*Effect
+	failures  map[bool][]time.Duration            // of all tries, by whether they went to a job's own webhook
+	former    map[notificationKey]notificationKey // the one that the same receiver must get before it
+	followed  map[notificationKey]time.Duration   // since when the next one to the same receiver is required
+	displaced map[uint64]bool                     // rows that a full outbox has dropped
+}
+
+func newDeliveries(t *checker, isMonitor bool) deliveries {
 	n := deliveries{
 		checker:   t,
+		isMonitor: isMonitor,
 		delivered: map[uint64]*Effect{},
+		of:        map[uint64]notificationKey{},
 		tries:     map[notificationKey][]*Effect{},
+		failures:  map[bool][]time.Duration{},
 		former:    map[notificationKey]notificationKey{},
 		followed:  map[notificationKey]time.Duration{},
 		displaced: map[uint64]bool{},
 	}
-	of := map[uint64]notificationKey{} // by the row in the outbox
 	for i := range t.Effects {
 		e := &t.Effects[i]
+		n.of[e.ID] = e.key()
+		if e.Monitor != isMonitor {
+			continue
+		}
 		if e.Had && n.delivered[e.ID] == nil {
 			n.delivered[e.ID] = e
 		}
-		of[e.ID] = e.key()
-		n.tries[of[e.ID]] = append(n.tries[of[e.ID]], e)
+		if e.Failed || !e.Had {
+			n.failures[e.Own] = append(n.failures[e.Own], e.At)
+		}
+		n.tries[e.key()] = append(n.tries[e.key()], e)
 	}
-	subjects := slices.Concat(t.ledger().executions, t.ledger().gaps)
+	return n
+}
+
+func (n deliveries) check(subjects []*execution) {
 	for _, x := range subjects {
 		n.order(x)
 	}
-	for i := range t.Commits {
-		if c := &t.Commits[i]; admitted(c) {
-			n.checkDrained(c, of)
+	for i := range n.Commits {
+		if c := &n.Commits[i]; admitted(c) {
+			n.checkDrained(c)
 		}
 	}
 	for _, x := range subjects {
 		for _, owed := range x.notifications {
-			if !x.outboxFull {
+			if !x.outboxFull && !(owed.own && n.isMonitor) {
 				n.checkDelivered(x, owed)
 			}
 		}
-		n.checkSlowReported(x)
-		n.checkUnwanted(x)
-		n.checkUnasked(x)
+		if !n.isMonitor {
+			n.checkSlowReported(x)
+			n.checkUnwanted(x)
+			n.checkUnasked(x)
+			n.checkNotRestated(x)
+		}
 	}
 }
 
-// deliveries has the notifications that were received.
-type deliveries struct {
-	*checker
-	delivered map[uint64]*Effect // first, by the row in the outbox
-	tries     map[notificationKey][]*Effect
-	former    map[notificationKey]notificationKey // the one that the same receiver must get before it
-	followed  map[notificationKey]time.Duration   // since when the next one to the same receiver is required
-	displaced map[uint64]bool                     // rows that a full outbox has dropped
+// checkEndsInOrder checks that a monitor does not first hear of an end when it has heard of a later one of the job,
+// unless the job has many newer notifications.
+func (n deliveries) checkEndsInOrder(subjects []*execution) {
+	byID := map[orrery.ExecutionID]*execution{}
+	for _, x := range subjects {
+		byID[x.id] = x
+	}
+	newest := map[*job]*Effect{}
+	for i := range n.Effects {
+		e := &n.Effects[i]
+		x := byID[e.Execution]
+		if n.delivered[e.ID] != e || e.key().kind != store.NotificationAfter || x == nil || n.displaced[e.ID] {
+			continue
+		}
+		j := x.job
+		n.checks++
+		switch later := newest[j]; {
+		case later == nil || later.ID < e.ID:
+			newest[j] = e
+		case followers(subjects, x, e.At) < inOrder:
+			n.violation(e.At, "the monitor heard at %s that execution %d of %s had ended, after the later end of execution %d",
+				moment(e.At), e.Execution, j.name, later.Execution)
+		}
+	}
+}
+
+// inOrder is how many of a job's newest notifications must arrive in order.
+const inOrder = 100
+
+// followers counts the members' notifications about an execution's job, from the end of that execution until a time.
+func followers(subjects []*execution, ended *execution, until time.Duration) (count int) {
+	for _, x := range subjects {
+		for _, owed := range x.notifications {
+			if x.job == ended.job && !owed.own && ended.closed.at <= owed.since && owed.since <= until {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // order determines the order of an execution's notifications.
@@ -85,18 +153,24 @@ func (n deliveries) order(x *execution) {
 	}
 }
 
-// startKept is how long the Notifier keeps trying to report that an execution has started, or is slow,
+// startKept is how long the Notifier keeps trying to report that an execution has started,
 // when there is more to report about it.
 const startKept = time.Minute
 
-// givenUp reports whether an undelivered start may have been given up by a given time.
+// clockError is how much earlier that ends on a leader whose clock runs a tenth too fast.
+const clockError = startKept / 10
+
+// givenUp reports whether an undelivered start may have been given up by a given time. It must have been tried, or have waited
+// for a receiver that failed.
 func (n deliveries) givenUp(former notificationKey, by time.Duration) bool {
 	since, followed := n.followed[former]
-	return followed && len(n.tries[former]) > 0 && by >= since+startKept
+	hasFailed := func(at time.Duration) bool { return since-answerWithin <= at && at <= by }
+	return followed && former.kind == store.NotificationBefore && by >= since+startKept-clockError &&
+		(len(n.tries[former]) > 0 || slices.ContainsFunc(n.failures[former.own], hasFailed))
 }
 
 // checkDrained checks that a notification removed from the outbox had been received by then.
-func (n deliveries) checkDrained(c *Commit, of map[uint64]notificationKey) {
+func (n deliveries) checkDrained(c *Commit) {
 	for _, e := range c.Events {
 		if e.GetKind() == store.EventNotificationDropped {
 			n.displaced[e.GetNotification()] = true
@@ -104,20 +178,38 @@ func (n deliveries) checkDrained(c *Commit, of map[uint64]notificationKey) {
 	}
 	for _, command := range c.Entry.GetCommands() {
 		for _, id := range command.GetDrained().GetNotification() {
+			if n.isMonitor && n.of[id].own {
+				continue
+			}
 			n.checks++
-			if e := n.delivered[id]; (e == nil || e.At > c.At) && !n.displaced[id] && !n.givenUp(of[id], c.At) {
+			if e := n.delivered[id]; (e == nil || e.At > c.At) && !n.displaced[id] && !n.mayBeGivenUp(id, c.At) {
 				n.violation(c.At, "notification %d left the outbox at %s, before it was received", id, moment(c.At))
 			}
 		}
 	}
 }
 
-// answerWithin is how long the Notifier waits for an answer, and firstPause its first pause after a
+// mayBeGivenUp reports whether a row of the outbox may have been dropped by a given time. If the row was never sent, the judge
+// does not know what it is about. It then accepts the drop if any unsent notification of a start may have been dropped.
+func (n deliveries) mayBeGivenUp(id uint64, by time.Duration) bool {
+	if about, isKnown := n.of[id]; isKnown {
+		return n.givenUp(about, by)
+	}
+	for about := range n.followed {
+		if len(n.tries[about]) == 0 && n.givenUp(about, by) {
+			return true
+		}
+	}
+	return false
+}
+
+// answerWithin is how long the Notifier waits for an answer, and firstPause and lastPause bound its pauses after a
 // failure. leaderWithin is how soon after the last fault there is a leader that has given up unresponsive
 // receivers and read the outbox.
 const (
 	answerWithin = 10 * time.Second
 	firstPause   = time.Second
+	lastPause    = time.Minute
 	leaderWithin = 20*time.Second + answerWithin
 )
 
@@ -128,6 +220,8 @@ func (n deliveries) checkDelivered(x *execution, owed requiredNotification) {
 	about, who := notificationKey{x.id, owed.kind, owed.own}, "the members' webhook"
 	if owed.own {
 		who = "the job's webhook"
+	} else if n.isMonitor {
+		who = "the monitor"
 	}
 	tries, last := n.tries[about], owed.since
 	if former, some := n.former[about]; some {
@@ -139,17 +233,14 @@ func (n deliveries) checkDelivered(x *execution, owed requiredNotification) {
 		}
 		last = max(last, min(reported, owed.since+startKept+answerWithin))
 	}
-	pause := time.Duration(0)
-	for i, e := range tries {
-		if e.Had {
-			return
-		}
-		pause, last = answerWithin+firstPause<<min(i, 20), e.At
-	}
-	if n.givenUp(about, n.End) {
+	if n.deliveredAt(about) != math.MaxInt64 || n.givenUp(about, n.End) {
 		return
 	}
-	if due := max(last, n.Healed) + pause + leaderWithin; due > n.requiredUntil() {
+	last = max(last, n.Healed)
+	if failures := n.failures[owed.own]; len(failures) > 0 { // it may wait behind another notification
+		last = max(last, slices.Max(failures)+answerWithin+min(firstPause<<min(len(failures)-1, 20), lastPause))
+	}
+	if last+leaderWithin > n.requiredUntil() {
 		return
 	}
 	n.violation(owed.since, "execution %d of %s %s at %s, but %s was never notified, in %d tries; the run ended at %s",
@@ -186,6 +277,20 @@ func (n deliveries) checkUnasked(x *execution) {
 	if tries := n.tries[notificationKey{x.id, store.NotificationMissed, false}]; len(tries) > 0 {
 		n.violation(tries[0].At, "a notification that execution %d of %s had missed its time was sent at %s, although the list of events excludes it",
 			x.id, x.job.name, moment(tries[0].At))
+	}
+}
+
+// checkNotRestated checks that marking some items as done does not report the failure of the others again.
+func (n deliveries) checkNotRestated(x *execution) {
+	if !x.restatesFailure {
+		return
+	}
+	n.checks++
+	for _, own := range []bool{true, false} {
+		if tries := n.tries[notificationKey{x.id, store.NotificationAfter, own}]; len(tries) > 0 {
+			n.violation(tries[0].At, "a notification that execution %d of %s had failed was sent at %s, although that repair ran nothing",
+				x.id, x.job.name, moment(tries[0].At))
+		}
 	}
 }
 

@@ -50,9 +50,38 @@ func TestTheStartIsNotifiedFirst(t *testing.T) {
 			m.now += startKept
 			m.commit(&orrerypb.Command_Drained{Drained: &orrerypb.Drained{Notification: []uint64{start.ID}}})
 		}), checks: 9},
+		"never, behind another start that has failed": {setup: followed(func(m *model, start *Effect) {
+			*start = Effect{At: start.At, ID: 99, Execution: 99, Start: true, Own: true}
+			m.Effects[1].At += startKept
+		}), checks: 8},
 		"never, without a try": {setup: followed(func(m *model, start *Effect) {
 			m.Effects[1].At += startKept
 			m.Effects = slices.Delete(m.Effects, 0, 1)
 		}), violation: "but not yet that it had started"},
+	})
+}
+
+func TestTheMonitorGetsEachEndInOrder(t *testing.T) {
+	monitored := func(change func(m *model, ends []Effect) []Effect) func(*model) {
+		return func(m *model) {
+			m.play(orrery.Job{Name: "beat", Schedule: "@every 10s", Executor: "shell"})
+			ends := slices.Clone(m.Effects)
+			for i := range ends {
+				ends[i].Monitor = true
+			}
+			m.Monitored = true
+			m.Effects = append(m.Effects, change(m, ends)...)
+		}
+	}
+	runCases(t, "notified", map[string]testCase{
+		"all": {setup: monitored(func(_ *model, ends []Effect) []Effect { return ends }), checks: 10},
+		"one is missing": {
+			setup:     monitored(func(_ *model, ends []Effect) []Effect { return ends[1:] }),
+			violation: "the monitor was never notified",
+		},
+		"an old end after a newer one": {
+			setup:     monitored(func(_ *model, ends []Effect) []Effect { slices.Reverse(ends); return ends }),
+			violation: "after the later end of execution",
+		},
 	})
 }

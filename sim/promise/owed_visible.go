@@ -18,6 +18,7 @@ type listing struct {
 	work     []listed
 	stranded []orrery.Date // its chain has left it behind with the regular work for these
 	bookings int           // that have failed; they share one entry
+	held     int           // the bookings that a restore holds; so do they
 	unplaced bool          // it has found no member, which stands for its other misses
 	cut      bool          // older work is only counted
 }
@@ -147,6 +148,10 @@ func (h *History) appendListing(all []listing, replica *store.State, uid orrery.
 }
 
 func (l *listing) add(c *orrerypb.Concern) {
+	if c.GetKind() == "held" {
+		l.held += int(c.GetBookings())
+		return
+	}
 	l.bookings += int(c.GetBookings())
 	l.unplaced = l.unplaced || c.GetKind() == "unplaced"
 	l.cut = l.cut || c.GetDropped() > 0
@@ -183,6 +188,7 @@ func (r *reader) inspect(all []listing) {
 // owedVisible compares what attention has listed with the work that the log leaves undone. It reports only the first
 // differences of each job.
 func owedVisible(t *checker) {
+	t.checkRestoredWork()
 	for _, x := range t.ledger().executions {
 		if x.silentDrop && t.covers(x.job.name) {
 			t.violation(x.closed.at, "execution %d of %s was skipped at %s with reason %q, and its work was lost silently",
@@ -202,6 +208,7 @@ func owedVisible(t *checker) {
 func (t *checker) checkListing(in inspection) {
 	t.checks++
 	extra, bookings := slices.Clone(in.work), in.bookings
+	held := in.held
 	// Misses of one date look alike, so work that needs no entry must not use up the entry of work that does.
 	var needed, optional []*undone
 	for _, u := range in.undone {
@@ -217,6 +224,8 @@ func (t *checker) checkListing(in inspection) {
 		case i >= 0:
 			extra = slices.Delete(extra, i, i+1)
 		case in.mayOmit(u):
+		case held > 0 && u.x.standsIn():
+			held--
 		case bookings > 0 && !u.missed && u.x.original().cause == orrery.CauseBooking:
 			bookings--
 		default:

@@ -119,15 +119,20 @@ var All = []Promise{
 	newPromise("log-matching", "logs that share an entry's index and term are identical up to that entry, and committed entries match the logs", logMatching),
 	newPromise("bounded", "mailboxes, timers, logs, disks and the state stay within fixed bounds", bounded),
 	newPromise(
-		"notified", "each requested notification is delivered at least once before it leaves the outbox", notified,
+		"notified", "each requested notification reaches each receiver, in order, before it leaves the outbox", notified,
 	),
 	newPromise(
 		"owed-visible",
 		"attention names owed work that a run has left undone, until it is done or dismissed, and no work that is done",
 		owedVisible,
 	),
+	newPromise(
+		"incidents-match",
+		"a minute after the last fault, each receiver's open incidents equal the status, and none was opened twice",
+		incidentsMatch,
+	),
 	newPromise("counted", "each job's counts of successes and errors are correct", counted),
-	newPromise("archived", "each end is in exactly one file of the archive, in its outbox or in a named gap; a file's rows never change, it names the file before it, and a flush empties the outbox", archived),
+	newPromise("archived", "each end is in exactly one file of the archive, in its outbox or in a named gap, and accepted work is there within seconds; a file's rows never change, it names the file before it, and a flush empties the outbox", archived),
 	newPromise("never-twice", "across a restore, no key, file or message runs twice, and none is lost without a word", neverTwice),
 	newPromise("own-promises", "the scenario's promises about its jobs hold", needsScenario),
 	newPromise("calm", "the cluster settles soon after the last fault, and stays stable", clusterSettles),

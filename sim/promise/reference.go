@@ -9,21 +9,37 @@ import (
 
 // Reference holds histories against the reference scheduler. Package script has one for each scenario.
 type Reference interface {
-	// Compare gets a history that begins with an empty state, and has no breaks.
+	// Compare gets a history that begins with an empty state.
 	Compare(*History) Comparison
 }
 
 // Comparison is what the reference scheduler has found in a history. It stops at the first difference.
 type Comparison struct {
-	Timely Verdict       // has the difference, if there is one
-	Until  time.Duration // how far it has come
+	Timely  Verdict       // has the difference, if there is one
+	Until   time.Duration // how far it has come
+	Stopped bool          // before the end of the epoch
 
 	// Recalled has the executions that were open while it only followed the cluster: before an upgrade was complete,
-	// or after a step of the time. It has compared their values and items, and nothing else.
+	// after a step of the time, or beside an unknown one. It has compared their values and items, and nothing else.
 	Recalled map[uint64]bool
+
+	// Unknown has the executions that continue work from before a restore. It has compared nothing of them.
+	Unknown map[uint64]bool
 
 	Job      string   // that the difference is about; "": none
 	Concerns []string // the names of the other promises that it breaks
+
+	// Later has the results for the epochs that follow the breaks of a history, as far as the reference has come. The
+	// other fields are about the first epoch.
+	Later []Comparison
+}
+
+// after returns the result for the epoch after the break with an index, or nil if there is none. c may be nil.
+func (c *Comparison) after(i int) *Comparison {
+	if c == nil || i >= len(c.Later) {
+		return nil
+	}
+	return &c.Later[i]
 }
 
 // CompareWith sets the reference for timely, and for the promises that report its differences. Without one, they
@@ -38,19 +54,18 @@ func (h *History) CompareWith(r Reference) {
 
 // comparison asks the reference on the first call. It returns nil if that cannot judge the history.
 func (h *History) comparison() *Comparison {
-	first := h.until(0)
-	if first.reference == nil || first.Opening != nil {
-		return nil
+	if h.compared == nil && h.reference != nil && h.Opening == nil {
+		h.compared = new(h.reference.Compare(h))
 	}
-	if first.compared == nil {
-		first.compared = new(first.reference.Compare(first))
-	}
-	return first.compared
+	return h.compared
 }
 
 // timely reports every difference.
 func timely(t *checker) {
 	c := t.comparison()
+	if c == nil && t.earlier != nil {
+		return // an earlier epoch says why the reference has stopped
+	}
 	if c == nil {
 		needsScenario(t)
 		return
@@ -89,6 +104,9 @@ var shares = map[string]share{
 // execution that it has compared, and notes on the others. Where the reference has gaps, a fallback checks the share.
 func (t *checker) askReference(name string) {
 	s, ok := shares[name]
+	if name == "booked" && t.earlier != nil { // its checker needs the earlier keys
+		s, ok = share{about: func(x *execution) bool { return x.cause == orrery.CauseBooking }}, true
+	}
 	if !ok {
 		return
 	}
@@ -97,17 +115,20 @@ func (t *checker) askReference(name string) {
 		t.checks++
 		t.found = append(t.found, c.Timely.Evidence...)
 	}
-	hasGaps := c == nil || (len(c.Recalled) > 0 && !s.recalled)
+	hasGaps := c == nil || (c.Stopped && t.Opening != nil) || len(c.Unknown) > 0 ||
+		(len(c.Recalled) > 0 && !s.recalled)
 	if hasGaps && t.fallBack(name) {
 		return
 	}
 	for _, x := range t.ledger().executions {
 		switch {
 		case x.version == nil || !t.covers(x.job.name) || !s.about(x):
-		case c == nil, x.created.at > t.until(0).End:
-			t.noteOnce("the reference scheduler judges neither recordings nor what follows a restore")
-		case x.created.at > c.Until:
+		case c == nil && t.earlier == nil:
+			t.noteOnce("the reference scheduler does not judge recordings")
+		case c == nil, x.created.at > c.Until:
 			t.noteOnce("the reference scheduler has stopped early")
+		case c.Unknown[uint64(x.id)], c.Recalled[uint64(x.id)] && !s.recalled:
+			t.noteOnce("without the executions that continue work from before a restore, or ran beside one")
 		default:
 			t.checks++
 		}

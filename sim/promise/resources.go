@@ -62,7 +62,7 @@ func capacityRespected(t *checker) {
 			if !ofCluster {
 				capacity, where = t.member(p.Member).has(name), p.Member
 			}
-			for _, o := range running {
+			for _, o := range t.countedFor(p, name, running) {
 				b := l.assignmentOf(o)
 				if n := b.x.uses(name); n > 0 && ofCluster && (!counted[b.x] || b.x.hasItems()) {
 					used = used + n
@@ -79,6 +79,28 @@ func capacityRespected(t *checker) {
 			}
 		}
 	}
+}
+
+// countedFor returns those of the running processes, p among them, whose use of a resource limits p. If p is its job's only
+// process on a member with spare slots, each job's slots there count once.
+func (t *checker) countedFor(p *Process, resource string, running []*Process) (counted []*Process) {
+	if resource != orrery.ResourceSlots || !t.member(p.Member).HasSpare {
+		return running
+	}
+	seen := map[string]bool{}
+	for _, o := range running {
+		if o.Member != p.Member {
+			continue
+		}
+		if o != p && o.Job == p.Job {
+			return running
+		}
+		if !seen[o.Job] {
+			counted = append(counted, o)
+		}
+		seen[o.Job] = true
+	}
+	return counted
 }
 
 // heldSince returns since when the execution of an attempt had held its resources: its members share them, its

@@ -35,6 +35,7 @@ var headlines = []struct {
 	{"result-kept", resultsRecorded},
 	{"acked-is-durable", writesConfirmed},
 	{"notified", notificationsDelivered},
+	{"incidents-match", incidentsOpened},
 	{"calm", settledInTime},
 	{"own-promises", nil},
 }

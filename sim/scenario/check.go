@@ -17,6 +17,7 @@ func (s *Scenario) Check() error {
 	c.settings()
 	c.remotes()
 	c.tagsAndSlots()
+	c.receivers()
 	c.schedules()
 	c.cycles()
 	c.definitions()

@@ -51,6 +51,7 @@ func drawScenario(t *rapid.T) *Scenario {
 		},
 	}
 	s.Users = []Users{{Member: "m1", Names: []string{"shop", "admin:admin"}}}
+	s.Receivers = []Receiver{{Name: "chat"}, {Name: "pager", Down: Range{Hi: drawTime(t, time.Second, drawnLasts)}}}
 	s.Clients = drawSome(t, "clients", drawClients)
 	s.Steps = drawSome(t, "steps", func(t *rapid.T) Step { return drawStep(t, s) })
 	s.Faults = slices.Concat(

@@ -73,6 +73,7 @@ var statements = []statement{
 	{"users", false, (*parser).users},
 	{"cluster", true, (*parser).cluster},
 	{"network", true, (*parser).network},
+	{"receiver", false, (*parser).receiver},
 	{"calendar", false, define(KindCalendar)},
 	{"pause", false, define(KindPause)},
 	{"resource", false, define(KindResource)},
@@ -264,12 +265,13 @@ func (l *line) tagPair() Place {
 func (p *parser) slots(l *line) {
 	members := unique(l, list(l, l.member))
 	n := l.count("a number of slots", 1)
+	isDefault := l.accept("default")
 	var resources []Pair
 	if strings.Contains(l.ahead(0), "=") {
 		resources = readPairs(l, parseAmount)
 	}
 	for _, m := range members {
-		p.s.Slots = append(p.s.Slots, Slots{Member: m, N: n, Resources: resources, Line: l.no})
+		p.s.Slots = append(p.s.Slots, Slots{Member: m, N: n, Default: isDefault, Resources: resources, Line: l.no})
 	}
 }
 

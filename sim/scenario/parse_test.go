@@ -18,6 +18,7 @@ var alike = cmp.Options{
 	cmpopts.IgnoreFields(Tag{}, "Line"),
 	cmpopts.IgnoreFields(Slots{}, "Line"),
 	cmpopts.IgnoreFields(Users{}, "Line"),
+	cmpopts.IgnoreFields(Receiver{}, "Line"),
 	cmpopts.IgnoreFields(Job{}, "Line"),
 	cmpopts.IgnoreFields(Definition{}, "Line"),
 	cmpopts.IgnoreFields(Clients{}, "Line"),

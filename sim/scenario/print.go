@@ -120,7 +120,11 @@ func (s *Scenario) memberRows() []row {
 		rows = append(rows, row{"tag", t.Member + " " + t.Key + "=" + t.Value})
 	}
 	for _, sl := range s.Slots {
-		rows = append(rows, row{"slots", fmt.Sprintf("%s %d %s", sl.Member, sl.N, showPairs(sl.Resources))})
+		n := fmt.Sprint(sl.N)
+		if sl.Default {
+			n += " default"
+		}
+		rows = append(rows, row{"slots", fmt.Sprintf("%s %s %s", sl.Member, n, showPairs(sl.Resources))})
 	}
 	for _, u := range s.Users {
 		rows = append(rows, row{"users", u.Member + " as " + showEntries(u.Names)})
@@ -130,6 +134,9 @@ func (s *Scenario) memberRows() []row {
 	}
 	if s.Network.Latency != defaultLatency {
 		rows = append(rows, row{"network", "latency " + s.Network.Latency.String()})
+	}
+	for _, r := range s.Receivers {
+		rows = append(rows, row{"receiver", r.Name + " " + showOptions(receiverOptions, &r)})
 	}
 	return rows
 }

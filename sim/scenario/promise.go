@@ -91,6 +91,7 @@ const (
 	Archived            PromiseName = "archived"
 	NeverTwice          PromiseName = "never-twice"
 	OwedVisible         PromiseName = "owed-visible"
+	IncidentsMatch      PromiseName = "incidents-match"
 	Calm                PromiseName = "calm"
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
 )
@@ -114,7 +115,7 @@ var promiseNames = []PromiseName{
 	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
 	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce, ParallelRespected, ItemsGoOn, Approved,
-	Heard, Apart, Contained, WorkersTracked, Archived, NeverTwice, OwedVisible, Calm, OwnPromises,
+	Heard, Apart, Contained, WorkersTracked, Archived, NeverTwice, OwedVisible, IncidentsMatch, Calm, OwnPromises,
 }
 
 // promises has the titles, in the order of promiseNames.

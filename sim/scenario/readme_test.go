@@ -60,6 +60,7 @@ func allWords() []string {
 		all = append(all, optionWords(table)...)
 	}
 	all = append(all, optionWords(remoteOptions)...)
+	all = append(all, optionWords(receiverOptions)...)
 	all = append(all, optionWords(clusterOptions)...)
 	all = append(all, optionWords(networkOptions)...)
 	all = append(all, optionWords(clientOptions)...)

@@ -38,6 +38,8 @@ type Scenario struct {
 	Cluster Cluster
 	Network Network
 
+	Receivers []Receiver // of incidents
+
 	Definitions []Definition // calendars, named pauses and resources
 
 	Jobs    []Job
@@ -78,10 +80,11 @@ type Tag struct {
 }
 
 // Slots is how many attempts a member runs concurrently, like the key slots of its configuration. Members without an
-// entry use the agent's default.
+// entry have no limit.
 type Slots struct {
 	Member    string
 	N         int    // at least 1
+	Default   bool   // N is the agent's default, which lets other jobs start while one holds all slots
 	Resources []Pair // what else the member has
 	Line      int
 }
@@ -250,6 +253,7 @@ func (s *Scenario) Clone() *Scenario {
 	c.Tags = slices.Clone(s.Tags)
 	c.Slots = slices.Clone(s.Slots)
 	c.Users = slices.Clone(s.Users)
+	c.Receivers = slices.Clone(s.Receivers)
 	c.Definitions = slices.Clone(s.Definitions)
 	c.Jobs = slices.Clone(s.Jobs)
 	c.Clients = slices.Clone(s.Clients)

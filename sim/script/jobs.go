@@ -281,6 +281,8 @@ var (
 		scenario.OnFailure: orrery.NeedFailure,
 		scenario.OnLoss:    orrery.NeedLost,
 		scenario.OnAlways:  orrery.NeedAlways,
+
+		scenario.OnFailureOrLoss: orrery.NeedFailureOrLoss,
 	}
 )
 

@@ -141,6 +141,7 @@ func Judge(
 		if (p.Name == string(scenario.Archived) && !s.UsesArchive()) ||
 			(p.Name == string(scenario.Contained) && len(s.Remotes) == 0) ||
 			(p.Name == string(scenario.WorkersTracked) && len(s.Remotes) == 0) ||
+			(p.Name == string(scenario.IncidentsMatch) && len(s.Receivers) == 0) ||
 			(p.Name == string(scenario.NeverTwice) && !s.UsesRestores()) {
 			continue
 		}

@@ -74,6 +74,9 @@ func (k *shrinker) removeLines() {
 	k.removeOf("with fewer users", len(k.best.Users), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Users = remaining(s.Users, gone)
 	})
+	k.removeOf("with fewer receivers", len(k.best.Receivers), func(s *scenario.Scenario, gone func(int) bool) {
+		s.Receivers = remaining(s.Receivers, gone)
+	})
 	k.removeOf("with fewer expects", len(k.best.Expects), func(s *scenario.Scenario, gone func(int) bool) {
 		s.Expects = remaining(s.Expects, gone)
 	})

@@ -24,6 +24,7 @@ type MemberReported struct {
 	Resources     map[string]int64
 	WatchProblems map[string]string // why the member cannot watch a trigger, by the name of the job
 	RunAs         string
+	OnlySu        string          // see [orrery.Candidate]
 	NoParams      bool            // the member's release cannot run jobs with parameters
 	Missing       orrery.Features // the features that the member's release lacks
 	Sick          bool            // the member's machine cannot finish its writes or start its jobs

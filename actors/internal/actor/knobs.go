@@ -4,6 +4,7 @@ package actor
 // notice. The list actors.Knobs says what each breaks.
 const (
 	KnobIgnoreIncarnation    = "ignore-incarnation"
+	KnobTellEndEarly         = "tell-end-early"
 	KnobLostAtOnce           = "lost-at-once"
 	KnobAckBeforeCommit      = "ack-before-commit"
 	KnobIgnoreTags           = "ignore-tags"

@@ -121,6 +121,7 @@ type ReadJob struct {
 	ReplyTo string
 	Ref     uint64
 	Name    string
+	UID     uint64           // finds the job without Name, also after a rename
 	UUID    string           // the hash of the job's UUID, to find the job without Name
 	Author  *orrerypb.Author // a job that this author may not read counts as missing; nil may read every job
 	Request string           // the request id of the write for which the job is read, or ""

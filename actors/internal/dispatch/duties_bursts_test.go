@@ -56,7 +56,7 @@ func (k *harness) dueAt(at time.Time) actors.FireDue {
 func harnessBeforeBurst(t *testing.T, members ...string) (*harness, time.Time) {
 	k := harnessWithSessions(t, orrery.Job{}, members...)
 	for _, name := range members {
-		k.member(name).Report.PreparesCalls, k.member(name).Report.DenseCalls = true, true
+		k.member(name).Report.PreparesCalls, k.member(name).Report.DefaultSlots = true, true
 	}
 	return k, k.Wall.Add(2 * time.Second).Truncate(time.Second)
 }

@@ -22,29 +22,30 @@ import (
 // proposals and quorum checks.
 type harness struct {
 	*actortest.Env
-	t       testing.TB
-	d       *actors.Dispatcher
-	state   *store.State
-	term    uint64
-	roster  []actors.Member
-	led     string              // the previous leader
-	fate    actors.Fate         // of proposals; FateApplied applies them at once
-	held    bool                // proposals wait for commit
-	waiting []actors.Propose    // held
-	checks  []uint64            // begun and not answered
-	slow    bool                // checks wait for verify
-	unseen  []string            // servers that gossip has not reported
-	clocks  []actors.Clock      // that the Dispatcher has set
-	said    []actortest.Message // to members, since the last asked
-	toSched []any               // to the Scheduler, likewise
-	decided []*orrerypb.Command // applied
-	seqs    map[string]uint64   // of heartbeats
-	session map[string]uint64
-	has     map[string]map[string]int64 // resources, by member
-	runAs   map[string]string           // by member
-	machine map[string]string           // boot ids, by member
-	lineage map[string][]uint64         // by member
-	offers  bool                        // members say that they answer them
+	t            testing.TB
+	d            *actors.Dispatcher
+	state        *store.State
+	term         uint64
+	roster       []actors.Member
+	led          string              // the previous leader
+	fate         actors.Fate         // of proposals; FateApplied applies them at once
+	held         bool                // proposals wait for commit
+	waiting      []actors.Propose    // held
+	checks       []uint64            // begun and not answered
+	slow         bool                // checks wait for verify
+	unseen       []string            // servers that gossip has not reported
+	clocks       []actors.Clock      // that the Dispatcher has set
+	said         []actortest.Message // to members, since the last asked
+	toSched      []any               // to the Scheduler, likewise
+	decided      []*orrerypb.Command // applied
+	seqs         map[string]uint64   // of heartbeats
+	session      map[string]uint64
+	has          map[string]map[string]int64 // resources, by member
+	runAs        map[string]string           // by member
+	machine      map[string]string           // boot ids, by member
+	lineage      map[string][]uint64         // by member
+	offers       bool                        // members say that they answer them
+	defaultSlots bool                        // the members have not been given a number of slots
 
 	lagging    []string // members that say so
 	transfers  int      // of the leadership
@@ -286,6 +287,7 @@ func (k *harness) heartbeat(name string) *orrerypb.Heartbeat {
 	h.Inventory = h.GetSession() == 0
 	h.Lineage = k.lineage[name]
 	h.AcceptsOffers = k.offers
+	h.DenseCalls = k.defaultSlots
 	h.Lags, h.Admission = slices.Contains(k.lagging, name), k.listed(name).Remote.Admission
 	return h
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/httpapi/login"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse/worker"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
 )
 
 // apiServer serves the API to clients.
@@ -105,10 +106,19 @@ func (m *clusterMember) apiOptions(tokens []auth.Token, out error) httpapi.Optio
 		Key:            m.key,
 		Rehearse:       worker.Run,
 		TestRun:        m.testRun,
+		Alerts:         m.alerts(),
 		Notifier:       m.notifier,
 		Links:          http.HandlerFunc(m.serveLink),
 		ArchivedOutput: m.outputs.reader,
 	}
+}
+
+// alerts returns what sends this member's alerts, or nil unless it is a server.
+func (m *clusterMember) alerts() status.Alerts {
+	if m.notifier == nil {
+		return nil
+	}
+	return m.notifier
 }
 
 func tokensOf(c config.Config) ([]auth.Token, error) {

@@ -50,10 +50,15 @@ func (m *clusterMember) currentArchive(ctx context.Context, consistent bool) (ar
 	if err != nil {
 		return nil, orrery.Errorf(orrery.Unavailable, "read the setting of the archive: %v", err)
 	}
-	if at := status.GetArchive().GetLocation(); at != nil {
-		return m.archive.Guard(at)
+	at := status.GetArchive().GetLocation()
+	if at == nil {
+		return nil, nil
 	}
-	return nil, nil
+	guard, err := m.archive.Guard(at)
+	if err != nil {
+		return nil, err
+	}
+	return offload.KeepingRanges(guard), nil
 }
 
 // openArchive returns the archive in which the API reads rows.

@@ -181,3 +181,31 @@ func TestARecoveredQuorumIssuesNoIDAgain_long(t *testing.T) {
 		}
 	}
 }
+
+// Both outputs have the same length, and so their ranges the same name.
+func TestACopiedDataDirReplacesNoArchivedOutput(t *testing.T) {
+	t.Parallel()
+	bucket := archivetest.Start(t)
+	cfg, rollBack := copiedServer(t, func(r *running) {
+		for _, name := range []string{"c", "d"} {
+			r.must("POST", "/v1/jobs", shell(name, "@manually", "printf 'start-of-"+name+"%02000d' 0"))
+		}
+		r.archiveTo(bucket.Location)
+	})
+	r := start(t, cfg)
+	id := r.runToEnd("c")
+	r.flushArchive()
+	r.stopCleanly()
+	rollBack()
+	bucket.Refuse(http.StatusForbidden)
+	r = start(t, cfg)
+	if again := r.runToEnd("d"); again != id {
+		t.Fatalf("the ids are %s and %s", id, again)
+	}
+	bucket.Resume()
+	r.until("the audit entry", func() bool { return r.rollbacks() == 1 })
+	r.loseSpool(cfg.DataDir)
+	for _, job := range []string{"c", "d"} {
+		r.responseHas("/v1/jobs/"+job+"/executions/"+id+"/output", "start-of-"+job)
+	}
+}

@@ -150,8 +150,7 @@ func TestTheRepairOfAnArchivedRunSaysWhereItIs(t *testing.T) {
 	r.runToEnd("a")
 	r.runToEnd("a")
 	for path, want := range map[string]string{
-		"1/retry": "orrery job run a", "1.0/retry": "only in the archive", "1/done": "only in the archive",
-		"9/retry": "never existed",
+		"1/redo": "orrery job run a", "1.0/retry": "only in the archive", "9/retry": "never existed",
 	} {
 		code, text := r.ask("POST", "/v1/executions/"+path, map[string]any{})
 		if code != http.StatusNotFound || !strings.Contains(text, want) {

@@ -3,10 +3,12 @@ package agent_test
 import (
 	"bytes"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
 )
@@ -98,4 +100,39 @@ func TestAMoveIsCompleteOnceTheObjectsAreCopied(t *testing.T) {
 	}
 	server.untilBillingLists(ids, "")
 	worker.untilBillingLists(ids, "")
+}
+
+func TestAllWritesAskForTheEncryptionOfTheSetting(t *testing.T) {
+	t.Parallel()
+	bucket := archivetest.Start(t)
+	bucket.DemandEncryption("aws:kms", "alias/orrery")
+	r := start(t, devConfig(t))
+	to := api.ArchiveLocation(bucket.Location)
+	to.SSE = "aws:kms"
+	r.until("the reason of the server", func() bool {
+		_, text := r.ask("PUT", "/v1/archive", to)
+		return strings.Contains(text, "perform: kms:GenerateDataKey")
+	})
+	to.SSEKMSKeyID = "alias/orrery"
+	r.must("PUT", "/v1/archive", to)
+	r.responseHas("/v1/archive", `"sse":"aws:kms"`, `"sse_kms_key_id":"alias/orrery"`)
+	r.must("POST", "/v1/jobs", shell("a", "@manually", "seq 5000"))
+	r.runToEnd("a")
+	r.flushArchive()
+	for _, folder := range []string{"checks/", "runs/identity/", "runs/2", "output/", "snapshots/"} {
+		r.until(folder, func() bool {
+			return slices.ContainsFunc(bucket.Names(), func(name string) bool { return strings.HasPrefix(name, folder) })
+		})
+	}
+}
+
+func TestTheAuditLogSaysWhyAFlushHasFailed(t *testing.T) {
+	t.Parallel()
+	r, bucket := startArchiving(t, devConfig(t))
+	r.flushArchive()
+	bucket.Refuse(http.StatusForbidden)
+	if err := r.operator().FlushArchive(t.Context(), func(uint64) {}); err == nil {
+		t.Fatal("the flush has succeeded")
+	}
+	r.responseHas("/v1/audit?archive=false", "flush_archive_failed", "access denied")
 }

@@ -58,8 +58,8 @@ func TestMemberOfSetsAllFields(t *testing.T) {
 		Cluster:     "two",
 	}, "one")
 	names := unset(reflect.ValueOf(shown))
-	if !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Missing", "Sick", "Remote"}) {
-		// Which heartbeats carry, not gossip.
+	if !slices.Equal(names, []string{"Resources", "RunAs", "Outdated", "Missing", "Sick", "OnlySu", "PausedBy", "Remote"}) {
+		// Which heartbeats and the state carry, not gossip.
 		t.Errorf("not shown: %q", names)
 	}
 	for _, ids := range [][2]string{{"one", "one"}, {"", "one"}, {"one", ""}} {

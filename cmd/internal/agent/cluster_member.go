@@ -46,7 +46,7 @@ type clusterMember struct {
 	archive     *archive.Port
 	relayServer *archive.RelayServer
 
-	snapshots  dailySnapshots
+	snapshots  storedSnapshots
 	storage    archiveWatch
 	one        oneSupervisor
 	versions   versions
@@ -148,6 +148,7 @@ func (m *clusterMember) connect(ctx context.Context) {
 		m.loops.Go(func() { m.configure(ctx) })
 		m.loops.Go(func() { m.archiveSnapshots(ctx) })
 		m.loops.Go(func() { m.watchArchive(ctx) })
+		m.loops.Go(func() { m.watchUnreadArchive(ctx) })
 		m.loops.Go(func() { m.auditViolations(ctx) })
 		m.loops.Go(func() { m.recordCopies(ctx) })
 	}

@@ -8,11 +8,9 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
-	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -202,69 +200,6 @@ func serverOf(info gossip.Info, retired bool) raftlog.Server {
 	}
 }
 
-// configure applies this member's settings to the cluster when it becomes the leader, and when
-// its configuration changes.
-func (m *clusterMember) configure(ctx context.Context) {
-	const retryDelay = 250 * time.Millisecond
-	var appliedTerm uint64 // term
-	var applied *config.Config
-	for {
-		var retry <-chan time.Time
-		wanted := m.current.Load()
-		if name, term := m.raft.Leader(); name == m.name && (term != appliedTerm || wanted != applied) {
-			if err := applySettings(ctx, wanted, m.ask); err != nil {
-				m.log.Debug("the cluster is not configured yet", "error", err)
-				retry = time.After(retryDelay)
-			} else {
-				appliedTerm, applied = term, wanted
-			}
-		}
-		select {
-		case <-m.leaderChanged:
-		case <-retry:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// applySettings writes this member's cluster-wide settings to the state if they differ from it.
-func applySettings(
-	ctx context.Context, c *config.Config, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error),
-) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	response, err := ask(ctx, &orrerypb.Request{
-		Body: &orrerypb.Request_Status{Status: &orrerypb.StatusRequest{Consistent: true}},
-	})
-	if err != nil {
-		return err
-	}
-	current := wire.ToConfig(response.GetConfig())
-	wanted := current
-	if c.Timezone != "" {
-		wanted.Zone = c.Timezone
-	}
-	wanted.DkronPlacement = wanted.DkronPlacement || c.DkronPlacement
-	if c.Compat != "" {
-		if err := wanted.Compat.UnmarshalText([]byte(c.Compat)); err != nil {
-			return err
-		}
-	}
-	hooks, err := c.Hooks()
-	if err != nil {
-		return err
-	}
-	wanted.Notify = hooks.Wants()
-	if wanted == current {
-		return nil
-	}
-	_, err = ask(ctx, &orrerypb.Request{
-		Body: &orrerypb.Request_Config{Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(wanted)}},
-	})
-	return err
-}
-
 // ask sends a request to the Gateway. A refusal is returned as an error.
 func (m *clusterMember) ask(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
 	response, err := m.host.Ask(ctx, r)
@@ -274,10 +209,18 @@ func (m *clusterMember) ask(ctx context.Context, r *orrerypb.Request) (*orrerypb
 	if a := response.GetAnswer(); a.GetCode() != "" {
 		return nil, orrery.Errorf(orrery.Code(a.GetCode()), "%s", a.GetText())
 	}
-	if r.GetStatus().GetConsistent() { // a new leader's first request
+	if r.GetStatus().GetConsistent() && m.isRaftLeader() { // a new leader's first request
 		m.versions.setState(response.GetVersion())
 	}
 	return response, nil
+}
+
+func (m *clusterMember) isRaftLeader() bool {
+	if m.raft == nil {
+		return false
+	}
+	leader, _ := m.raft.Leader()
+	return leader == m.name
 }
 
 // latenessSupervisor is a Supervisor that measures how late first attempts start.

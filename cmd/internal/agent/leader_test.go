@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +14,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/orrery-scheduler/orrery/actors"
-	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/gossip"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
@@ -164,44 +162,6 @@ func TestSupersededIncarnationExits(t *testing.T) {
 			t.Errorf("after %v it ends with %v", time.Since(began), err)
 		}
 	})
-}
-
-// The cluster's settings stay if they cannot be read, or if the leader's own are invalid or the same.
-func TestApplySettingsWritesOnlyChanges(t *testing.T) {
-	berlin := &config.Config{Timezone: "Europe/Berlin"}
-	for name, c := range map[string]struct {
-		wanted *config.Config
-		fails  int    // the request that fails
-		want   string // the requests
-		err    bool
-	}{
-		"they are not known": {berlin, 1, "status", true},
-		"they are refused":   {berlin, 2, "status config", true},
-		"they differ":        {berlin, 0, "status config", false},
-		"they are the same":  {&config.Config{}, 0, "status", false},
-		"its own are invalid": {
-			&config.Config{Timezone: "Europe/Berlin", NotifyWhen: []string{"noon"}}, 0, "status", true,
-		},
-	} {
-		var asked []string
-		err := applySettings(
-			t.Context(),
-			c.wanted,
-			func(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-				what := "status"
-				if r.GetConfig() != nil {
-					what = "config"
-				}
-				if asked = append(asked, what); len(asked) == c.fails {
-					return nil, io.EOF
-				}
-				return &orrerypb.Response{}, nil
-			},
-		)
-		if got := strings.Join(asked, " "); got != c.want || (err != nil) != c.err {
-			t.Errorf("%s: asked %q, want %q; %v", name, got, c.want, err)
-		}
-	}
 }
 
 // Lateness is only measured for first attempts of scheduled executions.

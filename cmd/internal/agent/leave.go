@@ -129,6 +129,7 @@ func (m *member) leave() {
 			Name:      n.Name,
 			Cluster:   n.Cluster,
 			Admission: n.Admission,
+			Told:      n.Told, // it resolves those alerts if it joins again
 			Left:      time.Now().UTC().Truncate(time.Second),
 		}
 	})

@@ -21,6 +21,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/observe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/telemetry"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/disk"
@@ -29,6 +30,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/recording"
 	"github.com/orrery-scheduler/orrery/cmd/internal/watch"
 	"github.com/orrery-scheduler/orrery/internal/message"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -293,6 +295,7 @@ func (m *member) commonPorts() actors.Ports {
 			Drains:        m.isDraining(),
 			Start:         host.BootID(),
 			RunAs:         m.cfg.RunAs,
+			OnlySu:        m.onlySu(),
 			Scoped:        m.file.get().Scoped,
 			DenseCalls:    m.cfg.Slots == 0,
 			PreparesCalls: true,
@@ -359,4 +362,12 @@ func (m *member) handleEvent(actor string, event any) {
 	if m.opts.Simulation != nil {
 		m.opts.Simulation.Emitted(actor, event)
 	}
+}
+
+// onlySu returns [orrery.Candidate.OnlySu].
+func (m *member) onlySu() string {
+	if m.cfg.DisableSu {
+		return placement.NoSu
+	}
+	return platform.OnlyUser()
 }

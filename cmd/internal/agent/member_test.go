@@ -148,6 +148,7 @@ func TestEveryPartIsFullyConfigured(t *testing.T) {
 		n.Drains = true
 		n.FirstRelease = true
 		n.Scoped = true
+		n.Told = encodeTold([]*orrerypb.RecordTold{{Receiver: "config:1"}})
 	}); err != nil {
 		t.Fatal(err)
 	}

@@ -43,6 +43,8 @@ type memberState struct {
 
 	Diverged uint64 `json:"diverged,omitzero"` // the log index at which its state was found to differ; 0: it does not
 
+	Told string `json:"told,omitzero"` // the alerts that it has opened without a leader; see encodeTold
+
 	FirstRelease bool `json:"first_release,omitzero"` // upgraded from the first release, and may be downgraded again
 }
 

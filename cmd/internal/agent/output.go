@@ -28,8 +28,8 @@ type outputs struct {
 	disk   *diskHealth // the sender keeps its notes there
 
 	mu      sync.Mutex
-	running map[orrery.Fence]orrery.AttemptID // whose output is sent
-	early   map[orrery.Fence]orrery.AttemptID // whose output is sent if an archive is set before they end
+	running map[orrery.Fence]orrery.AttemptID     // whose output is sent
+	early   map[orrery.Fence]*orrerypb.RunAttempt // whose output is sent if an archive is set before they end
 
 	awaited time.Time // since when only output keeps the member from leaving; only serve uses it
 }
@@ -55,7 +55,7 @@ func (m *member) openOutputs(context.Context) (err error) {
 			"error", err)
 	}
 	m.outputs.running = map[orrery.Fence]orrery.AttemptID{}
-	m.outputs.early = map[orrery.Fence]orrery.AttemptID{}
+	m.outputs.early = map[orrery.Fence]*orrerypb.RunAttempt{}
 	for _, p := range m.found {
 		m.outputs.started(p.Run, time.Time{})
 		if p.Ended != nil {
@@ -74,17 +74,18 @@ func (o *outputs) started(run *orrerypb.RunAttempt, since time.Time) {
 	case run.GetArchivesOutput(), o.sender.Knows(id): // the latter after a restart
 		o.includeEarly()
 		o.running[fence] = id
-		o.sender.Started(id, since)
+		o.sender.Started(id, run.GetCreatedNs(), since)
 	case run.GetKeepsHistory():
-		o.early[fence] = id
+		o.early[fence] = run
 	}
 }
 
 // includeEarly has the output of the attempts sent that started before the archive was set. It needs the lock.
 func (o *outputs) includeEarly() {
-	for fence, id := range o.early {
+	for _, run := range o.early {
+		id, fence := wire.ToAttempt(run.GetAttempt())
 		o.running[fence] = id
-		o.sender.Started(id, time.Time{})
+		o.sender.Started(id, run.GetCreatedNs(), time.Time{})
 	}
 	clear(o.early)
 }
@@ -155,8 +156,12 @@ func (m *member) awaitOutput(timeout time.Duration) {
 	}
 	m.await("output to reach the archive", min(timeout, m.cfg.StopTimeout), m.outputSettled)
 	if b := m.outputs.sender.Backlog(); b.Waiting > 0 && !m.outputSettled() {
-		m.log.Warn("some output reaches the archive only if the agent starts again with this data-dir: "+
-			"on a slow line, use stop: wait and a longer stop-timeout", "attempts", b.Waiting)
+		fate := "reaches the archive only if the agent starts again with this data-dir"
+		if m.cfg.ConnectEphemeral {
+			fate = "has not reached the archive, and is given up with the key"
+		}
+		m.log.Warn("some output "+fate+": on a slow line, use stop: wait and a longer stop-timeout",
+			"attempts", b.Waiting)
 	}
 }
 

@@ -87,7 +87,7 @@ func TestCallsThatAllGet401NeedAttention_long(t *testing.T) {
 	all[3].gets("/v1/status", `"well":true`)
 }
 
-func TestAStuckRunReachesOnlyReceiversWithTheDefaultList_long(t *testing.T) {
+func TestAStuckRunReachesSharedReceiversWhateverTheirList_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
 	posts := &witness.Log{}
@@ -113,10 +113,12 @@ func TestAStuckRunReachesOnlyReceiversWithTheDefaultList_long(t *testing.T) {
 		}
 		r.must("POST", "/v1/jobs", job)
 	}
-	r.until("a message, although nobody asks", func() bool { return strings.Contains(posts.String(), "hangs is stuck") })
+	for _, job := range []string{"hangs", "listed"} {
+		r.until("a message, although nobody asks", func() bool { return strings.Contains(posts.String(), job+" is stuck") })
+	}
 	r.gets("/v1/status", `"attention_kinds":{"stuck":2}`)
 	got := posts.String()
-	if !strings.Contains(got, "runs skipped behind it") || strings.Contains(got, "/own ") || strings.Contains(got, "/billing ") {
+	if !strings.Contains(got, "runs skipped behind it") || strings.Contains(got, "/own ") || strings.Contains(got, "busy") {
 		t.Errorf("posted %s", got)
 	}
 }

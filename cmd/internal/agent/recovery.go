@@ -22,6 +22,9 @@ func (m *clusterMember) planRecovery(ctx context.Context, state *store.State) *s
 	lastRow := meta.GetArchive().GetLastRow()
 	isBehind := restore.WrittenIn(evidence).Row > lastRow ||
 		restore.LastIDIn(evidence) > max(lastRow, meta.GetLastExecution(), meta.GetLastAudit())
+	if missing.Away != nil {
+		restore.MarkUnread(evidence, meta.GetArchive().GetLocation())
+	}
 	missing.Slow = nil
 	if causes := missing.Warnings(); len(causes) > 0 {
 		m.log.Warn("the recovery lacks some of what the archive should know: more work may be held, "+

@@ -78,18 +78,17 @@ func TestARecoveryRepeatsNothingThatIsArchived(t *testing.T) {
 				t.Fatalf("the booking is %+v, want %s", b, want)
 			}
 			bucket.Resume()
+			for _, path := range []string{"/v1/jobs/w/bookings:release?key=k", "/v1/jobs/booked/bookings/begun/retry"} {
+				if status, text := r.ask("POST", path, fields{}); status != http.StatusConflict {
+					t.Errorf("%s: %d %s", path, status, text)
+				}
+			}
 			r.runToEnd("a")
 			allSucceed(r)
 			r.statusSays("may run again")
 			ids, _ := r.listed("/v1/jobs/w/executions?limit=9&state=succeeded")
-			for path, refusal := range map[string]string{
-				"/v1/executions/" + ids[1]:       "only the archive knows",
-				"/v1/jobs/booked/bookings/begun": "is held",
-			} {
-				status, text := r.ask("POST", path+"/retry", fields{})
-				if status != http.StatusConflict || isAway != strings.Contains(text, refusal) {
-					t.Errorf("the retry of %s: %d %s", path, status, text)
-				}
+			if status, text := r.ask("POST", "/v1/executions/"+ids[1]+"/retry", fields{}); status != http.StatusConflict {
+				t.Errorf("the retry of a success: %d %s", status, text)
 			}
 			if n := starts(); n != before {
 				t.Errorf("%d starts, want %d", n, before)

@@ -31,7 +31,7 @@ var hookKeys = []string{
 	"pre-webhook-endpoint", "pre-webhook-payload", "pre-webhook-headers",
 	"notify", "notify-when", "cronitor-endpoint", "external-url", "cluster-name",
 	"mail-host", "mail-port", "mail-username", "mail-password", "mail-from", "mail-payload", "mail-subject-prefix",
-	"mail-require-tls", "mail-only-on-failure",
+	"mail-require-tls", "mail-only-on-failure", "mail-incidents",
 }
 
 // settings lists all keys that can change at run time, each once.
@@ -71,7 +71,7 @@ func (m *clusterMember) checkConfig(next config.Config) error {
 func (m *remoteWorker) checkConfig(next config.Config) error { return next.Check() }
 
 func (m *clusterMember) afterReload() {
-	wake(m.leaderChanged) // the leader also configures the cluster
+	wake(m.leaderChanged) // a server also reports its settings to the cluster
 	m.warnExpiring()
 }
 

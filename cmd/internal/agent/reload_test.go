@@ -359,7 +359,12 @@ func TestReloadableKeysAreReloaded(t *testing.T) {
 			r.runOwned()
 			return strings.Contains(r.log.String(), "STARTTLS") // which the server does not offer
 		}},
+		"mail-incidents": {func(c *config.Config) { c.MailIncidents = true }, func(r *running) bool {
+			_, text := r.ask("GET", "/v1/receivers", nil, token)
+			return strings.Contains(text, `"incidents":true`)
+		}},
 		"mail-only-on-failure": {func(c *config.Config) {
+			c.MailIncidents = false
 			c.MailRequireTLS = false
 			c.MailOnlyFailure = true
 		}, notMailed(otherMails)},

@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"encoding/json"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive/archivetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
@@ -117,4 +119,21 @@ func TestNoPlainRetryIsAdvisedForTheJobOfADeletedWorker_long(t *testing.T) {
 	w.exitsWith("was removed")
 	succeed(s.publicClient().Wait(t.Context(), run))
 	s.gets("/v1/status", "its member was deleted, and may have done the work")
+}
+
+func TestAnEphemeralWorkerReportsTheOutputThatItGivesUp(t *testing.T) {
+	t.Parallel()
+	s, token := fleet(t, "")
+	bucket := archivetest.Start(t)
+	s.archiveTo(bucket.Location)
+	s.flushArchive()
+	w := startWorker(t, workerConfig(t, s.api, token, "--connect-ephemeral", "--stop-timeout", "1s"))
+	bucket.Refuse(http.StatusForbidden)
+	s.putRemote("tills", "seq 5000", manually)
+	id := s.runToEnd("tills")
+	w.stopCleanly()
+	s.lists("gone", unlisted)
+	bucket.Resume()
+	s.gets("/v1/status", "w1 shut down before it had sent its output to the archive (attempts: 1)")
+	s.responseHas("/v1/jobs/tills/executions/"+id+"/output?follow=true", "w1 shut down for good before it had sent")
 }

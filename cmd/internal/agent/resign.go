@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/actors"
@@ -18,7 +19,8 @@ import (
 // A remote worker is released when it gives up its key, or the leader forgets it. Unlike one that an admin has removed,
 // it may then make a new key, and apply again with its token.
 
-// resignPath is where a worker gives up its key, with a POST over a link.
+// resignPath is where a worker gives up its key, with a POST over a link. The parameter unsent counts the attempts whose
+// output it gives up too.
 const resignPath = "/resign"
 
 const (
@@ -29,6 +31,8 @@ const (
 // serveResign voids the key of the worker that asks. That closes its link, so the response may not arrive.
 func (m *clusterMember) serveResign(w http.ResponseWriter, r *http.Request, from actors.Link) {
 	ref := &orrerypb.WorkerRef{Name: from.Worker, Admission: from.Admission}
+	unsent, _ := strconv.ParseUint(r.URL.Query().Get("unsent"), 10, 32) // absent is 0
+	ref.Unsent = uint32(unsent)
 	write := &orrerypb.WriteWorker{Change: &orrerypb.WriteWorker_Resign{Resign: ref}}
 	_, err := m.ask(r.Context(), &orrerypb.Request{
 		Author: &orrerypb.Author{Who: m.name, Member: m.name, Admin: true},
@@ -94,7 +98,8 @@ func (m *remoteWorker) askForRelease(ctx context.Context) error {
 	if held := m.executor.Held(); held > 0 { // they would be lost, although their work is done
 		return fmt.Errorf("results that the leader has not confirmed: %d", held)
 	}
-	answer, err := m.postToLeader(ctx, resignPath, nil, "connect-ephemeral")
+	path := fmt.Sprint(resignPath, "?unsent=", m.outputs.sender.Backlog().Open)
+	answer, err := m.postToLeader(ctx, path, nil, "connect-ephemeral")
 	if err == nil {
 		_ = answer.Close() // it is empty
 	}

@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cluster/raftlog"
-	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -52,11 +50,14 @@ func (b backend) PlanRestore(ctx context.Context, r io.Reader, how api.RestoreOp
 
 func (b backend) restoreTerms(ctx context.Context, how api.RestoreOptions) raftlog.Terms {
 	now := func() time.Time { return restore.Time(time.Now(), b.host.ClusterTime()) }
-	return raftlog.Terms{RunMissed: how.RunMissed, Now: now, With: func(backup *store.State) restore.Options {
+	return raftlog.Terms{RunMissed: how.RunMissed, Now: now, Asked: how.Asked, With: func(backup *store.State) restore.Options {
 		with := restore.Options{Access: how.Access, Caller: how.Caller, Opens: func(name string, sealed []byte) bool {
 			_, err := b.vault.Open(name, sealed)
 			return err == nil
 		}}
+		with.Drill = how.Drill
+		ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
+		defer cancel()
 		at := archive.Location(how.Archive)
 		if at.URL == "" {
 			at = archive.LocationOf(backup.Meta().GetArchive().GetLocation())
@@ -64,19 +65,22 @@ func (b backend) restoreTerms(ctx context.Context, how api.RestoreOptions) raftl
 		if at.URL != "" {
 			with.Archived = b.readEvidence(ctx, at, backup)
 		}
+		if restored := backup.Meta().GetRestored(); restored.GetUnread() != nil {
+			clusters := originOf(backup).clusters
+			with.Unread, _, _ = readUnread(ctx, restored.Unread, clusters, b.opts.Network) // or else the leader keeps trying
+		}
 		return with
 	}}
 }
 
 // readEvidence returns what an archive knows of the time since a backup, as far as it can be read.
 func (b backend) readEvidence(ctx context.Context, at archive.Location, backup *store.State) *restore.Evidence {
-	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
-	defer cancel()
 	counters, open := countersOf(backup), backup.OpenIDs()
 	evidence, missing := restore.NewEvidence(counters, open), archive.Page{}
+	origin := originOf(backup)
 	bucket, err := archive.Open(at, b.opts.Network)
 	if err == nil {
-		err = checkWriter(ctx, bucket, backup)
+		err = origin.check(ctx, bucket)
 	}
 	if err == nil {
 		evidence, missing = archive.ReadEvidence(ctx, bucket, counters, open)
@@ -95,6 +99,13 @@ func (b backend) readEvidence(ctx context.Context, at archive.Location, backup *
 	if err != nil {
 		evidence.Warnings = append(evidence.Warnings, fmt.Sprintf("%s cannot use all of it, so more may be held: %v", b.name, err))
 	}
+	if err != nil && !errors.Is(err, errOtherArchive) && at.Validate() == nil {
+		restore.MarkUnread(evidence, &orrerypb.ArchiveLocation{
+			Url: at.URL, Endpoint: at.Endpoint, Region: at.Region, Addressing: at.Addressing,
+			Identity: &orrerypb.ArchiveIdentity{Id: origin.archiveID},
+		})
+		evidence.Warnings = append(evidence.Warnings, "the cluster keeps trying, and settles the rest once it can read it")
+	}
 	return evidence
 }
 
@@ -104,23 +115,17 @@ func hasNoSnapshots(ctx context.Context, bucket archive.Bucket) bool {
 	return err == nil && len(all) == 0
 }
 
-// checkWriter refuses an archive that is known to be of another cluster than a backup: its ids and keys mean other
-// runs.
-func checkWriter(ctx context.Context, bucket archive.Bucket, backup *store.State) error {
-	if archive.ShowsID(ctx, bucket, backup.Meta().GetArchive().GetIdentity().GetId()) {
-		return nil
-	}
+// originOf returns what a backup says about the cluster and the archive that it is from.
+func originOf(backup *store.State) snapshotOrigin {
+	meta := backup.Meta()
+	origin := snapshotOrigin{archiveID: meta.GetArchive().GetIdentity().GetId(), at: time.Unix(0, meta.GetLastAtNs())}
 	snapshot := backup.Snapshot()
 	defer snapshot.Close()
 	first, _ := snapshot.Next(1)
-	cluster := snapshotfile.ClusterOf(bytes.NewReader(first))
-	writer := archive.WriterAt(ctx, bucket, time.Unix(0, backup.Meta().GetLastAtNs()))
-	lineage := append([]string{cluster}, backup.Meta().GetRestored().GetClusters()...)
-	isWriter := func(id string) bool { return clusterid.SameCluster(id, writer) }
-	if cluster != "" && writer != "" && !slices.ContainsFunc(lineage, isWriter) {
-		return errors.New("it is of another cluster than the snapshot, and is ignored")
+	if cluster := snapshotfile.ClusterOf(bytes.NewReader(first)); cluster != "" {
+		origin.clusters = append([]string{cluster}, meta.GetRestored().GetClusters()...)
 	}
-	return nil
+	return origin
 }
 
 // countersOf returns the counters that a backup had when it was taken. The command line may have raised them above

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -59,6 +60,8 @@ func TestRestoreRepeatsNoRun_long(t *testing.T) {
 	if err := r.operator().PauseSchedule(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
+	paused := time.Now()
+	r.until("a due time that does not run", func() bool { return time.Since(paused) > time.Second })
 	r.restore(snapshot, false)
 	if text := r.must("GET", "/v1/status", nil); !strings.Contains(text, `"schedule_paused":true`) {
 		t.Errorf("the pause has ended: %s", text)

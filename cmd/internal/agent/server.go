@@ -3,8 +3,12 @@ package agent
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"path/filepath"
+	"strings"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
@@ -80,7 +84,32 @@ func (m *clusterMember) notifyConfig(hooks notify.Hooks) notify.Config {
 		Deliver: func(msg any) { m.host.Post(actors.NotifierName, msg) },
 		Cluster: func() string { return m.file.get().Cluster },
 		Leads:   func() bool { return m.leader.get() == m.name },
+		Told:    decodeTold(m.file.get().Told),
+		SaveTold: func(all []*orrerypb.RecordTold) {
+			m.save("after a restart, an alert about the lost leader may stay open", func(s *memberState) { s.Told = encodeTold(all) })
+		},
 	}
+}
+
+// encodeTold returns a word for each record.
+func encodeTold(all []*orrerypb.RecordTold) string {
+	var words []string
+	for _, record := range all {
+		data, _ := proto.Marshal(record) // its texts are valid
+		words = append(words, base64.StdEncoding.EncodeToString(data))
+	}
+	return strings.Join(words, " ")
+}
+
+// decodeTold is the inverse of [encodeTold]. It leaves out what somebody has damaged: that alert stays open.
+func decodeTold(text string) (all []*orrerypb.RecordTold) {
+	for word := range strings.FieldsSeq(text) {
+		record := new(orrerypb.RecordTold)
+		if data, err := base64.StdEncoding.DecodeString(word); err == nil && proto.Unmarshal(data, record) == nil {
+			all = append(all, record)
+		}
+	}
+	return all
 }
 
 // committed handles a message from the log.

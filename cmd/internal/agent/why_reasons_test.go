@@ -223,7 +223,7 @@ var reasonCases = map[orrery.Reason]reasonCase{
 			a.must("DELETE", "/v1/jobs/a/executions", nil) // so that its end is unknown
 			a.restore([]byte(snapshot), false)
 		},
-		"It was stopped on n1: an earlier state was restored or recovered; if that had it, it may have run since.",
+		"It was stopped on n1: an earlier state was restored or recovered, and it may have run before that.",
 	},
 }
 

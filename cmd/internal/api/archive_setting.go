@@ -14,6 +14,9 @@ type ArchiveLocation struct {
 	Region   string `json:"region,omitempty" doc:"region of the bucket. Default: the servers' AWS_REGION, or what the S3 server says"`
 
 	Addressing string `json:"addressing,omitempty" doc:"where requests name the bucket: path, or virtual for the host name. Default: by the endpoint"`
+
+	SSE         string `json:"sse,omitempty" doc:"server-side encryption that each write asks for: AES256 or aws:kms. Default: the bucket decides"`
+	SSEKMSKeyID string `json:"sse_kms_key_id,omitempty" doc:"with aws:kms: id, alias or ARN of the key. Default: the S3 server chooses"`
 }
 
 // Archive is the archive's setting, and how far it is written. A row is an execution or an audit entry.
@@ -22,8 +25,10 @@ type Archive struct {
 	Endpoint string `json:"endpoint,omitempty"`
 	Region   string `json:"region,omitempty"`
 
-	Addressing string `json:"addressing,omitempty"`
-	ID         string `json:"id,omitempty" doc:"of the history, which the storage must show; it stays when the archive moves or the cluster is rebuilt"`
+	Addressing  string `json:"addressing,omitempty"`
+	SSE         string `json:"sse,omitempty"`
+	SSEKMSKeyID string `json:"sse_kms_key_id,omitempty"`
+	ID          string `json:"id,omitempty" doc:"of the history, which the storage must show; it stays when the archive moves or the cluster is rebuilt"`
 
 	Waiting      uint64    `json:"waiting" doc:"number of executions and audit entries that are not written yet"`
 	WaitingBytes int64     `json:"waiting_bytes" doc:"their size in the servers' memory"`
@@ -64,6 +69,8 @@ func FromArchive(a *orrerypb.ArchiveState) Archive {
 		Endpoint:     at.Endpoint,
 		Region:       at.Region,
 		Addressing:   at.Addressing,
+		SSE:          at.Sse,
+		SSEKMSKeyID:  at.SseKmsKeyId,
 		ID:           at.Identity.GetId(),
 		Waiting:      a.Rows,
 		WaitingBytes: a.Bytes,

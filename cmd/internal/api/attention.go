@@ -34,6 +34,8 @@ type Attention struct {
 	Dismissible bool              `json:"dismissible,omitempty" doc:"a dismissal ends it"`
 	Behind      string            `json:"behind,omitempty" doc:"of stranded work that has no execution: one before it in its chain, by which to dismiss it"`
 
+	Under string `json:"under,omitempty" doc:"the ID of the finding that has caused it, such as member:db1; to acknowledge that finding covers this entry"`
+
 	Stranded []string `json:"stranded,omitempty" doc:"other jobs that the same cure lets run"`
 	Joins    []string `json:"joins,omitempty" doc:"the stranded jobs that a new run in place of the cure would leave waiting"`
 
@@ -49,6 +51,8 @@ type Cure struct {
 	Command   string `json:"command" doc:"the action on the command line"`
 
 	NewerSuccess string `json:"newer_success,omitempty" doc:"with retry: an execution of that job that has succeeded since, for other work"`
+
+	All bool `json:"all,omitempty" doc:"with cancel: all executions of the job that wait or run, and not only that one"`
 
 	Date   string            `json:"date,omitempty" doc:"with run: the date to run for; absent: today"`
 	Params map[string]string `json:"params,omitempty" doc:"with run or retry: the values to give"`

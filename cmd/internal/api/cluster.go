@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -39,6 +40,9 @@ type Member struct {
 	Outdated  bool             `json:"outdated,omitempty" doc:"its release runs no job with parameters or in a defined scope; only the leader knows"`
 	Missing   []string         `json:"missing_features,omitempty" doc:"what its release cannot run, such as each or secret_results; only the leader knows"`
 	Sick      bool             `json:"sick,omitempty" doc:"it cannot write or start jobs, and gets only work that no healthy member can run; only the leader knows"`
+
+	OnlySu   string `json:"only_su,omitempty" doc:"the only user that a job's su may name, because the agent cannot switch to another; - if su is disabled; only the leader knows"`
+	PausedBy string `json:"paused_by,omitempty" doc:"the pause that keeps new work from it now; only with resources=true"`
 
 	Remote *RemoteWorker `json:"remote,omitempty" doc:"only for a remote worker, which has no address"`
 }
@@ -178,6 +182,16 @@ type ClusterConfig struct {
 	NotifyBefore    bool     `json:"notify_before,omitempty" doc:"call the members' webhooks when executions start"`
 	NotifyAfter     string   `json:"notify_after,omitempty" enum:"none,failure,all" doc:"call the members' webhooks after no, failed or all executions"`
 	NotifyWhen      Words    `json:"notify_when,omitempty" enum:"failure,recovery,missed,slow,late" doc:"notifications for jobs that do not set notify.when; default all but slow"`
+}
+
+// SettingsPlan says what a change of the settings would do that cannot simply be undone.
+type SettingsPlan struct {
+	Effects []string `json:"effects" doc:"lines for people about the history that would be deleted and the jobs that would move; empty if there is nothing to confirm"`
+}
+
+// FormatExactSize returns a size such as 256MiB, without rounding it.
+func FormatExactSize(bytes int64) string {
+	return strings.Replace(orrery.FormatAmount(orrery.ResourceMemory, bytes), "B", "iB", 1)
 }
 
 // FromConfig converts the settings to their JSON form.

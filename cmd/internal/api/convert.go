@@ -355,6 +355,9 @@ func (c *conversion) notify(n *Notify) (w orrery.Notify) {
 	c.enum(&w.On, n.On)
 	w.When = c.notifyKinds("notify.when", n.When)
 	w.SlowAfter = time.Duration(n.SlowAfter)
+	w.Output = n.Output
+	w.AlertAfterFailures = n.AlertAfterFailures
+	w.AlertAfter = time.Duration(n.AlertAfter)
 	w.Before, w.After = n.Before.toDomain(), n.After.toDomain()
 	return w
 }
@@ -543,8 +546,13 @@ func fromNotify(w orrery.Notify) *Notify {
 		SlowAfter: Duration(w.SlowAfter),
 		Before:    fromWebhook(w.Before),
 		After:     fromWebhook(w.After),
+
+		AlertAfterFailures: w.AlertAfterFailures,
+		AlertAfter:         Duration(w.AlertAfter),
+		Output:             w.Output,
 	}
-	if n.On == "" && n.When == nil && n.SlowAfter == 0 && n.Before == nil && n.After == nil {
+	if n.On == "" && n.When == nil && n.SlowAfter == 0 && n.Before == nil && n.After == nil &&
+		n.AlertAfterFailures == 0 && n.AlertAfter == 0 && !n.Output {
 		return nil
 	}
 	return n

@@ -115,6 +115,9 @@ func anyJob(t *rapid.T) orrery.Job {
 	j.Notify = orrery.Notify{
 		On: enum(t, orrery.NotifyNever, "notify"), SlowAfter: spans.Draw(t, "slow after"),
 		Before: hook.Draw(t, "before"), After: hook.Draw(t, "after"),
+		Output:             rapid.Bool().Draw(t, "output"),
+		AlertAfterFailures: rapid.IntRange(0, 1000).Draw(t, "alert after failures"),
+		AlertAfter:         time.Duration(rapid.IntRange(0, 720).Draw(t, "alert after")) * time.Hour,
 	}
 	if j.Notify.On == orrery.NotifyDefault {
 		j.Notify.When = enum(t, orrery.NewsSlow|orrery.NewsMissed|orrery.NewsRecovery|orrery.NewsFailure, "when")

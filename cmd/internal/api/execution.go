@@ -53,7 +53,8 @@ type Execution struct {
 	LeftOutCount int      `json:"left_out_count,omitempty" doc:"number of all such members"`
 	Lacking      []string `json:"lacking,omitempty" doc:"the first 100 members that were left out and have not caught up. Once the execution has succeeded, its retry runs on them"`
 
-	Failure string `json:"failure,omitempty" doc:"with the reasons start_failed and restarted, and for an HTTP call without a response: the cause in the words of its member, if that has reported one"`
+	Failure string `json:"failure,omitempty" doc:"with the reasons start_failed and restarted, and for an HTTP call: the cause in the words of its member, such as 'HTTP 500', if that has reported one"`
+	Excerpt string `json:"excerpt,omitempty" doc:"plain text that explains a failure better than the end of output: the last lines of stdout and then of stderr, or the status and the start of an HTTP response"`
 
 	OutputHasReason bool `json:"output_has_reason,omitempty" doc:"the first line of output says why it failed, and the job's own output follows"`
 
@@ -346,7 +347,10 @@ func (x *Execution) setSlot(r *orrerypb.ExecutionRecord, slot int) {
 	}
 	if x.Reason == last.GetReason() && (IsVague(orrery.Reason(x.Reason)) || CallEnding(last) != "") {
 		x.Failure = FailureLine(last)
+	} else if x.Reason == last.GetReason() {
+		x.Failure = WrongResponse(last)
 	}
+	x.Excerpt = Excerpt(last)
 	if x.Output == "" && orrery.Outcome(last.GetOutcome()) == orrery.OutcomeLost {
 		// The member reported no output.
 		x.Output = "lost: " + DescribeReason(orrery.Reason(last.GetReason()), last.GetMember()) + "\n"
@@ -383,7 +387,7 @@ var reasons = map[orrery.Reason]string{
 	orrery.ReasonShutdown:      "%s was stopped or deleted",
 	orrery.ReasonStartFailed:   "its process could not be started",
 	orrery.ReasonOver:          "its job had expired or completed",
-	orrery.ReasonRestored:      "an earlier state was restored or recovered; if that had it, it may have run since",
+	orrery.ReasonRestored:      "an earlier state was restored or recovered, and it may have run before that",
 	orrery.ReasonResumed:       "the member came back with the lost execution that it was to repair",
 	orrery.ReasonNoPing:        "no ping arrived in time",
 	reasonStopAfter:            "too many others had failed",
@@ -492,7 +496,8 @@ type Why struct {
 	Rule          string      `json:"rule,omitempty" doc:"field of the job that decided this, with its value"`
 	RuleIsDefault bool        `json:"unsaid,omitempty" doc:"the rule is the default, not set in the job"`
 	Place         string      `json:"place,omitempty" doc:"set if its member does not respond and no other member matches the job"`
-	Output        string      `json:"output,omitempty" doc:"last lines of a failed execution's output"`
+	Output        string      `json:"output,omitempty" doc:"excerpt of a failed execution's output, as plain text"`
+	IsResponse    bool        `json:"output_is_response,omitempty" doc:"output is the start of an HTTP response, and not the last lines of a command"`
 	Members       []MemberWhy `json:"members,omitempty" doc:"alive members, for an execution that waits for one"`
 
 	Sentences [][]Piece `json:"sentences,omitempty" doc:"the sentences of text, each in pieces"`

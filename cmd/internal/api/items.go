@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/gate"
@@ -68,15 +67,6 @@ func AskedItems(r *orrerypb.ExecutionRecord, asked []*orrerypb.ItemValues) []Exe
 		all[i] = x
 	}
 	return all
-}
-
-// JoinValues returns values on one line, such as "amount=12 currency=EUR".
-func JoinValues(values []Value) string {
-	pairs := make([]string, len(values))
-	for i, v := range values {
-		pairs[i] = v.Name + "=" + v.Text
-	}
-	return strings.Join(pairs, " ")
 }
 
 // ItemHistory is [Items] for a list of several executions, where a failure must show only once: it omits the items

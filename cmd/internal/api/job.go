@@ -145,7 +145,7 @@ type Backoff struct {
 // Need is an edge of a chain: a job that starts this one, or that this one waits for.
 type Need struct {
 	Job string `json:"job" doc:"name of the job"`
-	On  string `json:"on,omitempty" enum:"success,failure,lost,always" doc:"outcome that the job must have"`
+	On  string `json:"on,omitempty" enum:"success,failure,lost,always,failure_or_loss" doc:"outcome that the job must have. An alarm or a clean-up wants 'failure_or_loss', which includes the loss of the job's member"`
 }
 
 // Notify configures the webhooks of a job.
@@ -155,6 +155,11 @@ type Notify struct {
 	SlowAfter Duration `json:"slow_after,omitempty" doc:"an execution that runs longer is slow. Default: twice the usual duration, but at least 10 minutes"`
 	Before    *Webhook `json:"before,omitempty" doc:"called when an execution starts"`
 	After     *Webhook `json:"after,omitempty" doc:"called when an execution ends, is missed, or is slow"`
+
+	AlertAfterFailures int      `json:"alert_after_failures,omitempty" minimum:"0" maximum:"1000" doc:"open an incident only after this many failed executions in a row. Events are not delayed. Default: 1, unless alert_after is set"`
+	AlertAfter         Duration `json:"alert_after,omitempty" doc:"open an incident for failed or missed executions only after this long without a success, at most 30 days. With alert_after_failures, either one opens it"`
+
+	Output bool `json:"output,omitempty" doc:"mail the owner every execution that has output, as cron does, and no other success except a recovery"`
 }
 
 // Webhook is an outgoing HTTP request.
@@ -275,6 +280,8 @@ func DescribeNeeds(w orrery.Job) string {
 			clause += " has failed"
 		case orrery.NeedLost:
 			clause += " was lost"
+		case orrery.NeedFailureOrLoss:
+			clause += " has failed or was lost"
 		case orrery.NeedAlways:
 			clause += " has ended"
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // A [Job] has Dkron's fields, since programs depend on them. People get the keys of the manual. This file writes
@@ -54,6 +55,9 @@ type Retries struct {
 // ShellAuto is the value of the key shell that leaves the option unset. Without the key, a command gets a shell.
 const ShellAuto = "auto"
 
+// KeyScript is the key that stands for the key command with the shell [option.ShellScript].
+const KeyScript = "script"
+
 // CommandKeys returns the options of the executor shell that stand beside the key command: all whose names are not
 // fields of a job.
 func CommandKeys() (keys []string) {
@@ -79,7 +83,7 @@ func ExecutorKeys() (keys []string) {
 // leadingKeys come first in a definition: what the job is, when it runs, and what it runs.
 var leadingKeys = slices.Concat(
 	strings.Fields("name displayname description scope owner owner_email"),
-	strings.Fields("schedule timezone dst days for_date parent_job needs join wait_for triggers params each command"),
+	strings.Fields("schedule timezone dst days for_date parent_job needs join wait_for triggers params each command script"),
 	CommandKeys(), ExecutorKeys(), strings.Fields("executor executor_config retries"),
 )
 
@@ -145,15 +149,19 @@ func (j *Job) takeExecutor() Fields {
 func (j *Job) takeCommand() (fields Fields) {
 	j.ExecutorConfig = maps.Clone(j.ExecutorConfig)
 	switch shell, isSet := j.ExecutorConfig["shell"]; {
+	case shell == option.ShellScript:
+		fields = Fields{{KeyScript, j.ExecutorConfig["command"]}}
+		delete(j.ExecutorConfig, "command")
+		delete(j.ExecutorConfig, "shell")
 	case !isSet:
 		j.ExecutorConfig["shell"] = ShellAuto
 	case shell == "true":
 		delete(j.ExecutorConfig, "shell")
 	}
-	for _, option := range j.orderedOptions() {
-		if option.Name == "command" || slices.Contains(CommandKeys(), option.Name) {
-			fields = append(fields, option)
-			delete(j.ExecutorConfig, option.Name)
+	for _, o := range j.orderedOptions() {
+		if o.Name == "command" || slices.Contains(CommandKeys(), o.Name) {
+			fields = append(fields, o)
+			delete(j.ExecutorConfig, o.Name)
 		}
 	}
 	j.Executor = ""

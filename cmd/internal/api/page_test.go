@@ -274,6 +274,9 @@ func options(sets []*orrery.OptionSet) string {
 			listed = schema.CommandOptions()
 		}
 		text += "\n\n| option | meaning | type | default |\n|---|---|---|---|\n"
+		if set.Name == orrery.ExecutorShell {
+			text += fmt.Sprintf("| `%s` | %s | text |  |\n", api.KeyScript, schema.AboutScript)
+		}
 		for _, o := range listed {
 			fallback := ""
 			form := o.Form()

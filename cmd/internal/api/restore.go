@@ -11,6 +11,8 @@ import (
 // RestoreOptions are the choices of a restore.
 type RestoreOptions struct {
 	RunMissed bool
+	Drill     bool      // see [restore.Options]
+	Asked     time.Time // by the caller's clock, which the cluster's must not be behind; zero: clocks are not checked
 	Access    restore.Access
 	Archive   ArchiveAddress // that knows what has run since; zero: the one that the snapshot names
 
@@ -18,12 +20,13 @@ type RestoreOptions struct {
 }
 
 // ArchiveAddress is where an archive is.
-type ArchiveAddress struct{ URL, Endpoint, Region, Addressing string }
+type ArchiveAddress = ArchiveLocation
 
 // RestorePlan says what restoring a snapshot would do, besides replacing the state.
 type RestorePlan struct {
 	SchedulePaused bool `json:"schedule_paused" doc:"the schedule is paused afterwards: it is now, or was in the snapshot"`
 	WritesPaused   bool `json:"writes_paused" doc:"creating and changing jobs is paused afterwards"`
+	Drill          bool `json:"drill,omitempty" doc:"afterwards the cluster starts no job, sends nothing and writes to no archive"`
 
 	Jobs   int         `json:"jobs" doc:"number of jobs that have missed work since the snapshot"`
 	Runs   int         `json:"runs" doc:"number of executions that run_missed would start"`
@@ -65,6 +68,7 @@ func FromRestoration(r store.Restoration) RestorePlan {
 	plan := RestorePlan{
 		SchedulePaused: r.Pauses.Schedule,
 		WritesPaused:   r.Pauses.Writes,
+		Drill:          r.Plan.Drill,
 		Jobs:           len(r.Missed),
 		Missed:         []MissedJob{},
 		Tokens:         r.Tokens,

@@ -10,11 +10,11 @@ import (
 // RestoreChange is one effect of a restore on some things of a kind.
 type RestoreChange struct {
 	Effect string   `json:"effect" enum:"run,hold,stop,continue,skip,unreadable,drop,revive,revert,keep" doc:"most urgent first"`
-	Kind   string   `json:"kind" doc:"job, booking, trigger, execution, backfill, notification, secret, token, login, worker, roles, settings, calendar, pause, resource or scope"`
-	Job    string   `json:"job,omitempty" doc:"that the bookings or executions belong to"`
+	Kind   string   `json:"kind" doc:"job, booking, trigger, execution, backfill, notification, secret, token, login, worker, roles, receivers, settings, calendar, pause, resource or scope"`
+	Job    string   `json:"job,omitempty" doc:"that the bookings or executions belong to; with the reason renamed, the job's present name"`
 	Count  int      `json:"count"`
 	Names  []string `json:"names" doc:"up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs"`
-	Reason string   `json:"reason,omitempty" enum:"has_run,cancelled,not_due,still_waits,since,was_open,revoked,not_in_cluster,outdated,rebooked,retried,follows,enabled,call_key,caller"`
+	Reason string   `json:"reason,omitempty" enum:"has_run,cancelled,not_due,still_waits,since,was_open,revoked,not_in_cluster,outdated,rebooked,retried,follows,enabled,renamed,changed,call_key,caller"`
 	Why    string   `json:"why" doc:"the effect and its reason, as a clause"`
 }
 
@@ -59,8 +59,13 @@ var changeWords = []struct {
 	{restore.Run, "", restore.WasOpen, "starts, or follows on_lost, although it may have run"},
 	{restore.Hold, restore.KindTrigger, "", "earlier files and messages are held if they may have run; a message that its broker has seen acknowledged does not come again, even if its run was lost"},
 	{restore.Hold, "", "", "may have run, or have been cancelled"},
+	{restore.Hold, restore.KindExecution, "", "stands for a due time that may have run"},
+	{restore.Hold, restore.KindExecution, restore.Since, "began after the snapshot, and its end is not known"},
+	{restore.Hold, restore.KindExecution, restore.Retried, "is a retry since the snapshot, and its end is not known"},
 	{restore.Hold, "", restore.Rebooked, "was booked again since, and has its old time and values: book it again before you release it"},
 	{restore.Hold, "", restore.Retried, "was retried since, and the end of that is not known"},
+	{restore.Hold, "", restore.Unread, "waits until the archive can be read, which may know that it has run or was cancelled"},
+	{restore.Hold, "", restore.Changed, "its job was changed or deleted since: apply that change again before you release it"},
 	{restore.Stop, "", restore.Since, "began after the snapshot, and is cancelled"},
 	{restore.Stop, "", restore.WasOpen, "was open in the snapshot, and may have run since"},
 	{restore.Continue, "", "", "is open now, and stays so"},
@@ -71,14 +76,15 @@ var changeWords = []struct {
 	{restore.Unreadable, "", "", "was encrypted with another encrypt key: its jobs fail until it is set again"},
 	{restore.Drop, restore.KindBooking, "", "waits in this cluster, and will not run"},
 	{restore.Drop, restore.KindBooking, restore.HasRun, "has run, but the snapshot lacks its job: the same key would run again"},
-	{restore.Drop, restore.KindTrigger, restore.Since, "webhook calls since the snapshot are lost unless their runs are known to have ended: check with the caller"},
+	{restore.Drop, restore.KindTrigger, restore.Since, "webhook calls since the snapshot are lost unless the archive has them: check the latest with the caller"},
 	{restore.Drop, restore.KindExecution, restore.Retried, "was retried since, with an unknown end, so that retry is recorded as lost: check it"},
 	{restore.Drop, "", "", "is in this cluster now, and gone afterwards"},
 	{restore.Drop, restore.KindExecution, restore.Since, "was started by hand after the snapshot, and no end is known: check it"},
-	{restore.Drop, restore.KindExecution, restore.Follows, "the job was to run after this execution of its parent, and is skipped: check it, and retry that skip"},
+	{restore.Drop, restore.KindExecution, restore.Follows, "the job was to run after this execution of its parent, and may have: it is skipped, and listed unless the job has run since"},
 	{restore.Drop, restore.KindBackfill, restore.NotInCluster, "ends: orrery job backfill lists the dates that are left"},
-	{restore.Drop, restore.KindSecret, restore.Revoked, "is the key of a webhook, and was changed or deleted since: set it again"},
+	{restore.Drop, restore.KindSecret, restore.Revoked, "is the key of a webhook or the address of a receiver, and was changed or deleted since: set it again if you need it"},
 	{restore.Drop, "", restore.Since, "was booked after the snapshot, and no execution is known: check it, and book it again"},
+	{restore.Drop, "", restore.Changed, "was set or changed since, and that is lost: run orrery pause before the restore, and set it again"},
 	{restore.Drop, "", restore.Revoked, "was revoked or changed since the snapshot, and does not come back"},
 	{restore.Drop, "", restore.NotInCluster, "is only in the snapshot, and does not come back"},
 	{restore.Revive, restore.KindToken, "", "is valid, even if it was revoked unknown to the archive"},
@@ -89,6 +95,8 @@ var changeWords = []struct {
 	{restore.Revive, "", restore.CallKey, "lets callers start jobs: set it again if it was rotated since"},
 	{restore.Revert, "", "", "becomes as in the snapshot"},
 	{restore.Revert, "", restore.Enabled, "becomes as in the snapshot, where it is enabled"},
+	{restore.Revert, "", restore.Renamed, "becomes as in the snapshot, where it has this name"},
+	{restore.Revert, "", restore.Changed, "was edited, renamed, disabled or deleted since, but runs as in the snapshot: run orrery pause before the restore, and change it again"},
 	{restore.Keep, restore.KindRoles, restore.OfCaller, "the group, address or pipeline that makes you an admin keeps that role"},
 	{restore.Keep, "", restore.OfCaller, "you are using it, so it stays valid, under this name"},
 	{restore.Keep, "", "", "stays as in this cluster, although the snapshot differs"},

@@ -18,8 +18,10 @@ type Status struct {
 	Member   string   `json:"member" doc:"source of this status: the leader, if reachable"`
 
 	AllProblems int `json:"all_problems,omitempty" doc:"number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several"`
+	AllEntries  int `json:"all_entries,omitempty" doc:"number of things that need attention: the findings and the entries of attention that nobody has acknowledged, listed or not, without the entries that are under a finding"`
 
 	ProblemKinds  []string `json:"problem_kinds" enum:"cluster,job,pause,calendar,resource,scope,worker" doc:"what each problem is about, in the same order; older releases send none"`
+	ProblemsUnder []string `json:"problems_under,omitempty" doc:"for each problem, in the same order, the ID of the finding that it is below, or an empty text; absent if none is"`
 	OtherProblems []string `json:"other_problems,omitempty" doc:"the problems that do not repeat attention"`
 
 	Findings []Finding `json:"findings,omitempty" doc:"those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none"`
@@ -63,13 +65,19 @@ func (s *Status) CountProblems() int {
 	return cmp.Or(s.AllProblems, s.AllAttention+len(s.OtherProblems), len(s.Problems))
 }
 
+// CountEntries returns AllEntries. An older release groups nothing, so for its status the result is CountProblems.
+func (s *Status) CountEntries() int { return cmp.Or(s.AllEntries, s.CountProblems()) }
+
 // Finding is a problem that is not in a job's attention.
 type Finding struct {
 	ID    string    `json:"id" doc:"its topic and, after a colon, its subject, such as worker:branch-7"`
 	Kind  string    `json:"kind" enum:"cluster,job,pause,calendar,resource,scope,worker"`
 	Scope string    `json:"scope,omitempty" doc:"in which the role run may acknowledge it; absent: the whole cluster"`
 	Text  string    `json:"text" doc:"one sentence"`
-	Since time.Time `json:"since" doc:"when it began, or when the leader first saw it"`
+	Since time.Time `json:"since" doc:"when it began, or when a leader first saw it"`
+	Jobs  int       `json:"jobs,omitempty" doc:"number of jobs whose entries in attention are under it, including acknowledged ones"`
+
+	Below []string `json:"-"` // the sentences about those jobs, until they are among the problems
 
 	Acknowledged *Acknowledgement `json:"acknowledged,omitempty" doc:"absent unless somebody has acknowledged it"`
 }

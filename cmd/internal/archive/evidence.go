@@ -33,8 +33,10 @@ func ReadEvidence(
 		return !slices.Contains([]gap.Cause{gap.Before, gap.AuditBefore, gap.NoHistory}, gap.Cause(g.Cause))
 	}
 	var missing Page
-	// Revocations come first: there may be no time for all runs.
-	for _, q := range []Query{{Audit: true, MinID: snapshot.GetLastAudit() + 1, Limit: 1, Match: collect}, executions} {
+	audit := Query{Audit: true, MinID: snapshot.GetLastAudit() + 1, Limit: 1, Match: collect}
+	accepted := Query{Audit: true, accepted: true, MinID: snapshot.GetArchive().GetLastRow() + 1, Limit: 1, Match: collect}
+	// Revocations come first: there may be no time for all runs. Accepted work comes last, as most of it has ended.
+	for _, q := range []Query{audit, executions, accepted} {
 		q.MatchGap = hidesEvidence
 		q.GapsSince = time.Unix(0, snapshot.GetLastAtNs())
 		for more := true; more && missing.Away == nil; more = q.Before != 0 {

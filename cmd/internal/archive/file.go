@@ -32,10 +32,18 @@ type line struct {
 	Execution *api.Execution `json:"execution,omitempty"`
 	Audit     *api.AuditRow  `json:"audit,omitempty"`
 	Gap       *Gap           `json:"gap,omitempty"`
+	Accepted  *acceptedWork  `json:"accepted,omitempty"`
 
 	// Record is the row in protobuf, on its first line, and the only field that Orrery reads: the API's JSON lacks
 	// what `why` needs, and output that is not UTF-8. It must stay the last field.
 	Record []byte `json:"record,omitempty"`
+}
+
+// acceptedWork names the work that a row for a restore is about.
+type acceptedWork struct {
+	Job       string `json:"job"`
+	Key       string `json:"key,omitempty"`
+	Execution uint64 `json:"execution,omitempty"`
 }
 
 const (
@@ -103,6 +111,8 @@ func encodeRow(lines *json.Encoder, row *orrerypb.ArchiveRow) error {
 	switch body := row.GetBody().(type) {
 	case *orrerypb.ArchiveRow_Audit:
 		l.Audit = new(api.FromAudit(body.Audit))
+	case *orrerypb.ArchiveRow_Accepted:
+		l.Accepted = &acceptedWork{body.Accepted.Job, body.Accepted.Key, body.Accepted.Execution.GetId()}
 	case *orrerypb.ArchiveRow_Gap:
 		l.Gap = new(gapOf(body.Gap))
 	case *orrerypb.ArchiveRow_Execution:

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/durable"
@@ -147,13 +148,41 @@ func (f *folder) Put(ctx context.Context, name string, body io.ReadSeeker) error
 	if _, err := body.Seek(0, io.SeekStart); err != nil {
 		return f.failure("write", name, err)
 	}
+	if err := ctx.Err(); err != nil {
+		return f.failure("write", name, err)
+	}
 	revocable := &revocableReader{r: body}
 	defer revocable.revoke()
-	_, err := interruptibly(ctx, f, func() (any, error) { return nil, f.write(name, revocable) }, nil)
+	patient, stop := outlast(ctx)
+	defer stop()
+	_, err := interruptibly(patient, f, func() (any, error) { return nil, f.write(name, revocable) }, nil)
+	if errors.Is(err, context.Canceled) {
+		err = ctx.Err() // which may be the deadline
+	}
 	if err != nil {
 		return unlessStored(ctx, f, name, body, f.objectFailure("write", name, err))
 	}
 	return nil
+}
+
+// cancelledWriteGrace is how long a cancelled write is waited for. A server that stops then leaves no temporary file
+// behind, unless the share hangs.
+const cancelledWriteGrace = 3 * time.Second
+
+// outlast returns a context that has the deadline of ctx, but ends only cancelledWriteGrace after ctx is cancelled.
+func outlast(ctx context.Context) (_ context.Context, stop func()) {
+	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stopWatching := context.AfterFunc(ctx, func() {
+		if errors.Is(ctx.Err(), context.Canceled) {
+			time.AfterFunc(cancelledWriteGrace, cancel)
+		} else {
+			cancel()
+		}
+	})
+	return patient, func() {
+		stopWatching()
+		cancel()
+	}
 }
 
 // revocableReader keeps an abandoned write from reading a body that its owner uses again.

@@ -93,6 +93,20 @@ func (g *Guard) Put(ctx context.Context, name string, body io.ReadSeeker) error 
 	return g.use(ctx, trustFor, func(b Bucket, _ Identity) error { return b.Put(ctx, name, body) })
 }
 
+// Create is Put for a name that may be taken. It fails with code Conflict if the object has other content, or content
+// that cannot be read. It reads first, as not all servers know conditional writes.
+func (g *Guard) Create(ctx context.Context, name string, body io.ReadSeeker) error {
+	return g.use(ctx, trustFor, func(b Bucket, _ Identity) error {
+		switch same, err := hasContent(ctx, b, name, body); {
+		case same, orrery.CodeOf(err) == orrery.NotFound:
+			return b.Put(ctx, name, body)
+		case err != nil && !IsRefused(err):
+			return err
+		}
+		return orrery.Errorf(orrery.Conflict, "%s exists with other content", name)
+	})
+}
+
 // Get implements [Bucket].
 func (g *Guard) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return g.open(ctx, func(b Bucket) (io.ReadCloser, error) { return b.Get(ctx, name) })

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
@@ -21,7 +22,17 @@ type Location struct {
 	// Addressing is for S3 only: "path" puts the bucket into the path of a request, and "virtual" before the host name.
 	// "" means "virtual" at Amazon, Google and Alibaba, and "path" elsewhere.
 	Addressing string
+
+	// SSE is for S3 only: the server-side encryption that each write asks for, "AES256" or "aws:kms". "" leaves that to
+	// the bucket. SSEKMSKeyID is the key for "aws:kms"; "" lets the server choose. Reading needs neither.
+	SSE, SSEKMSKeyID string
 }
+
+// The values of [Location.SSE], as in the header x-amz-server-side-encryption.
+const (
+	s3Encryption  = "AES256"
+	kmsEncryption = "aws:kms"
+)
 
 // The values of [Location.Addressing].
 const (
@@ -29,8 +40,7 @@ const (
 	virtualAddressing = "virtual"
 )
 
-// Validate returns an error with code Invalid about the field url, endpoint, region or addressing.
-// It reaches nothing.
+// Validate returns an error with code Invalid about a field, named as in the API. It reaches nothing.
 func (l Location) Validate() error {
 	_, err := l.parse()
 	return err
@@ -43,13 +53,18 @@ type place struct {
 	bucket, prefix string // prefix is "" or ends in a slash
 	host, region   string
 	secure         bool
-	addressing     string // "", pathAddressing or virtualAddressing
+	addressing     string             // "", pathAddressing or virtualAddressing
+	encryption     encrypt.ServerSide // of writes; nil: none is asked for
 }
 
 // maxAddress leaves half of the 1024 bytes of an S3 key for our own names.
 const maxAddress = 512
 
 var regionPattern = regexp.MustCompile(`^[A-Za-z0-9_-]{0,64}$`)
+
+// keyPattern admits the ids, aliases and ARNs of Amazon and the names of other servers, and nothing that a header cannot
+// hold.
+var keyPattern = regexp.MustCompile(`^[!-~]{0,512}$`)
 
 func (l Location) parse() (place, error) {
 	const expected = "expected s3://BUCKET/PREFIX or file:///FOLDER"
@@ -75,6 +90,10 @@ func (l Location) parse() (place, error) {
 		return place{}, check.Fieldf("region", onlyS3)
 	case l.Addressing != "":
 		return place{}, check.Fieldf("addressing", onlyS3)
+	case l.SSE != "":
+		return place{}, check.Fieldf("sse", onlyS3)
+	case l.SSEKMSKeyID != "":
+		return place{}, check.Fieldf("sse_kms_key_id", onlyS3)
 	}
 	return place{folder: path.Clean(u.Path)}, nil
 }
@@ -93,6 +112,11 @@ func (l Location) parseS3(u *url.URL) (place, error) {
 	if !regionPattern.MatchString(l.Region) {
 		return p, check.Entryf("region", l.Region, "expected a name such as eu-central-1")
 	}
+	var err error
+	p.encryption, err = l.parseEncryption()
+	if err != nil {
+		return p, err
+	}
 	if l.Endpoint == "" {
 		return p, p.checkAddressing(p.host)
 	}
@@ -107,6 +131,22 @@ func (l Location) parseS3(u *url.URL) (place, error) {
 	p.host = e.Host
 	p.secure = e.Scheme == "https"
 	return p, p.checkAddressing(e.Hostname())
+}
+
+func (l Location) parseEncryption() (encrypt.ServerSide, error) {
+	switch {
+	case l.SSE != "" && l.SSE != s3Encryption && l.SSE != kmsEncryption:
+		return nil, check.Entryf("sse", l.SSE, "expected %s or %s", s3Encryption, kmsEncryption)
+	case !keyPattern.MatchString(l.SSEKMSKeyID):
+		return nil, check.Entryf("sse_kms_key_id", l.SSEKMSKeyID, "expected the id, alias or ARN of a key")
+	case l.SSE == kmsEncryption:
+		return encrypt.NewSSEKMS(l.SSEKMSKeyID, nil)
+	case l.SSEKMSKeyID != "":
+		return nil, check.Fieldf("sse_kms_key_id", "a key is only for KMS: set sse to %s", kmsEncryption)
+	case l.SSE == s3Encryption:
+		return encrypt.NewSSE(), nil
+	}
+	return nil, nil
 }
 
 func (p place) checkAddressing(hostname string) error {

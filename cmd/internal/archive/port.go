@@ -41,7 +41,7 @@ func NewPort(n network.Network, owner Owner, admit Admit, deliver func(actors.Ar
 
 // LocationOf returns where the archive of a setting is. That of nil is zero.
 func LocationOf(l *orrerypb.ArchiveLocation) Location {
-	return Location{l.GetUrl(), l.GetEndpoint(), l.GetRegion(), l.GetAddressing()}
+	return Location{l.GetUrl(), l.GetEndpoint(), l.GetRegion(), l.GetAddressing(), l.GetSse(), l.GetSseKmsKeyId()}
 }
 
 // Guard returns the archive of a setting without reaching it: the same while the setting stays the same. The error is

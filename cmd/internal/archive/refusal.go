@@ -41,24 +41,30 @@ func unlessStored(ctx context.Context, b Bucket, name string, body io.ReadSeeker
 	if !IsRefused(putErr) {
 		return putErr
 	}
-	object, err := b.Get(ctx, name)
-	if IsAway(err) {
+	switch same, err := hasContent(ctx, b, name, body); {
+	case same, IsAway(err):
 		return err
-	} else if err != nil {
+	case err != nil:
 		return putErr
+	}
+	return Refused(orrery.Errorf(orrery.Conflict, "%v; it exists with other content, and cannot be replaced", putErr))
+}
+
+// hasContent reports whether an object equals body. The errors are those of [Bucket].
+func hasContent(ctx context.Context, b Bucket, name string, body io.ReadSeeker) (bool, error) {
+	object, err := b.Get(ctx, name)
+	if err != nil {
+		return false, err
 	}
 	defer object.Close()
 	stored, wanted := sha256.New(), sha256.New()
 	if _, err := io.Copy(stored, object); err != nil {
-		return err
+		return false, failure("read", name, err)
 	}
 	if _, err := copyFromStart(wanted, body); err != nil {
-		return failure("write", name, err)
+		return false, failure("write", name, err)
 	}
-	if bytes.Equal(stored.Sum(nil), wanted.Sum(nil)) {
-		return nil
-	}
-	return Refused(orrery.Errorf(orrery.Conflict, "%v; it exists with other content, and cannot be replaced", putErr))
+	return bytes.Equal(stored.Sum(nil), wanted.Sum(nil)), nil
 }
 
 func copyFromStart(to io.Writer, body io.ReadSeeker) (int64, error) {

@@ -93,3 +93,37 @@ func TestABucketIsReachedByItsHostName(t *testing.T) {
 	_, err := by("path").List(t.Context(), "")
 	wantError(t, err, orrery.Unavailable, "set the addressing to virtual")
 }
+
+func TestWritesAskForTheEncryptionOfTheLocation(t *testing.T) {
+	for _, c := range []struct{ sse, key string }{{"AES256", ""}, {"aws:kms", ""}, {"aws:kms", "alias/orrery"}} {
+		s := archivetest.Start(t)
+		s.DemandEncryption(c.sse, c.key)
+		wantError(t, s.Bucket.Put(t.Context(), "a", strings.NewReader("a")), orrery.Unavailable, "check --sse")
+		l := s.Location
+		l.SSE, l.SSEKMSKeyID = c.sse, c.key
+		conform(t, open(t, l))
+	}
+}
+
+func TestARefusalKeepsTheReasonOfTheServer(t *testing.T) {
+	s := archivetest.Start(t)
+	s.DemandEncryption("aws:kms", "alias/orrery")
+	l := s.Location
+	l.SSE = "aws:kms"
+	err := open(t, l).Put(t.Context(), "a", strings.NewReader("a"))
+	wantError(t, err, orrery.Unavailable, "not authorized to perform: kms:GenerateDataKey")
+	if strings.Contains(err.Error(), "s3:PutObject") {
+		t.Errorf("it blames another right: %v", err)
+	}
+}
+
+func TestAnInvalidEncryptionIsRefused(t *testing.T) {
+	for want, l := range map[string]archive.Location{
+		"expected AES256 or aws:kms": {URL: "s3://history", SSE: "kms"},
+		"set sse to aws:kms":         {URL: "s3://history", SSE: "AES256", SSEKMSKeyID: "k"},
+		"alias or ARN":               {URL: "s3://history", SSE: "aws:kms", SSEKMSKeyID: "k\n"},
+		"a folder has none":          {URL: "file:///mnt", SSE: "AES256"},
+	} {
+		wantError(t, l.Validate(), orrery.Invalid, want)
+	}
+}

@@ -111,7 +111,10 @@ func (s *s3) put(ctx context.Context, name string, body io.ReadSeeker, onlyIfAbs
 	if _, err := body.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	options := minio.PutObjectOptions{DisableContentSha256: true} // only turns off the signing of chunks
+	options := minio.PutObjectOptions{
+		ServerSideEncryption: s.encryption,
+		DisableContentSha256: true, // only turns off the signing of chunks
+	}
 	if onlyIfAbsent {
 		options.SetMatchETagExcept("*")
 	}
@@ -189,7 +192,6 @@ func (s *s3) List(ctx context.Context, folder string) (found []Object, _ error) 
 // s3Advice says what to do about the codes that a wrong set-up causes.
 var s3Advice = map[string]string{
 	"NoSuchBucket":                 "the bucket does not exist: create it, or check its name and the endpoint",
-	"AccessDenied":                 "access denied: the credentials need s3:PutObject, s3:GetObject and s3:ListBucket",
 	"InvalidAccessKeyId":           "the server does not know the access key: check AWS_ACCESS_KEY_ID or the profile, and the endpoint",
 	"SignatureDoesNotMatch":        "the signature does not match: check AWS_SECRET_ACCESS_KEY and the region",
 	"AuthorizationHeaderMalformed": "the signature is refused: check the region",
@@ -225,12 +227,43 @@ func (s *s3) failure(verb, name string, err error) error {
 		err = fmt.Errorf("%s: %w", s.host, call.Err)
 	}
 	switch answer := minio.ToErrorResponse(err); {
+	case answer.Code == minio.AccessDenied:
+		return orrery.Errorf(orrery.Unavailable, "%s %s: access denied: %s (%s)",
+			verb, s.address(name), cmp.Or(reasonIn(answer), accessAdvice(verb)), answer.Code)
 	case s3Advice[answer.Code] != "":
-		return orrery.Errorf(orrery.Unavailable, "%s %s: %s (%s)",
-			verb, s.address(name), s3Advice[answer.Code], answer.Code)
+		advice := s3Advice[answer.Code]
+		if reason := reasonIn(answer); reason != "" {
+			advice += "; " + reason
+		}
+		return orrery.Errorf(orrery.Unavailable, "%s %s: %s (%s)", verb, s.address(name), advice, answer.Code)
 	case answer.StatusCode != 0: // perhaps a web page
-		return orrery.Errorf(orrery.Unavailable, "%s %s: %s answers %d %s: %.200q", verb, s.address(name), s.host,
+		return orrery.Errorf(orrery.Unavailable, "%s %s: %s answers %d %s: %.400q", verb, s.address(name), s.host,
 			answer.StatusCode, http.StatusText(answer.StatusCode), cmp.Or(answer.Message, answer.Code))
 	}
 	return failure(verb, s.address(name), err)
+}
+
+// bareDenialPhrase is what servers say that give no reason, and the library for an answer without a body.
+const bareDenialPhrase = "Access Denied"
+
+// reasonIn quotes the reason that a server gives for a refusal, or returns "". Amazon's names the missing right after
+// the caller's ARN.
+func reasonIn(answer minio.ErrorResponse) string {
+	if slices.Contains([]string{"", answer.Code, bareDenialPhrase, bareDenialPhrase + "."}, answer.Message) {
+		return ""
+	}
+	return fmt.Sprintf("the server says %.400q", answer.Message)
+}
+
+// accessAdvice names what a denial without a reason may mean.
+func accessAdvice(verb string) string {
+	const rights = "the credentials need s3:PutObject, s3:GetObject and s3:ListBucket"
+	const withKMS = rights + ", and with a KMS key kms:GenerateDataKey and kms:Decrypt"
+	switch verb {
+	case "write":
+		return withKMS + "; if the bucket's policy demands encryption, check --sse and --sse-kms-key-id"
+	case "read":
+		return withKMS
+	}
+	return rights
 }

@@ -18,6 +18,7 @@ import (
 // Query selects executions or audit entries, by descending id.
 type Query struct {
 	Audit    bool      // audit entries instead of executions
+	accepted bool      // with Audit: the rows about accepted work instead, by their numbers
 	Jobs     []string  // executions that have one of these names in their rows; none: all
 	From, To time.Time // created at or after From, and before To; zero: no limit
 	Before   uint64    // only lower ids; 0: all
@@ -107,10 +108,24 @@ func NewSearch(q Query) *Search {
 
 // spanIn returns the span of the kind that the query is about.
 func (q *Query) spanIn(s summary) span {
-	if q.Audit {
+	switch {
+	case q.accepted:
+		return s.Accepted
+	case q.Audit:
 		return s.Audit
 	}
 	return s.Executions
+}
+
+// isAbout reports whether a row is of the kind that the query is about.
+func (q *Query) isAbout(row *orrerypb.ArchiveRow) bool {
+	switch {
+	case q.accepted:
+		return row.GetAccepted() != nil
+	case q.Audit:
+		return row.GetAudit() != nil
+	}
+	return row.GetExecution() != nil
 }
 
 func (q *Query) overlaps(s span) bool {
@@ -146,7 +161,7 @@ func (s *Search) Add(row *orrerypb.ArchiveRow) {
 		return
 	}
 	q, is := &s.q, spanOf(row)
-	if q.Audit != (row.GetAudit() != nil) || !q.overlaps(is) ||
+	if !q.isAbout(row) || !q.overlaps(is) ||
 		(len(q.Jobs) > 0 && !slices.Contains(q.Jobs, jobOf(row))) {
 		return
 	}

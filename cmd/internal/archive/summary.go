@@ -31,8 +31,11 @@ func (s *span) add(o span) {
 	}
 }
 
-// spanOf returns the span of one execution or audit entry.
+// spanOf returns the span of one execution, audit entry or row about accepted work. The latter goes by its number.
 func spanOf(row *orrerypb.ArchiveRow) span {
+	if row.GetAccepted() != nil {
+		return span{row.Number, row.Number, row.AtNs, row.AtNs}
+	}
 	if x := row.GetExecution(); x != nil {
 		return span{x.Id, x.Id, x.CreatedNs, x.CreatedNs}
 	}
@@ -44,6 +47,7 @@ func spanOf(row *orrerypb.ArchiveRow) span {
 type summary struct {
 	Executions span   `json:"executions,omitzero"`
 	Audit      span   `json:"audit,omitzero"`
+	Accepted   span   `json:"accepted,omitzero"`
 	Gaps       []Gap  `json:"gaps,omitempty"`
 	LastRow    uint64 `json:"last_row,omitempty"` // the highest number; 0: not known
 }
@@ -51,6 +55,7 @@ type summary struct {
 func (s *summary) add(o summary) {
 	s.Executions.add(o.Executions)
 	s.Audit.add(o.Audit)
+	s.Accepted.add(o.Accepted)
 	s.Gaps = append(s.Gaps, o.Gaps...)
 	s.LastRow = max(s.LastRow, o.LastRow)
 }
@@ -92,6 +97,8 @@ func (f *fileEntry) addBlock(rows []*orrerypb.ArchiveRow, end int64) {
 			f.Executions.add(spanOf(row))
 		case row.GetAudit() != nil:
 			f.Audit.add(spanOf(row))
+		case row.GetAccepted() != nil:
+			f.Accepted.add(spanOf(row))
 		case row.GetGap() != nil:
 			f.Gaps = append(f.Gaps, gapOf(row.GetGap()))
 		}

@@ -56,7 +56,7 @@ type cluster struct {
 
 	janitor *exec.Cmd // leads the process group of the agents
 
-	// All agents inherit the pipe's end held, and pass it on. So released ends when their last descendant has exited.
+	// All agents inherit the pipe's end held. So released ends when the last of them has exited.
 	held, released *os.File
 
 	stopping chan struct{}
@@ -332,14 +332,14 @@ func (c *cluster) stop() error {
 // stopSupervisors ends the supervisors, which outlive their agents, and with them the jobs. One may just be starting,
 // so it repeats that until no process is left.
 func (c *cluster) stopSupervisors() error {
-	for end := time.Now().Add(stopTimeout); ; {
-		late, running := time.Now().After(end), false
+	for began := time.Now(); ; {
+		late, running := time.Since(began) > stopTimeout, false
 		var dirs []string
 		for _, m := range c.members {
 			dirs = append(dirs, supervisor.Dirs(c.path(m, ""))...) // a restarted agent may have a second one
 		}
 		for _, dir := range dirs {
-			running = running || supervisor.IsRunning(dir)
+			running = running || supervisor.HasProcess(dir)
 			if late {
 				_ = supervisor.Kill(dir)
 			} else {

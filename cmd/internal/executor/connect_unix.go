@@ -9,7 +9,6 @@ import (
 	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -322,7 +321,7 @@ func (s *supervisorDir) start(before *startedSupervisor) (*startedSupervisor, er
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return nil, err
 	}
-	stderr, err := os.OpenFile(filepath.Join(s.dir, "stderr"), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	stderr, err := supervisor.CreateStderr(s.dir)
 	if err != nil {
 		return nil, err
 	}

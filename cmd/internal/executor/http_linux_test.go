@@ -490,9 +490,14 @@ func TestRedirects(t *testing.T) {
 			strings.Contains(string(r.Output), "hidden") || strings.Contains(string(r.Output), "Referer") {
 			t.Errorf("%s %s: %+v: %q, want %q", c.method, c.path, r, r.Output, c.output)
 		}
-		if strings.Contains(c.path, "away") &&
-			(strings.Contains(string(r.Output), "X-O") || strings.Contains(string(r.Output), "Idem")) {
-			t.Errorf("%s %s: another host got the job's headers: %q", c.method, c.path, r.Output)
+		if !strings.Contains(c.path, "away") || !c.ok {
+			continue
+		}
+		if got := string(r.Output); strings.Contains(got, "X-Own") || strings.Contains(got, "Authorization") {
+			t.Errorf("%s %s: another host got the job's headers: %q", c.method, c.path, got)
+		}
+		if got := string(r.Output); !strings.Contains(got, "Idempotency-Key=") {
+			t.Errorf("%s %s: another host cannot recognize a repeated request: %q", c.method, c.path, got)
 		}
 	}
 }

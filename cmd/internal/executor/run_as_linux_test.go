@@ -126,8 +126,8 @@ func TestFilesAreAccessedAsRunAsUser(t *testing.T) {
 
 func TestInvalidRunAs(t *testing.T) {
 	for user, want := range map[string]string{
-		"root":           "expected a user other than root and the agent's own",
-		"nobody,0:0":     "expected a user other than root and the agent's own",
+		"root":           "jobs without su would run as root: expected another user first",
+		"nobody,0:0":     "expected a user other than the agent's own, or else root by that name",
 		"no-such-user":   `run-as "no-such-user": unknown user "no-such-user"`,
 		"nobody:no-such": `unknown group "no-such"`,
 		"nobody,":        `run-as "": unknown user ""`,

@@ -65,13 +65,14 @@ type Options struct {
 
 	Links http.Handler // answers the GET requests of remote workers; nil: the member takes none
 
-	Metrics     http.Handler // nil: none
-	OpenMetrics bool         // serve metrics without a token
-	Log         *slog.Logger // nil: no log; each write is logged in the group audit
-	Vault       *vault.Vault // nil: secrets cannot be set
-	Rehearse    Rehearse     // nil: the member cannot rehearse
-	TestRun     TestRun      // nil: the member cannot start test runs
-	Notifier    Notifier     // only asked while the member leads; nil: it sends no notifications
+	Metrics     http.Handler  // nil: none
+	OpenMetrics bool          // serve metrics without a token
+	Log         *slog.Logger  // nil: no log; each write is logged in the group audit
+	Vault       *vault.Vault  // nil: secrets cannot be set
+	Rehearse    Rehearse      // nil: the member cannot rehearse
+	TestRun     TestRun       // nil: the member cannot start test runs
+	Alerts      status.Alerts // nil: the member is no server
+	Notifier    Notifier      // only asked while the member leads; nil: it sends no notifications
 
 	// The cluster's secret, which makes session cookies valid on all members; nil: they are valid on this one only.
 	Key []byte
@@ -186,6 +187,8 @@ func (a *API) Measure(jobs int, set func(name, help string, counter bool, value 
 }
 
 // Monitor looks for problems while this member leads, until ctx ends: see [status.Reporter.Monitor].
-func (a *API) Monitor(ctx context.Context) { a.reporter.Monitor(a.gateway.AsMember(ctx), a.log) }
+func (a *API) Monitor(ctx context.Context) {
+	a.reporter.Monitor(a.gateway.AsMember(ctx), a.opts.Alerts, a.log)
+}
 
 func (a *API) isLeader() bool { return a.backend.Leader() == a.self }

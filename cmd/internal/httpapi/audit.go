@@ -10,6 +10,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -93,7 +94,11 @@ func (c *call) auditBefore() error {
 		// Likewise, unless it is a remote worker, whose removal the state records.
 		return nil
 	}
-	return c.record(c.op.auditAction, c.r.PathValue("name")+c.r.PathValue("id"), "")
+	about, scope := c.r.PathValue("name")+c.r.PathValue("id"), ""
+	if c.op.auditAction == actionTestReceiver {
+		scope = notify.ScopeOfReceiver(about)
+	}
+	return c.record(c.op.auditAction, about, scope)
 }
 
 // record adds a row to the audit log.

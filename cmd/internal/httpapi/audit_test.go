@@ -250,6 +250,7 @@ func TestEveryChangeIsAudited(t *testing.T) {
 		"listTokens":  true,
 		"recording":   true,
 		"planRestore": true,
+		"planConfig":  true,
 		"getArchive":  true,
 
 		"listReceivers": true,

@@ -85,16 +85,22 @@ var bookingRoutes = []operation{{
 }}
 
 type bookParams struct {
+	wishParams
 	At  string `query:"at" doc:"a time, such as 2027-03-03T09:00 in the job's time zone, or a duration, such as 2h; default now"`
 	Key string `query:"key" doc:"a key makes one execution. Before its time, booking it again replaces the booking. Default: a random one"`
 }
 
 func book(c *call, q bookParams) error {
+	wish, err := q.wish()
+	if err != nil {
+		return err
+	}
 	booking, done, err := runs.Book(c.client(), runs.Booking{
 		Job:    c.r.PathValue("job"),
 		At:     q.At,
 		Key:    q.Key,
 		Values: c.values,
+		Wish:   wish,
 	})
 	c.setResultHeaders(done)
 	return c.reply(booking, err)

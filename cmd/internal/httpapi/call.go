@@ -78,8 +78,8 @@ func (c *call) client() *gateway.Client {
 		Key: c.params.Key, Issued: c.params.Issued, Freshness: &c.freshness, Listener: listener{c},
 		OldClient: c.r.UserAgent() == unversionedAgent,
 
-		DropsLatestOnly: c.r.UserAgent() == unversionedGoAgent || olderRelease(c.r.UserAgent(), "1.3") != "",
-		MayBeOfDkron:    !c.acceptsProblems() && !c.isStrict(),
+		DropsVersion9Keys: c.r.UserAgent() == unversionedGoAgent || olderRelease(c.r.UserAgent(), "1.3") != "",
+		MayBeOfDkron:      !c.acceptsProblems() && !c.isStrict(),
 	}
 	if c.op.narrows() {
 		r.Role = c.op.needs.role

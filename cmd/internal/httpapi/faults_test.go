@@ -99,8 +99,9 @@ var asks = map[string]struct{ path, body string }{
 	"PUT /v1/cluster/config":    {"", `{"lost_after":"40s"}`},
 	"GET /v1/schedules:check":   {"/v1/schedules:check?schedule=@daily", ""},
 
-	"GET /v1/schedules:crowd": {"/v1/schedules:crowd?schedule=@daily", ""},
-	"POST /v1/jobs:move":      {"", `{"moves":[{"job":"a","to":"0 0 2 9 3 * 2100"}]}`},
+	"POST /v1/cluster/config:plan": {"", `{"zone":"Asia/Tokyo","history_max_age":"1h"}`},
+	"GET /v1/schedules:crowd":      {"/v1/schedules:crowd?schedule=@daily", ""},
+	"POST /v1/jobs:move":           {"", `{"moves":[{"job":"a","to":"0 0 2 9 3 * 2100"}]}`},
 
 	"PUT /v1/calendars/{name}":     {"", "dates: 12-25"},
 	"PUT /v1/pauses/{name}":        {"", "jobs: x"},

@@ -320,6 +320,7 @@ var cells = map[string]cell{
 	"join":               {},
 	"transferLeadership": {},
 	"getConfig":          {},
+	"planConfig":         {body: "{}"},
 	"putConfig":          {body: "{}"},
 	"getDefaults":        {},
 	"snapshot":           {},
@@ -372,7 +373,7 @@ var cells = map[string]cell{
 	"listReceivers":  {},
 	"setReceiver":    {path: "/v1/receivers/ops", body: aReceiver},
 	"deleteReceiver": {path: "/v1/receivers/ops", prepare: sending("PUT", "/v1/receivers/ops", aReceiver)},
-	"testReceiver":   {path: "/v1/receivers/ops/test"},
+	"testReceiver":   {path: "/v1/receivers/ops/test", cluster: true}, // ops belongs to no scope
 
 	"listSecrets": {},
 	"setSecret": {

@@ -143,7 +143,7 @@ type membersParams struct {
 func listMembers(c *call, q membersParams) error {
 	members := c.client().Members()
 	if q.Resources {
-		members = peers{c.api.backend}.members(c.client())
+		members = c.client().WithPauses(peers{c.api.backend}.members(c.client()))
 	}
 	return c.replyList(api.NotNull(members), len(members), nil)
 }
@@ -297,10 +297,12 @@ func removeAbsent(c *call, m api.Member, unknown error) error {
 		c.api.backend.GiveUp(m.Name)
 		warnOfLostAttempts(c, m.Name)
 	}
-	switch {
-	case unknown == nil:
+	if unknown == nil {
 		return c.reply(m, c.api.backend.Remove(c.r.Context(), m.Name))
-	case m.Server || awaited:
+	}
+	// The status reports a member that gossip has forgotten, until the audit log has this request.
+	known, _ := c.client().KnownProblems()
+	if m.Server || awaited || known["member:"+m.Name].GetSighting() != nil {
 		return c.json(http.StatusOK, removed(m, m.Name))
 	}
 	return withSpelling(c, m.Name, unknown)

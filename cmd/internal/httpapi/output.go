@@ -41,7 +41,7 @@ type outputParams struct {
 }
 
 func (q outputParams) query() output.Query {
-	return output.Query{Attempt: string(q.Attempt), Stream: parseStream(q.Stream), Tail: q.Tail}
+	return output.Query{Attempt: string(q.Attempt), Stream: parseStream(q.Stream), Tail: q.Tail, Search: q.search != nil}
 }
 
 // parseStream returns the stream with a name, or [spool.Any].

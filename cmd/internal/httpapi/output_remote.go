@@ -46,6 +46,7 @@ func (p peers) askWorker(
 	ctx context.Context, a output.Attempt, r outputRequest, byteRange string,
 ) (*http.Response, error) {
 	r.Attempt = a.ID
+	r.CreatedNs = a.CreatedNs
 	h := http.Header{headerAdmission: {strconv.FormatUint(a.Record.GetAdmission(), 10)}}
 	if byteRange != "" && !strings.Contains(byteRange, ",") { // for several ranges, HTTP allows all of the output
 		h.Set("Range", byteRange)

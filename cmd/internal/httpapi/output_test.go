@@ -32,6 +32,8 @@ func (w wrote) Follow(
 	return spool.End{Next: int64(len(w.records)), Truncated: true}, err
 }
 
+func (wrote) CreatedNs(orrery.AttemptID) int64 { return 0 }
+
 type writer struct {
 	alone
 	wrote wrote

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,12 +15,15 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/receiver"
 )
 
+// actionTestReceiver is recorded in the scope of the receiver, if it has one.
+const actionTestReceiver = "test_receiver"
+
 var receiverRoutes = []operation{{
 	method:   "GET",
 	path:     "/v1/receivers",
 	id:       "listReceivers",
-	summary:  "the receivers of notifications, without their URLs and keys",
-	needs:    adminCluster,
+	summary:  "the receivers of notifications, without their URLs and keys; for the admin of a scope, those of the scope",
+	needs:    adminScope,
 	common:   prettyRead,
 	response: typeOf[[]api.Receiver](),
 	handler:  plain(listReceivers),
@@ -47,8 +51,8 @@ var receiverRoutes = []operation{{
 	path:        "/v1/receivers/{name}/test",
 	id:          "testReceiver",
 	summary:     "have the leader send made-up messages to a receiver; the status is 200 even if that refuses them",
-	needs:       adminCluster,
-	auditAction: "test_receiver",
+	needs:       adminScope,
+	auditAction: actionTestReceiver,
 	response:    typeOf[api.ReceiverTest](),
 	handler:     withParams(testReceiver),
 }}
@@ -77,7 +81,14 @@ func listReceivers(c *call) error {
 	}
 	c.client().ReportIndex() // the notifier reads the same state, only later
 	all, err := c.api.opts.Notifier.Receivers(c.r.Context())
+	all = slices.DeleteFunc(all, func(r api.Receiver) bool { return !mayManage(c, r.Scope) })
 	return c.replyList(all, len(all), err)
+}
+
+// mayManage reports whether the caller may see and test the receivers of a scope, or with "", those of the cluster.
+func mayManage(c *call, scope string) bool {
+	scope = cmp.Or(scope, orrery.AllScopes)
+	return c.client().Sees(scope) && c.client().Caller().Rights.May(orrery.RoleAdmin, scope)
 }
 
 // setReceiver never quotes the body in its errors.
@@ -93,11 +104,11 @@ func setReceiver(c *call) error {
 	if decoder.Decode(&sent) != nil {
 		return orrery.Invalidf(`expected {"service": "…", "url": "…"}, and "key" if the service needs one`)
 	}
-	value, err := notify.SecretOf(sent)
+	service, value, err := notify.SecretOf(sent)
 	if err := cmp.Or(receiver.CheckName(name), err); err != nil {
 		return err
 	}
-	id := receiver.ID{Service: sent.Service, Name: name}
+	id := receiver.ID{Service: service, Name: name}
 	return c.reply("receiver "+name+" is set", c.client().PutReceiver(id, value))
 }
 
@@ -119,10 +130,22 @@ func testReceiver(c *call, q testReceiverParams) error {
 	if err != nil {
 		return orrery.Invalidf("when %v", err)
 	}
+	name := c.r.PathValue("name")
+	if !mayManage(c, notify.ScopeOfReceiver(name)) {
+		return orrery.Errorf(orrery.Forbidden, "only an admin of the whole cluster, or of the receiver's scope, may test it")
+	}
 	if done, err := toNotifier(c); done {
+		return err
+	}
+	settings, _ := c.client().Settings() // a test must also work while the state cannot be read
+	if err := settings.CheckNoDrill(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), receiverTestTimeout)
 	defer cancel()
-	return c.reply(c.api.opts.Notifier.Test(ctx, c.r.PathValue("name"), q.To, events))
+	result, err := c.api.opts.Notifier.Test(ctx, name, q.To, events)
+	if !mayManage(c, "") { // a team chooses its URL, and must not read what the leader can reach
+		result.Answer, _, _ = strings.Cut(result.Answer, ":")
+	}
+	return c.reply(result, err)
 }

@@ -17,11 +17,31 @@ const aReceiver = `{"service":"slack","url":"https://chat.invalid/s3cret"}`
 type fakeNotifier struct{}
 
 func (fakeNotifier) Receivers(context.Context) ([]api.Receiver, error) {
-	return []api.Receiver{{Name: planted, Source: api.ReceiverOfCluster}}, nil
+	return []api.Receiver{
+		{Name: planted, Source: api.ReceiverOfCluster},
+		{Name: "scope:shop:1", Source: api.ReceiverOfScope, Scope: "shop"},
+		{Name: "scope:" + planted + ":1", Source: api.ReceiverOfScope, Scope: planted},
+	}, nil
 }
 
 func (fakeNotifier) Test(_ context.Context, _, _ string, events orrery.News) (api.ReceiverTest, error) {
-	return api.ReceiverTest{Messages: events.String(), Answer: planted}, nil
+	return api.ReceiverTest{Messages: events.String(), Answer: "HTTP 500: " + planted}, nil
+}
+
+func TestTheAdminOfAScopeListsAndTestsItsReceivers(t *testing.T) {
+	w := newTeams(t)
+	admin := bearer(w.token("admin", "shop", "admin").Token)
+	listed := as[[]api.Receiver](w.b.ask("GET", "/v1/receivers", "", admin).want(200, ""))
+	if len(listed) != 1 || listed[0].Name != "scope:shop:1" {
+		t.Errorf("it sees %+v", listed)
+	}
+	tested := as[api.ReceiverTest](w.b.ask("POST", "/v1/receivers/scope:shop:1/test", "", admin).want(200, ""))
+	if tested.Answer != "HTTP 500" {
+		t.Errorf("it reads the answer %q", tested.Answer)
+	}
+	w.b.ask("POST", "/v1/receivers/scope:billing:1/test", "", admin).want(403, "")
+	writer := bearer(w.token("writer", "shop", "write").Token)
+	w.b.ask("POST", "/v1/receivers/scope:shop:1/test", "", writer).want(403, "")
 }
 
 func TestInvalidReceiversAreRefusedWithoutQuotingThem(t *testing.T) {

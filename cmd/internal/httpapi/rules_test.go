@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http/httptest"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -386,18 +388,26 @@ func TestAJobThatCannotBeReadIsNotWrittenUnderOtherRules(t *testing.T) {
 	}
 }
 
-func TestOnlyAClientThatKnowsLatestOnlyRemovesIt(t *testing.T) {
+func TestOnlyAClientThatKnowsTheKeysOfVersion9RemovesThem(t *testing.T) {
 	w := newWorld(t)
 	for agent, keeps := range map[string]bool{
 		"orrery": true, "orrery/1.1.0": true, "orrery-go": true, "orrery/1.3.0": false, "orrery-go/1.3": false,
 	} {
 		edit := job("a", "false")
 		for path, body := range map[string]string{"/v1/jobs": edit, "/v1/jobs:apply": "[" + edit + "]"} {
-			w.a.ask("POST", "/v1/jobs", job("a", "true", `"latest_only":true`)).want(201, "")
+			const keys = `"latest_only":true,"notify":{"alert_after_failures":3,"alert_after":"2h"}`
+			w.a.ask("POST", "/v1/jobs", job("a", "true", keys)).want(201, "")
 			w.a.ask("POST", path, body, "User-Agent: "+agent)
 			stored := as[api.Job](w.a.ask("GET", "/v1/jobs/a", "").want(200, `"command":"false"`))
 			if stored.LatestOnly != keeps {
 				t.Errorf("after %s by %s, latest_only is %t", path, agent, stored.LatestOnly)
+			}
+			var want *api.Notify
+			if keeps {
+				want = &api.Notify{AlertAfterFailures: 3, AlertAfter: api.Duration(2 * time.Hour)}
+			}
+			if !reflect.DeepEqual(stored.Notify, want) {
+				t.Errorf("after %s by %s, notify is %+v, want %+v", path, agent, stored.Notify, want)
 			}
 		}
 	}

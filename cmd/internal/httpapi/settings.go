@@ -1,12 +1,15 @@
 package httpapi
 
 import (
+	"time"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/rehearse"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/settings"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
@@ -33,6 +36,16 @@ var settingsRoutes = []operation{{
 	body:     bodyConfig,
 	response: typeOf[api.ClusterConfig](),
 	handler:  plain(putConfig),
+}, {
+	method:   "POST",
+	path:     "/v1/cluster/config:plan",
+	id:       "planConfig",
+	summary:  "preview the history that replacing the settings would delete, and the jobs that it would move",
+	needs:    adminCluster,
+	common:   prettyOnly,
+	body:     bodyConfig,
+	response: typeOf[api.SettingsPlan](),
+	handler:  plain(planConfig),
 }, {
 	method:   "GET",
 	path:     "/v1/defaults",
@@ -138,13 +151,25 @@ func showSchedulePaused(c *call) error {
 	return showSettings(c, func(s gateway.Settings) any { return api.Paused{Paused: s.SchedulePaused} })
 }
 
-// putConfig replaces all settings. Missing fields get their defaults.
-func putConfig(c *call) error {
+func decodeConfig(c *call) (orrery.ClusterConfig, error) {
 	var sent api.ClusterConfig
 	if err := c.decodeBody(&sent); err != nil {
+		return orrery.ClusterConfig{}, err
+	}
+	return sent.ToDomain()
+}
+
+func planConfig(c *call) error {
+	cfg, err := decodeConfig(c)
+	if err != nil {
 		return err
 	}
-	cfg, err := sent.ToDomain()
+	return c.reply(settings.Plan(c.client(), cfg, time.Now()))
+}
+
+// putConfig replaces all settings. Missing fields get their defaults.
+func putConfig(c *call) error {
+	cfg, err := decodeConfig(c)
 	if err != nil {
 		return err
 	}

@@ -111,6 +111,10 @@ type restoreParams struct {
 	Region    string `query:"region" doc:"of that archive"`
 
 	Addressing string `query:"addressing" doc:"of that archive: path or virtual"`
+
+	Drill bool `query:"drill" doc:"restore another cluster's snapshot for practice: start no job, send nothing and write to no archive until the next restore; an older release ignores this, so first check that the plan has drill"`
+
+	Now api.Time `query:"now" doc:"the time by the caller's clock; the restore is refused if the cluster's is more than 10 s behind that, the snapshot or the archive; default: clocks are not checked"`
 }
 
 // options builds the options of a restore from the request's query, caller and User-Agent. That also works for a
@@ -126,7 +130,9 @@ func (q restoreParams) options(c *call) (how api.RestoreOptions, err error) {
 	if q.Access == "" && c.r.UserAgent() == unversionedAgent {
 		access = restore.AccessByUse
 	}
-	return api.RestoreOptions{RunMissed: q.RunMissed, Access: access, Archive: at, Caller: c.who.Author()}, err
+	how = api.RestoreOptions{RunMissed: q.RunMissed, Drill: q.Drill, Access: access, Archive: at, Caller: c.who.Author()}
+	how.Asked = q.Now.Time
+	return how, err
 }
 
 // restoreSnapshot replaces the state of the cluster.

@@ -34,7 +34,7 @@ func TestWhyUsesTheVersionThatRan(t *testing.T) {
 func TestWhyShowsTheEndOfTheOutput(t *testing.T) {
 	w := raisedWorld(t, withTokens)
 	for command, want := range map[string]string{
-		"fail 1\n2\n3\n4\n5\nsh: nosuchprogram: not found\n": "2\n3\n4\n5\nsh: nosuchprogram: not found",
+		"fail " + strings.Repeat("a\n", 20) + "sh: x: not found\n": strings.Repeat("a\n", 14) + "sh: x: not found",
 		"false":    "",
 		"say fine": "",
 	} {

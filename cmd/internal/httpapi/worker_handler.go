@@ -65,10 +65,11 @@ func (a *workerAPI) serveDrain(c *call) error {
 // outputRequest asks a remote worker for the output of one of its attempts. The response is that of the API, except
 // with Follow.
 type outputRequest struct {
-	Attempt orrery.AttemptID `json:"attempt"`
-	Stream  string           `json:"stream,omitzero"`
-	Tail    int              `json:"tail,omitzero"`
-	Records bool             `json:"records,omitzero"`
+	Attempt   orrery.AttemptID `json:"attempt"`
+	CreatedNs int64            `json:"created_ns,omitzero"` // as in [output.Attempt]
+	Stream    string           `json:"stream,omitzero"`
+	Tail      int              `json:"tail,omitzero"`
+	Records   bool             `json:"records,omitzero"`
 
 	Grep  *regexp.Regexp `json:"grep,omitzero"`
 	Limit int            `json:"limit,omitzero"`
@@ -87,6 +88,9 @@ func (a *workerAPI) serveOutput(c *call) error {
 	var r outputRequest
 	if err := json.Unmarshal([]byte(c.query.Get("q")), &r); err != nil {
 		return orrery.Invalidf("q: %v", err)
+	}
+	if output.IsOfOther(a.backend.Spool(), r.Attempt, r.CreatedNs) {
+		return output.ErrRemoved
 	}
 	q := outputParams{Stream: r.Stream, Tail: r.Tail, Records: r.Records}
 	if r.Grep != nil {

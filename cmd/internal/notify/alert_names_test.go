@@ -4,6 +4,9 @@ import (
 	"os"
 	"regexp"
 	"testing"
+
+	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // Prometheus's rules and our own alerts arrive in one Alertmanager, whose routes and silences go by name.
@@ -19,8 +22,9 @@ func TestEachAlertNameHasOneMeaning(t *testing.T) {
 	if len(meanings) == 0 {
 		t.Fatal("alerts.yml has no rules")
 	}
-	for _, kind := range alertKinds {
-		meanings[kind.name]++
+	own := alertNamesOf(&orrerypb.Told{Incident: "job:a", Kinds: append(attention.Kinds, attention.Slow)})
+	for _, name := range append(own, problemAlert) {
+		meanings[name]++
 	}
 	for name, n := range meanings {
 		if n > 1 {

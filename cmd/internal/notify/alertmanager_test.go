@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -12,15 +11,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
-	wire "github.com/orrery-scheduler/orrery/proto"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/internal/attention"
 )
 
 // alertmanagerServer is a real Alertmanager on loopback, without receivers.
@@ -105,118 +103,23 @@ func TestRealAlertmanager_long(t *testing.T) {
 	t.Parallel()
 	server := newAlertmanager(t)
 	defer http.DefaultClient.CloseIdleConnections()
-	b := &fakeState{jobs: map[string]*troubled{"backup": failing(42)}}
-	h := open(t, Hooks{Services: services(t, "alertmanager http://"+server.address), Cluster: "main"}, b.ask)
-	h.cfg.Leads = func() bool { return true }
-
-	if done := h.notify(end(7, orrery.OutcomeFailed)); done.Err != "" {
-		t.Fatalf("%+v", done)
-	}
-	server.until("the alert is active", func() bool { return len(server.alerts()) == 1 })
+	h := leading(t, Hooks{Services: services(t, "alertmanager http://"+server.address), Cluster: "main"})
+	h.surveyed = time.Since(ended)
+	backup := failureOf("backup", int(h.surveyed.Seconds())-60)
+	h.surveyUntil("an active alert", func() bool { return len(server.alerts()) == 1 }, backup)
 	if a := server.alerts()[0]; a.Labels["cluster"] != "main" || time.Until(*a.EndsAt) > 10*time.Minute {
 		t.Errorf("it has %+v", a)
 	}
 
 	server.stop()
 	server.start()
-	if all := server.alerts(); len(all) != 0 {
-		t.Fatalf("it still has %+v", all)
-	}
-	if err := h.repeatAlerts(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	server.until("the alert is active again", func() bool { return len(server.alerts()) == 1 })
-	if a := server.alerts()[0]; !a.StartsAt.Equal(ended) {
+	h.surveyUntil("its repetition", func() bool { return len(server.alerts()) == 1 }, backup)
+	if a := server.alerts()[0]; !a.StartsAt.Equal(backup.Since) {
 		t.Errorf("it has %+v", a)
 	}
 
-	b.mu.Lock()
-	b.jobs["backup"].state = &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
-	b.mu.Unlock()
-	recovery := recovered(8, orrery.NewsFailure)
-	recovery.AtNs = time.Now().Add(3 * time.Second).UnixNano()
-	if done := h.notify(recovery); done.Err != "" {
-		t.Fatalf("%+v", done)
-	}
-	server.until("the alert is over", func() bool { return len(server.alerts()) == 0 })
-}
-
-// fakeState is a fake cluster state for a Sender.
-type fakeState struct {
-	mu   sync.Mutex
-	jobs map[string]*troubled
-}
-
-// troubled is a job, and its executions, the latest first.
-type troubled struct {
-	state *orrerypb.JobState
-	job   orrery.Job
-	runs  []*orrerypb.ExecutionRecord
-}
-
-func (b *fakeState) ask(_ context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	response := &orrerypb.Response{Answer: &orrerypb.Answer{}}
-	view := func(name string) *orrerypb.JobView {
-		j := b.jobs[name]
-		j.state.Name = name
-		j.job.Name = name
-		return &orrerypb.JobView{Record: &orrerypb.JobRecord{Job: wire.FromJob(j.job)}, State: j.state}
-	}
-	switch {
-	case r.GetGetJob() != nil:
-		response.Jobs = []*orrerypb.JobView{view(r.GetGetJob().GetName())}
-	case r.GetListJobs() != nil:
-		for _, name := range slices.Sorted(maps.Keys(b.jobs)) {
-			if name > r.GetListJobs().GetAfter() {
-				response.Jobs = append(response.Jobs, view(name))
-			}
-		}
-	case r.GetListExecutions() != nil:
-		for _, x := range b.jobs[r.GetListExecutions().GetJob()].runs {
-			if !r.GetListExecutions().GetOpen() || x.GetClosedNs() == 0 {
-				response.Executions = append(response.Executions, x)
-			}
-		}
-	default:
-		for _, j := range b.jobs {
-			for _, x := range j.runs {
-				if x.GetId() == r.GetGetExecution().GetId() {
-					response.Executions = []*orrerypb.ExecutionRecord{x}
-					return response, nil
-				}
-			}
-		}
-		response.Answer.Code = string(orrery.NotFound)
-	}
-	return response, nil
-}
-
-// failing is a job whose last execution has failed.
-func failing(id uint64) *troubled {
-	x := &orrerypb.ExecutionRecord{
-		Id:       id,
-		Outcome:  uint32(orrery.OutcomeFailed),
-		ClosedNs: ended.UnixNano(),
-		Slots: []*orrerypb.SlotRecord{{
-			N:       1,
-			Member:  "m2",
-			Outcome: uint32(orrery.OutcomeFailed),
-			Attempts: []*orrerypb.AttemptRecord{
-				{
-					N:       1,
-					Member:  "m2",
-					Outcome: uint32(orrery.OutcomeFailed),
-					Result:  &orrerypb.Result{ExitCode: 3, Output: []byte("disk full")},
-				},
-			},
-		}},
-	}
-	return &troubled{
-		state: &orrerypb.JobState{Trouble: uint32(orrery.NewsFailure), LastOutcome: x.Outcome, LastFailure: id},
-		runs:  []*orrerypb.ExecutionRecord{x},
-	}
+	h.surveyed = time.Since(ended) - incident.ResolveAfter // its end is a few seconds ahead
+	h.surveyUntil("its end", func() bool { return len(server.alerts()) == 0 })
 }
 
 func alertsIn(t *testing.T, body string) (all []alert) {
@@ -227,131 +130,44 @@ func alertsIn(t *testing.T, body string) (all []alert) {
 	return all
 }
 
-// The leader repeats exactly the unresolved alerts.
-func TestFiringAlertsAreRepeated(t *testing.T) {
-	b := &fakeState{jobs: map[string]*troubled{
-		"fails": failing(1), "was-disabled": failing(2), "only-recoveries": failing(3),
-		"works": {state: &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}},
-		"missed": {
-			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed), MissedNs: ended.UnixNano()},
-			runs: []*orrerypb.ExecutionRecord{
-				{Id: 5, Outcome: uint32(orrery.OutcomeSkipped), Reason: string(orrery.ReasonOverlap), ClosedNs: 1},
-				{
-					Id:       4,
-					Outcome:  uint32(orrery.OutcomeSkipped),
-					Reason:   string(orrery.ReasonMisfire),
-					Missed:   true,
-					ClosedNs: 1,
-				},
-			},
-		},
-		"missed-long-ago": {state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed), MissedNs: ended.UnixNano()}},
-		"slow": {
-			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsSlow)},
-			runs: []*orrerypb.ExecutionRecord{
-				{
-					Id:        6,
-					StartedNs: 1,
-					Watch: &orrerypb.Watch{
-						SetNs: ended.Add(-time.Hour).UnixNano(),
-						ForNs: int64(time.Hour),
-						Slow:  true,
-					},
-				},
-			},
-		},
-		"was-slow": {
-			state: &orrerypb.JobState{Trouble: uint32(orrery.NewsSlow)},
-			runs:  []*orrerypb.ExecutionRecord{{Id: 7, ClosedNs: 1, Watch: &orrerypb.Watch{Slow: true}}},
-		},
-	}}
-	b.jobs["was-disabled"].state.Disabled = true
-	b.jobs["only-recoveries"].job.Notify.When = orrery.NewsRecovery
+// Routes and silences match these names and labels.
+func TestAlertsFollowTheKindsOfAnIncident(t *testing.T) {
 	url, got := listen(t, nil)
-	h := open(t, Hooks{
-		Services: services(t, "alertmanager "+url+"/am KEY", "pagerduty "+url+"/v2 KEY"),
-		When:     orrery.NewsAll,
-		Cluster:  "main",
-	}, b.ask)
-	leads := false
-	h.cfg.Leads = func() bool { return leads }
-	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 0 {
-		t.Fatalf("one that does not lead: %v, received %v", err, got())
+	h := leading(t, Hooks{Services: services(t, "alertmanager "+url+"/am KEY"), When: orrery.NewsAll, Cluster: "main"})
+	firing := func() (names []string) {
+		isFiring := map[string]bool{}
+		for _, r := range got() {
+			for _, a := range alertsIn(t, r.body) {
+				l := a.Labels
+				isFiring[strings.Join([]string{l["alertname"], l["job_name"] + l["problem"], l["severity"], l["cluster"]}, " ")] = a.EndsAt == nil
+			}
+		}
+		maps.DeleteFunc(isFiring, func(_ string, is bool) bool { return !is })
+		return slices.Sorted(maps.Keys(isFiring))
 	}
-	leads = true
-	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
-		t.Fatalf("%v, received %v", err, got())
+	until := func(entries []incident.Entry, want ...string) {
+		h.surveyUntil(fmt.Sprint(want), func() bool { return slices.Equal(firing(), want) }, entries...)
 	}
-	if r := got()[0]; r.path != "/am/api/v2/alerts" || r.header.Get("Authorization") != "Bearer KEY" {
+	failed, slow := failureOf("backup", 0), failureOf("backup", 0)
+	slow.Kind = attention.Slow
+	disk := incident.Entry{ID: incident.OfProblem("trouble:m1:disk"), Severity: incident.Error, Since: ended}
+	until([]incident.Entry{failed, slow, disk}, "OrreryClusterProblem trouble:m1:disk error main",
+		"OrreryJobFailed backup error main", "OrreryJobSlow backup warning main")
+	disk.Acknowledged = true
+	until([]incident.Entry{failed, disk}, "OrreryJobFailed backup error main")
+	n := len(got())
+	h.surveyUntil("a repetition", func() bool { return len(got()) > n }, failed, disk)
+	if r := got()[n]; len(alertsIn(t, r.body)) != 1 || r.path != "/am/api/v2/alerts" || r.header.Get("Authorization") != "Bearer KEY" {
 		t.Errorf("received %+v", r)
 	}
-	var stand []string
-	for _, a := range alertsIn(t, got()[0].body) {
-		if a.StartsAt == nil || !a.StartsAt.Equal(ended) || a.EndsAt != nil || a.Labels["cluster"] != "main" {
-			t.Errorf("received %+v", a)
-		}
-		stand = append(stand,
-			a.Labels["alertname"]+": "+a.Annotations["summary"]+". "+
-				strings.Split(a.Annotations["description"], "\n")[0])
-	}
-	want := []string{
-		"OrreryJobFailed: fails failed on m2. Attempt 1 of 1 failed on m2.",
-		"OrreryJobMissed: missed did not start. It was skipped because its due time was missed. The job catches up on the latest missed due time only.",
-		"OrreryJobMissed: missed-long-ago did not start. It was skipped because its due time was missed. The job catches up on the latest missed due time only.",
-		"OrreryJobSlow: slow is slow. It has run for more than 1h0m0s, its slow_after limit. It is still running.",
-	}
-	if !slices.Equal(stand, want) {
-		t.Errorf("repeated\n%s\nwant\n%s", strings.Join(stand, "\n"), strings.Join(want, "\n"))
-	}
-}
-
-// Otherwise an alert that the default raised would expire.
-func TestMissedRunsAreRepeatedByDefault(t *testing.T) {
-	b := &fakeState{jobs: map[string]*troubled{
-		"notified":         {state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed), MissedNs: ended.UnixNano()}},
-		"before-version-7": {state: &orrerypb.JobState{Trouble: uint32(orrery.NewsMissed)}},
-	}}
-	url, got := listen(t, nil)
-	h := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
-	h.cfg.Leads = func() bool { return true }
-	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
-		t.Fatalf("%v, received %v", err, got())
-	}
-	if all := alertsIn(t, got()[0].body); len(all) != 1 || all[0].Labels["job_name"] != "notified" {
-		t.Errorf("received %+v", all)
-	}
-}
-
-// A repetition that was read before a recovery does not raise the alert again.
-func TestRecoveryOvertakesRepetition(t *testing.T) {
-	b := &fakeState{jobs: map[string]*troubled{"fails": failing(1)}}
-	url, got := listen(t, func(http.ResponseWriter, *http.Request) {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.jobs["fails"].state = &orrerypb.JobState{LastOutcome: uint32(orrery.OutcomeSucceeded)}
-	})
-	h := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
-	h.cfg.Leads = func() bool { return true }
-	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
-		t.Fatalf("%v, received %v", err, got())
-	}
-	if a := alertsIn(t, got()[1].body); len(a) != 1 || a[0].EndsAt == nil {
-		t.Errorf("its last alert is %+v", a)
-	}
+	until(nil)
 }
 
 // Thousands of alerts are split into requests that a service accepts.
 func TestThousandsOfAlerts(t *testing.T) {
-	b := &fakeState{jobs: map[string]*troubled{}}
-	for i := range uint64(alertsPerRequest + 1) {
-		b.jobs[fmt.Sprintf("job-%04d", i)] = failing(i + 1)
-	}
 	url, got := listen(t, nil)
-	h := open(t, Hooks{Services: services(t, "alertmanager "+url)}, b.ask)
-	h.cfg.Leads = func() bool { return true }
-	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 2 {
-		t.Fatalf("%v, received %d requests", err, len(got()))
-	}
+	h := leading(t, Hooks{Services: services(t, "alertmanager "+url)})
+	h.surveyUntil("two requests", func() bool { return len(got()) >= 2 }, failuresOf(alertsPerRequest+1)...)
 	first, second := alertsIn(t, got()[0].body), alertsIn(t, got()[1].body)
 	if len(first) != alertsPerRequest || len(second) != 1 {
 		t.Errorf("%d and %d alerts", len(first), len(second))

@@ -34,7 +34,7 @@ func addQuestion(notice *orrery.Notice, record *orrerypb.ExecutionRecord, items 
 	notice.ExitCode = 0
 	notice.Output = questionOf(record) + describeAsked(record.GetApproval(), items)
 	r := &report{Notice: *notice, why: notice.Output}
-	m := r.message(nil, address)
+	m := r.message(address)
 	notice.Link = m.link
 	notice.Report = m.title + "\n\n" + m.body() + "\n"
 }
@@ -70,7 +70,7 @@ func describeAsked(a *orrerypb.Approval, items []*orrerypb.ItemValues) string {
 	length := 0
 	for i, text := range a.Items {
 		if i < len(items) && len(items[i].Values) > 0 {
-			text += " (" + api.JoinValues(api.FromValues(items[i].Values)) + ")"
+			text += " (" + api.DescribeValues(api.FromValues(items[i].Values)) + ")"
 		}
 		length += len(text)
 		if i > 0 && length > maxOrigin {

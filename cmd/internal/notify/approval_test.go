@@ -22,8 +22,11 @@ func TestAQuestionReachesPeopleAndRaisesNoAlert(t *testing.T) {
 		Link:        "https://orrery.example.org",
 	}
 	for _, kind := range serviceKinds {
-		hooks.Services = append(hooks.Services, services(t, kind.name+" "+url+"/"+kind.name+" key")...)
+		if kind.name != mailService {
+			hooks.Services = append(hooks.Services, services(t, kind.name+" "+url+"/"+kind.name+" key")...)
+		}
 	}
+	hooks.Services = append(hooks.Services, services(t, "mail all@example.org", "slack-incidents "+url+"/incidents")...)
 	waiting := &orrerypb.ExecutionRecord{
 		Id: 42, Approval: &orrerypb.Approval{Digest: "new", Items: []string{"eu", "us"}, ItemCount: 2},
 	}
@@ -57,7 +60,10 @@ func TestAQuestionReachesPeopleAndRaisesNoAlert(t *testing.T) {
 		texts = append(texts, letter.Text)
 	}
 	slices.Sort(receivers)
-	want := []string{"/discord", "/ntfy", "/slack", "/teams", "/webhook", "/webhook", "backup needs an approval"}
+	want := []string{
+		"/discord", "/incidents", "/ntfy", "/slack", "/teams", "/webhook", "/webhook",
+		"backup needs an approval", "backup needs an approval",
+	}
 	if !slices.Equal(receivers, want) {
 		t.Errorf("sent to %q, want %q", receivers, want)
 	}

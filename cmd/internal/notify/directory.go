@@ -23,9 +23,8 @@ import (
 // entry is a receiver in that list.
 type entry struct {
 	api.Receiver
-	alone   Hooks  // with only this receiver, and its secrets filled in
-	secret  string // its URL and credentials
-	address string // the name under which its URL is paused; "": it has none
+	alone  Hooks  // with only this receiver, and its secrets filled in
+	secret string // its URL and credentials
 }
 
 func (e entry) identity() identity { return identity{e.Name, e.secret} }
@@ -37,6 +36,7 @@ func (s *Sender) Receivers(ctx context.Context) ([]api.Receiver, error) {
 		return nil, err
 	}
 	s.failures.forgetFormer(entries)
+	s.forgetReplacedOwners(ctx)
 	latest := map[string]gateway.Undelivered{}
 	for _, u := range s.failures.list(time.Now()) {
 		if u.At.After(latest[u.Receiver].At) {
@@ -76,10 +76,10 @@ func (s *Sender) entriesOf(ctx context.Context, services []Service) (all []entry
 
 // entryOf opens the service that has the index i in its list.
 func (s *Sender) entryOf(ctx context.Context, i int, service Service) entry {
-	r := api.Receiver{Service: service.Name}
+	r := api.Receiver{Service: service.Name, Incidents: service.incidents && service.Name != heartbeatService}
 	switch {
-	case service.stored != "":
-		r.Name, r.Source = service.stored, api.ReceiverOfCluster
+	case service.stored.Name != "":
+		r.Name, r.Source = service.stored.Name, api.ReceiverOfCluster
 	case service.scope != nil:
 		r.Scope = service.scope.Name
 		r.Name, r.Source = fmt.Sprintf("scope:%s:%d", r.Scope, i+1), api.ReceiverOfScope
@@ -90,9 +90,17 @@ func (s *Sender) entryOf(ctx context.Context, i int, service Service) entry {
 	if err != nil {
 		r.Error = err.Error()
 	} else {
-		r.Host = opened.receiver().Receiver()
+		r.Host = opened.host()
 	}
-	return entry{r, Hooks{Services: []Service{opened}}, opened.url + " " + opened.key, nameOf(opened.receiver())}
+	return entry{r, Hooks{Services: []Service{opened}}, opened.url + " " + opened.key}
+}
+
+// ScopeOfReceiver returns the scope in the name of a receiver, such as scope:shop:1, or "" if it has none.
+func ScopeOfReceiver(name string) string {
+	if parts := strings.Split(name, ":"); len(parts) == 3 && parts[0] == "scope" && orrery.CheckScopeName(parts[1]) == nil {
+		return parts[1]
+	}
+	return ""
 }
 
 func (h Hooks) webhooksAndMail() (all []entry) {
@@ -114,19 +122,22 @@ func (h Hooks) beforeEntry() entry {
 func (h Hooks) afterEntry() entry { return webhookEntry("webhook", h.After, Hooks{After: h.After}) }
 
 func (h Hooks) mailEntry() entry {
-	return entry{inConfiguration("mail", "mail", h.Mail.receiver()), Hooks{Mail: h.Mail}, fmt.Sprintf("%#v", h.Mail), ""}
+	r := inConfiguration("mail", mailService, h.Mail.receiver())
+	r.Incidents = h.Mail.Incidents
+	return entry{r, Hooks{Mail: h.Mail}, fmt.Sprintf("%#v", h.Mail)}
 }
 
 func webhookEntry(name string, hook orrery.Webhook, alone Hooks) entry {
-	return entry{inConfiguration(name, receiver.Webhook, hook.Receiver()), alone, fmt.Sprint(hook), nameOf(hook)}
+	return entry{inConfiguration(name, receiver.Webhook, hook.Receiver()), alone, fmt.Sprint(hook)}
 }
 
 func inConfiguration(name, service, host string) api.Receiver {
 	return api.Receiver{Name: "config:" + name, Service: service, Host: host, Source: api.ReceiverOfConfiguration}
 }
 
-// Test is [Try] for one of the [Sender.Receivers], also while that is paused. What goes wrong with the receiver is in
-// the result; a success ends its failures and its pause. The error is NotFound for an unknown name.
+// Test is [Try] for one of the [Sender.Receivers]. What goes wrong with the receiver is in
+// the result; a success ends its failures and its pause. Without the address to, mail goes to an owner for whom it fails, if
+// there is one. The error is NotFound for an unknown name.
 func (s *Sender) Test(ctx context.Context, name, to string, events orrery.News) (api.ReceiverTest, error) {
 	entries, err := s.entries(ctx)
 	if err != nil {
@@ -141,20 +152,22 @@ func (s *Sender) Test(ctx context.Context, name, to string, events orrery.News) 
 	if e.Error != "" {
 		return result, nil
 	}
+	s.forgetReplacedOwners(ctx)
+	to = cmp.Or(to, s.failures.failingAddress(name))
 	e.alone.Link = s.hooks.Load().Link
 	e.alone.Cluster = s.clusterName()
+	e.alone.Mail = s.hooks.Load().Mail
 	trial := newTrial(s.cfg.Network, e.alone, s.cfg.Self)
 	trial.answered = func(r *http.Response) { result.Answer = describeAnswer(r, e.secret) }
-	tried := trial.try(ctx, to, events)[0]
+	tried := trial.try(ctx, to, events, name == e.alone.mailEntry().Name)[0]
 	trial.Close()
 	result.Messages = tried.Of
 	if tried.Err != nil {
 		result.Error = tried.Err.Error()
 		return result, nil
 	}
-	s.recordResult(e.Host, 0, nil, 0)
-	s.recordResult(e.address, 0, nil, 0)
-	s.failures.forget(func(id identity) bool { return id.name == name })
+	s.holds.end(e.alone)
+	s.failures.forget(func(d destination) bool { return d.receiver.name == name && (d.address == "" || d.address == to) })
 	return result, nil
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
@@ -250,6 +251,8 @@ func failureSuffix(slot *orrerypb.SlotRecord) string {
 		return ""
 	case api.CallEnding(last) != "":
 		return " (" + api.CallEnding(last) + ")"
+	case api.WrongResponse(last) != "":
+		return " (" + cmp.Or(api.HTTPStatus(last), "unexpected response") + ")"
 	case reason == orrery.ReasonExit || reason == "":
 		return fmt.Sprintf(" (exit code %d)", last.GetResult().GetExitCode())
 	default:
@@ -271,12 +274,27 @@ const maxOutputs = 16
 // outputOf returns the output of the parts that share the execution's outcome. If there are several,
 // each is headed by the name of its item or member.
 func outputOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome) string {
+	return quoteParts(record, outcome, func(slot *orrerypb.SlotRecord) string {
+		return string(lastAttempt(slot).GetResult().GetOutput())
+	})
+}
+
+// excerptOf is outputOf with the excerpts of the parts, as in [explain.LastLines].
+func excerptOf(record *orrerypb.ExecutionRecord, outcome orrery.Outcome, job orrery.Job) string {
+	return quoteParts(record, outcome, func(slot *orrerypb.SlotRecord) string { return explain.SlotLines(slot, job) })
+}
+
+func quoteParts(
+	record *orrerypb.ExecutionRecord, outcome orrery.Outcome, textOf func(*orrerypb.SlotRecord) string,
+) string {
 	var names, outputs []string
 	for i, slot := range record.GetSlots() {
-		output := lastAttempt(slot).GetResult().GetOutput()
-		if len(output) > 0 && slot.GetOutcome() == uint32(outcome) {
+		if slot.GetOutcome() != uint32(outcome) {
+			continue
+		}
+		if output := textOf(slot); output != "" {
 			names = append(names, cmp.Or(api.ShortItem(api.ItemName(record, i)), slot.GetMember()))
-			outputs = append(outputs, string(output))
+			outputs = append(outputs, output)
 		}
 	}
 	if len(outputs) < 2 {

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -35,13 +36,17 @@ func late(id uint64) *orrerypb.Notification {
 	}
 }
 
-// lateState has the job backup, which is late.
-func lateState() *fakeState {
-	state := &orrerypb.JobState{Trouble: uint32(orrery.NewsLate), Late: late(0).GetForecast()}
-	return &fakeState{
-		jobs: map[string]*troubled{
-			"backup": {state: state, job: orrery.Job{OwnerEmail: "ann@example.org", FinishBy: "07:00"}},
-		},
+// lateState answers for the job backup, which is late until it has recovered.
+func lateState(isLate *bool) func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
+	return func(ctx context.Context, r *orrerypb.Request) (*orrerypb.Response, error) {
+		if r.GetGetJob() == nil {
+			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
+		}
+		response, err := state(orrery.Job{Name: "backup", OwnerEmail: "ann@example.org", FinishBy: "07:00"})(ctx, r)
+		if *isLate {
+			response.Jobs[0].State = &orrerypb.JobState{Trouble: uint32(orrery.NewsLate), Late: late(0).GetForecast()}
+		}
+		return response, err
 	}
 }
 
@@ -50,18 +55,14 @@ func TestServicesGetLateAndItsRecovery(t *testing.T) {
 		"slack %s": {
 			`:red_circle: backup will not finish in time\n` + lateText, "backup finished successfully",
 		},
-		"pagerduty %s/v2 KEY": {"backup will not finish in time: " + lateText, `"event_action":"resolve"`},
-		"alertmanager %s":     {lateText, `[{"labels":{"alertname":"OrreryJobLate"`},
 		"healthchecks %s/KEY": {lateText, ""},
 	} {
 		t.Run(line, func(t *testing.T) {
 			url, got := listen(t, nil)
-			now := lateState()
-			h := open(t, Hooks{Services: services(t, fmt.Sprintf(line, url))}, now.ask)
+			isLate := true
+			h := open(t, Hooks{Services: services(t, fmt.Sprintf(line, url))}, lateState(&isLate))
 			for i, n := range []*orrerypb.Notification{late(7), recovered(8, orrery.NewsLate)} {
-				if n.Recovers != 0 {
-					now.jobs["backup"].state = &orrerypb.JobState{}
-				}
+				isLate = n.Recovers == 0
 				if done := h.notify(n); done.Err != "" || len(got()) != i+1 {
 					t.Fatalf("%+v, received %v", done, got())
 				}
@@ -78,7 +79,7 @@ func TestLateIsMailed(t *testing.T) {
 	h := open(t, Hooks{
 		Mail: Mail{Host: server.Host, Port: server.Port, From: "jobs@example.org"},
 		Link: "https://orrery.example.org",
-	}, lateState().ask)
+	}, lateState(new(true)))
 	n := late(7)
 	n.Forecast.ExpectedNs = 0
 	n.Forecast.Unmeasured = nil
@@ -99,7 +100,7 @@ func TestLateWebhooksHaveTheirOwnKeys(t *testing.T) {
 		URL:     url,
 		Payload: "{{.Kind}} {{.Date}} {{.FinishBy.Hour}} {{.ExpectedEnd.Minute}} {{.Culprit}} {{.Path}}",
 	}
-	h := open(t, Hooks{After: hook}, lateState().ask)
+	h := open(t, Hooks{After: hook}, lateState(new(true)))
 	for id := range uint64(2) {
 		if done := h.notify(late(7 + id)); done.Err != "" {
 			t.Fatalf("%+v", done)
@@ -108,20 +109,6 @@ func TestLateWebhooksHaveTheirOwnKeys(t *testing.T) {
 	all := got()
 	if len(all) != 2 || all[0].body != "late 2026-01-02 7 40 import import → dump → backup" ||
 		all[0].header.Get("Idempotency-Key") == all[1].header.Get("Idempotency-Key") {
-		t.Errorf("received %+v", all)
-	}
-}
-
-func TestLateAlertIsRepeated(t *testing.T) {
-	url, got := listen(t, nil)
-	h := open(t, Hooks{Services: services(t, "alertmanager "+url)}, lateState().ask)
-	h.cfg.Leads = func() bool { return true }
-	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
-		t.Fatalf("%v, received %v", err, got())
-	}
-	all := alertsIn(t, got()[0].body)
-	if len(all) != 1 || all[0].Labels["alertname"] != "OrreryJobLate" ||
-		all[0].Annotations["description"] != lateText || all[0].StartsAt != nil || all[0].EndsAt != nil {
 		t.Errorf("received %+v", all)
 	}
 }

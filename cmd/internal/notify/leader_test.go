@@ -48,6 +48,8 @@ func (l *leader) Send(_ actors.Address, msg any) {
 			}
 		}
 		l.post(read)
+	case actors.ReadJob:
+		l.post(actors.JobRead{Ref: m.Ref})
 	case actors.Propose:
 		for _, id := range m.Command.GetDrained().GetNotification() {
 			delete(l.outbox, id)
@@ -65,6 +67,7 @@ func (l *leader) enqueue(kind string, execution uint64, url string) {
 		Id:        l.last,
 		Kind:      kind,
 		Job:       "beat",
+		Uid:       execution % 10,
 		Execution: execution,
 		AtNs:      time.Now().UnixNano(),
 		Webhook:   &orrerypb.Webhook{Url: url},

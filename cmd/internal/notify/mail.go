@@ -32,6 +32,7 @@ type Mail struct {
 	Payload       string // template of the body; "": the default
 	SubjectPrefix string
 	OnlyFailure   bool // only report failures, losses and recoveries
+	Incidents     bool // owners get the incidents of their jobs instead of events
 	RequireTLS    bool // send only over TLS, to a server whose certificate is valid for Host
 
 	secure bool // use TLS from the start on any port
@@ -42,6 +43,9 @@ const (
 	portSubmit = 587
 	portRelay  = 25
 	maxSubject = 250 // bytes of a subject; mail clients show fewer
+
+	// maxMailConnections is as many as Microsoft 365 allows a client at once.
+	maxMailConnections = 3
 
 	// mailTimeout is how long a mail server may take, as RFC 5321 allows for the end of the data. A
 	// client that gives up earlier may send an accepted mail twice.
@@ -68,44 +72,103 @@ func (m Mail) sender() string {
 }
 
 // owners parses the addresses in owner_email. One without a domain gets the sender's.
-func (m Mail) owners(text string) ([]*mail.Address, error) {
+func (m Mail) owners(text string) ([]string, error) {
 	texts, err := orrery.MailAddresses(text)
 	if err != nil {
 		return nil, orrery.Invalidf("owner_email %v", err)
 	}
-	var all []*mail.Address
+	var all []string
 	for _, text := range texts {
 		if !strings.Contains(text, "@") {
 			sender := m.sender()
 			text += strings.TrimRight(sender[strings.LastIndexByte(sender, '@'):], "> ")
 		}
-		all = append(all, &mail.Address{Address: text})
+		all = append(all, text)
 	}
 	return all, nil
 }
 
-// compose creates the mail for a report. A retry has the same id, so that mail servers can
-// recognize it.
-func (m Mail) compose(r *report, recipients []*mail.Address, others []string, link string) (*gomail.Msg, error) {
-	from, err := mail.ParseAddress(m.sender())
-	if err != nil {
-		return nil, fmt.Errorf("mail-from: invalid email address")
+// mailTo returns the service that mails an address.
+func mailTo(address string) Service {
+	return Service{Name: mailService, kind: kindNamed(mailService), url: address, incidents: true}
+}
+
+// parseMailbox returns the one address in the words after the service mail.
+func parseMailbox(words []string) (string, error) {
+	if len(words) == 1 {
+		if a, err := mail.ParseAddress(strings.TrimPrefix(words[0], "mailto:")); err == nil && !strings.Contains(a.Address, " ") {
+			return a.Address, nil
+		}
 	}
-	text := r.message(others, link)
-	msg := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
-	msg.FromMailAddress(from)
-	msg.ToMailAddress(recipients...)
-	msg.Subject(m.subject(r, len(others)))
-	msg.SetDate()
-	msg.SetMessageIDWithValue(fmt.Sprintf("%d.%d.%d.orrery@%s",
-		r.id, r.Execution, r.at.UnixNano(), from.Address[strings.LastIndexByte(from.Address, '@')+1:]))
-	msg.SetGenHeader("Auto-Submitted", "auto-generated") // prevents automatic replies
+	return "", errors.New("mail: expected one address, such as ops@example.org")
+}
+
+// compose creates the mail with a report's message.
+func (m Mail) compose(r *report, text message, address string) (*gomail.Msg, error) {
 	body, err := m.text(r, text)
 	if err != nil {
 		return nil, err
 	}
+	// A retry that sums up more is another mail, which no server may take for a duplicate.
+	id := fmt.Sprintf("%d.%d.%d.%d.%08x", r.id, r.Execution, r.at.UnixNano(), len(text.others), hash(address))
+	return m.letter(id, []*mail.Address{{Address: address}}, m.subject(r, len(text.others)), body)
+}
+
+// mailReport mails a report's message to one address. It takes as long as the mail server.
+func (s *Sender) mailReport(address string, r *report, text message) error {
+	m := s.hooks.Load().Mail
+	msg, err := m.compose(r, text, address)
+	if err != nil {
+		return err
+	}
+	return s.sendMail(s.ctx, m, msg)
+}
+
+// letter creates a mail. A retry has the same id, so that mail servers can recognize it.
+func (m Mail) letter(id string, recipients []*mail.Address, subject, body string) (*gomail.Msg, error) {
+	from, err := mail.ParseAddress(m.sender())
+	if err != nil {
+		return nil, fmt.Errorf("mail-from: invalid email address")
+	}
+	msg := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
+	msg.FromMailAddress(from)
+	msg.ToMailAddress(recipients...)
+	msg.Subject(subject)
+	msg.SetDate()
+	msg.SetMessageIDWithValue(id + ".orrery" + from.Address[strings.LastIndexByte(from.Address, '@'):])
+	msg.SetGenHeader("Auto-Submitted", "auto-generated") // prevents automatic replies
 	msg.SetBodyString(gomail.TypeTextPlain, body)
 	return msg, nil
+}
+
+// mailNews mails changes of incidents to one address.
+func (s *Sender) mailNews(ctx context.Context, address string, n news) error {
+	m, text := s.hooks.Load().Mail, n.message()
+	id := fmt.Sprintf("%s.%08x", n.key(s.clusterID()), hash(address))
+	subject := oneLine(m.SubjectPrefix+text.title, maxSubject)
+	msg, err := m.letter(id, []*mail.Address{{Address: address}}, subject, text.title+"\n\n"+text.body()+"\n")
+	if err != nil {
+		return err
+	}
+	return s.sendMail(ctx, m, msg)
+}
+
+// sendMail sends a mail. It may wait mailTimeout for a connection, and as long again for the server.
+func (s *Sender) sendMail(ctx context.Context, m Mail, msg *gomail.Msg) error {
+	if m.Host == "" {
+		return fmt.Errorf("%s has no mail server: set mail-host on every server", s.cfg.Self)
+	}
+	select {
+	case s.mailing <- struct{}{}:
+		defer func() { <-s.mailing }()
+	case <-time.After(mailTimeout):
+		return fmt.Errorf("%s: it has been busy with other mail for %s", m.receiver(), mailTimeout)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	ctx, cancel := context.WithTimeout(ctx, mailTimeout)
+	defer cancel()
+	return m.send(ctx, s.cfg.Network, s.roots, msg)
 }
 
 // subject follows Dkron's format, which users filter their mail by.
@@ -114,6 +177,8 @@ func (m Mail) subject(r *report, others int) string {
 	switch {
 	case r.asks():
 		return oneLine(m.SubjectPrefix+r.headline(), maxSubject)
+	case r.Success && r.likeCron && r.Output != "":
+		how = "Output"
 	case r.Success:
 		how = "Success"
 	case r.event == orrery.NewsMissed:
@@ -143,17 +208,15 @@ func (m Mail) text(r *report, text message) (string, error) {
 	}
 	body := plain(filled.Payload)
 	if len(text.others) > 0 {
-		body += "\n\n" + text.section("Also affected:", strings.Join(text.others, "\n"))
+		body += "\n\n" + text.aboutOthers()
 	}
 	return body, nil
 }
 
 // send sends a mail, with TLS if the server offers it. The certificate is only verified where that
 // protects something: a password, or all mail with RequireTLS. Otherwise an attacker could simply
-// not offer TLS. An error with code Invalid is final. reached reports whether the server answered.
-func (m Mail) send(
-	ctx context.Context, dial network.Network, roots *x509.CertPool, msg *gomail.Msg,
-) (reached bool, err error) {
+// not offer TLS. An error with code Invalid is final.
+func (m Mail) send(ctx context.Context, dial network.Network, roots *x509.CertPool, msg *gomail.Msg) error {
 	config := &tls.Config{ServerName: m.Host, RootCAs: roots, MinVersion: tls.VersionTLS12}
 	implicitTLS := m.Port == portTLS || m.secure
 	config.InsecureSkipVerify = !m.RequireTLS && !implicitTLS && (m.Username == "" || m.isLocal())
@@ -174,7 +237,6 @@ func (m Mail) send(
 			if err != nil {
 				return nil, err
 			}
-			reached = true
 			// The library waits for answers without a timeout.
 			stop = context.AfterFunc(ctx, func() { _ = conn.Close() })
 			if !implicitTLS {
@@ -192,11 +254,11 @@ func (m Mail) send(
 	}
 	client, err := gomail.NewClient(m.Host, options...)
 	if err != nil {
-		return false, err
+		return err
 	}
 	err = deliver(ctx, client, msg)
 	stop()
-	return reached, m.classify(ctx, err)
+	return m.classify(ctx, err)
 }
 
 func handshake(ctx context.Context, conn *tls.Conn) (net.Conn, error) {

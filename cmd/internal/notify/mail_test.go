@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/mail"
 	"strings"
 	"testing"
 	"time"
@@ -43,7 +42,7 @@ func TestSubjectsAndTexts(t *testing.T) {
 		}
 	}
 	s := report{Notice: orrery.Notice{JobName: "a"}}
-	text, err := (Mail{Payload: "{{.JobName}} ended"}).text(&s, s.message([]string{"b failed"}, ""))
+	text, err := (Mail{Payload: "{{.JobName}} ended"}).text(&s, withOthers(s.message(""), "b failed"))
 	if err != nil || text != "a ended\n\nAlso affected:\nb failed" {
 		t.Errorf("%q, %v", text, err)
 	}
@@ -63,7 +62,7 @@ func TestSubjectsAndTexts(t *testing.T) {
 	} {
 		to, err := test.mail.owners(test.to)
 		if err == nil {
-			_, err = test.mail.compose(&s, to, nil, "")
+			_, err = test.mail.compose(&s, s.message(""), to[0])
 		}
 		if (err == nil) != (test.want == "") ||
 			(err != nil &&
@@ -179,28 +178,6 @@ func TestErrorsHideSecretHosts(t *testing.T) {
 	}
 }
 
-// Only batches that no message needs any more are removed.
-func TestFinishedBatchesAreRemoved(t *testing.T) {
-	b, now := newBatcher(), time.Now()
-	b.now = func() time.Time { return now }
-	_, _, _ = b.join("is being sent", 1, "")
-	now = now.Add(batchTTL)
-	for i := range maxBatches - 1 {
-		_, _, _ = b.join(fmt.Sprint(i), 1, "")
-		b.finish(fmt.Sprint(i), i > 0)
-	}
-	now = now.Add(batchTTL + time.Nanosecond)
-	b.set("0")
-	if b.set("is being sent").sending == nil || len(b.batches) != maxBatches {
-		t.Errorf("%d causes are known", len(b.batches))
-	}
-	now = now.Add(batchWindow)
-	b.set("another")
-	if b.set("is being sent").sending == nil || len(b.batches) != 3 {
-		t.Errorf("%d causes are known, want the one that is being sent and the new ones", len(b.batches))
-	}
-}
-
 // Try sends an example of each event, to the sender unless another address is given.
 func TestTryAllEvents(t *testing.T) {
 	server := mailtest.New(t, mailtest.Options{})
@@ -241,30 +218,21 @@ func TestOneRefusedAddress(t *testing.T) {
 	if want := "ann@example.org, ops@example.org"; strings.Join(to, ", ") != want {
 		t.Errorf("mailed %q, want %s", to, want)
 	}
+	if left := h.Undelivered(); len(left) != 1 || !strings.Contains(left[0].Err, "no such user") {
+		t.Errorf("the status lists %+v", left)
+	}
+	h.cfg.Ask = state(owned("ann@example.org, eva@example.org"))
+	if left := h.Undelivered(); len(left) > 0 {
+		t.Errorf("after the address was corrected, the status lists %+v", left)
+	}
 }
 
-// A slow mail server gets each mail once, however often the Notifier retries meanwhile.
-func TestSlowMailServer(t *testing.T) {
-	slow := make(chan bool)
-	server := mailtest.New(t, mailtest.Options{Accept: slow})
-	h := mailer(t, server, Mail{}, owned("ann@example.org"))
-	view, err := h.reportOf(t.Context(), end(7, orrery.OutcomeFailed))
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone, cancel := context.WithCancel(t.Context())
-	cancel()
-	for range 3 {
-		if err := h.mail(gone, h.hooks.Load().Mail, view, "", unobserved); err == nil {
-			t.Fatal("it is confirmed before the server has accepted the mail")
-		}
-	}
-	close(slow)
-	for err = errors.New("not yet"); err != nil; {
-		err = h.mail(gone, h.hooks.Load().Mail, view, "", unobserved)
-	}
-	if letters := server.Letters(); len(letters) != 1 {
-		t.Errorf("%d mails", len(letters))
+// The Notifier would try again, and so double a mail, if it waited less long than the Sender.
+func TestTheNotifierWaitsForASlowMailServer(t *testing.T) {
+	h := mailer(t, mailtest.New(t, mailtest.Options{}), Mail{}, owned("ann@example.org"))
+	routes := h.routes(end(7, orrery.OutcomeFailed))
+	if len(routes) != 1 || routes[0].Timeout <= 2*mailTimeout+requestTimeout {
+		t.Errorf("%+v", routes)
 	}
 }
 
@@ -281,11 +249,11 @@ func TestMailCertificateVerification(t *testing.T) {
 		test.mail.Host = server.Host
 		test.mail.Port = server.Port
 		test.mail.From = "jobs@example.org"
-		msg, err := test.mail.compose(&report{}, []*mail.Address{{Address: "ann@example.org"}}, nil, "")
+		msg, err := test.mail.compose(&report{}, message{}, "ann@example.org")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err = test.mail.send(t.Context(), network.System(), nil, msg); (err == nil) != test.sent {
+		if err = test.mail.send(t.Context(), network.System(), nil, msg); (err == nil) != test.sent {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -20,7 +20,7 @@ func TestMessagesNameTheOriginOfARunThatIsGone(t *testing.T) {
 	r := &report{Notice: noticeOf(n, nil, "m1")}
 	r.Values = valuesOf(n, nil)
 	var chat struct{ Text string }
-	_ = json.Unmarshal([]byte(slack(Service{}, r, r.message(nil, "")).Payload), &chat)
+	_ = json.Unmarshal([]byte(slack(Service{}, r.message("")).Payload), &chat)
 	want := "File: /in/&lt;!here&gt; .csv\nValues: pin=" + orrery.Redacted + `, who="a \"b\"\n"`
 	if !strings.Contains(chat.Text, want) {
 		t.Errorf("got %q, want %q", chat.Text, want)
@@ -40,8 +40,8 @@ func TestMessagesNameTheOriginOfARunThatIsGone(t *testing.T) {
 
 func TestMessagesNameTheDate(t *testing.T) {
 	r := &report{Notice: orrery.Notice{JobName: "ledger", Outcome: "failed", Date: "2026-11-03"}}
-	m := r.message(nil, "")
-	for _, text := range []string{slack(Service{}, r, m).Payload, m.body(), r.line()} {
+	m := r.message("")
+	for _, text := range []string{slack(Service{}, m).Payload, m.body(), r.line()} {
 		if !strings.Contains(text, r.Date) {
 			t.Errorf("no date in %s", text)
 		}

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,13 +13,11 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	routing "github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
-	"github.com/orrery-scheduler/orrery/store"
 )
 
 // report describes an execution for mail and services.
@@ -29,7 +25,6 @@ type report struct {
 	orrery.Notice
 	suffix      string      // of its idempotency key
 	id          uint64      // of the notification
-	uid         uint64      // of the job
 	at          time.Time   // time of the event
 	event       orrery.News // 0: none
 	recovers    orrery.News // the problems that this success resolves
@@ -37,10 +32,9 @@ type report struct {
 	member      string      // where it ran; "": nowhere
 	owner       string      // owner_email of its job; "": none, or the job is gone
 	always      bool        // the job reports everything
+	likeCron    bool        // the job has notify.output
 	memberCount string      // how many members share the outcome; "": only one
-
-	job      orrery.Job  // as it is now, with its defaults
-	problems orrery.News // that the job has now
+	excerpt     string      // of the output, which explains a failure; "": none
 }
 
 // where returns " on " and the member or members, or "" if they are unknown.
@@ -52,6 +46,23 @@ func (r *report) where() string {
 		return " on " + r.member
 	}
 	return ""
+}
+
+// newReport returns a report without its explanation. view is nil if the job is gone.
+func newReport(n *orrerypb.Notification, notice orrery.Notice, view *orrerypb.JobView) *report {
+	job := view.GetRecord().GetJob()
+	return &report{
+		Notice: notice, id: n.GetId(), suffix: keySuffix(n), at: wire.Time(n.GetAtNs()),
+		event: eventOf(n), recovers: orrery.News(n.GetRecovers()), member: notice.NodeName,
+		owner: job.GetOwnerEmail(), always: orrery.NotifyOn(job.GetNotify().GetOn()) == orrery.NotifyAlways,
+		likeCron: job.GetNotify().GetOutput(),
+	}
+}
+
+// outlineOf returns as much of a report as decides who gets it. Its errors are temporary.
+func (s *Sender) outlineOf(ctx context.Context, n *orrerypb.Notification) (*report, error) {
+	view, err := s.job(ctx, n.GetJob(), n.GetUid())
+	return newReport(n, noticeOf(n, nil, s.cfg.Self), view), err
 }
 
 // reportOf collects the data for a report. Its errors are temporary.
@@ -67,21 +78,11 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 	if err != nil {
 		return nil, err
 	}
-	var job, then orrery.Job // now, and when the execution was created
+	var then orrery.Job // when the execution was created
 	if view != nil {
-		job, then = wire.ToJob(view.GetRecord().GetJob()), explain.JobThen(view, record)
+		then = explain.JobThen(view, record)
 	}
-	r := &report{
-		Notice: notice, id: n.GetId(), uid: n.GetUid(), at: wire.Time(n.GetAtNs()),
-		event: eventOf(n), recovers: orrery.News(n.GetRecovers()),
-		owner: job.OwnerEmail, always: job.Notify.On == orrery.NotifyAlways,
-	}
-	if state := view.GetState(); state != nil {
-		r.job = job.WithDefaults(orrery.ClusterConfig{})
-		r.problems = store.TroubleOf(state)
-	}
-	r.suffix = keySuffix(n)
-	r.member = r.NodeName
+	r := newReport(n, notice, view)
 	if r.asks() {
 		r.why = r.Output
 		return r, nil
@@ -92,7 +93,7 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 	case orrery.NewsSlow:
 		r.why = whySlow(n.GetRecord().GetWatch())
 	case jobs.NewsStuck:
-		r.why = explain.StuckAndCure(n.GetStuck(), r.at)
+		r.why = explain.StuckAndCure(n.GetJob(), n.GetStuck(), r.at)
 	case orrery.NewsLate:
 		r.why = whyLate(r.Notice, n.GetForecast())
 	default:
@@ -101,6 +102,7 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 			r.why = "It " + r.Members + "."
 		}
 		r.memberCount = countMembers(record, orrery.Outcome(n.GetOutcome()))
+		r.excerpt = excerptOf(record, orrery.Outcome(n.GetOutcome()), then)
 	}
 	return r, nil
 }
@@ -149,9 +151,9 @@ func whyUnplaced(job orrery.Job) string {
 		tags = append(tags, name+"="+value)
 	}
 	if tags == nil {
-		return "No member was available in time."
+		return "No member was up and had a free slot in time."
 	}
-	return "No member with " + strings.Join(tags, ", ") + " was available in time."
+	return "No member with " + strings.Join(tags, ", ") + " was up and had a free slot in time."
 }
 
 func formatTime(ns int64) string { return wire.Time(ns).UTC().Format("2006-01-02 15:04:05Z") }
@@ -199,20 +201,20 @@ func (r *report) isNotable() bool { return r.event != 0 || r.always || r.asks() 
 // isProblem reports whether something went wrong.
 func (r *report) isProblem() bool { return r.event&problems != 0 }
 
-// precedesRecovery reports whether a report is good news about a job that has problems now, and whose recovery from
-// them will be reported. Such news must not be a receiver's last word.
-func (r *report) precedesRecovery(wants orrery.ClusterNotify) bool {
-	if r.isProblem() || r.problems == 0 {
-		return false
+func (r *report) tone() routing.Tone {
+	switch {
+	case r.asks():
+		return routing.Question
+	case r.isProblem():
+		return routing.Problem
 	}
-	_, members := r.job.Receivers(wants, orrery.Occasion{Ended: orrery.OutcomeSucceeded, Recovers: r.problems})
-	return members == orrery.AudienceAll
+	return routing.GoodNews
 }
 
 // cause returns the key by which executions are combined in one message.
 func (r *report) cause() string {
 	if r.asks() {
-		return r.suffix
+		return fmt.Sprint("question ", r.id)
 	}
 	if r.event == orrery.NewsFailure || r.event == 0 {
 		return r.Outcome + " " + r.Reason
@@ -225,13 +227,17 @@ func (r *report) headline() string {
 	how := r.Outcome
 	switch {
 	case r.asks():
-		return oneLine(r.JobName+" needs an approval", 200)
+		return oneLine(r.JobName+" needs an approval", maxTitle)
 	case r.Reason == string(orrery.ReasonIncomplete):
-		return oneLine(r.JobName+" is incomplete", 200)
+		return oneLine(r.JobName+" is incomplete", maxTitle)
 	case r.Reason == string(orrery.ReasonRejected):
 		how = "was rejected"
+	case r.event == orrery.NewsMissed && r.Reason == api.ReasonAway:
+		return oneLine(r.JobName+" has left members out", maxTitle)
+	case r.event == orrery.NewsMissed && r.Reason == string(orrery.ReasonReplaced):
+		return oneLine(r.JobName+" was replaced before it had done its work", maxTitle)
 	case r.event == orrery.NewsMissed:
-		return oneLine(r.JobName+" did not start", 200)
+		return oneLine(r.JobName+" did not start", maxTitle)
 	case r.event == orrery.NewsSlow:
 		how = "is slow"
 	case r.event == jobs.NewsStuck:
@@ -245,13 +251,13 @@ func (r *report) headline() string {
 	case r.Outcome == orrery.OutcomeLost.String(), r.Outcome == orrery.OutcomeCancelled.String():
 		how = "was " + how
 	}
-	return oneLine(r.JobName+" "+how+r.where(), 200)
+	return oneLine(r.JobName+" "+how+r.where(), maxTitle)
 }
 
 // line describes this execution in a message about several.
 func (r *report) line() string {
 	if r.event == orrery.NewsLate { // it has no execution
-		return oneLine(r.LateText(time.UTC), 300)
+		return oneLine(r.LateText(time.UTC), maxLine)
 	}
 	text := fmt.Sprintf("%s, execution %d", r.headline(), r.Execution)
 	if origin := cmp.Or(r.File, r.ValuesText(), r.Key); origin != "" {
@@ -260,31 +266,16 @@ func (r *report) line() string {
 	if r.Date != "" {
 		text += ", for " + r.Date
 	}
-	lines := strings.Split(strings.TrimSpace(plain(r.Output)), "\n")
+	lines := strings.Split(cmp.Or(r.excerpt, strings.TrimSpace(plain(r.Output))), "\n")
 	if r.event == orrery.NewsFailure && lines[len(lines)-1] != "" {
 		text += ": " + lines[len(lines)-1]
 	}
-	return oneLine(text, 300)
+	return oneLine(text, maxLine)
 }
-
-// message is the text about an execution and those batched with it.
-type message struct {
-	title  string // one line
-	good   bool
-	asks   bool // for an approval; it overrides good
-	why    string
-	origin string   // the execution's date, its file or key, and its values; "": none
-	output string   // the last lines; "": none
-	others []string // one line each
-	link   string   // to the web interface; "": none
-}
-
-// maxOthers is the maximum number of others in a message.
-const maxOthers = 20
 
 // message formats a report. link is the public address of the API.
-func (r *report) message(others []string, link string) message {
-	m := message{
+func (r *report) message(link string) message {
+	return message{
 		title:  r.headline(),
 		good:   !r.isProblem(),
 		asks:   r.asks(),
@@ -293,14 +284,6 @@ func (r *report) message(others []string, link string) message {
 		output: r.ownOutput(),
 		link:   r.link(link),
 	}
-	if len(others) > 0 {
-		m.title = fmt.Sprintf("%s, and %d more", m.title, len(others))
-	}
-	m.others = others[:min(len(others), maxOthers)]
-	if left := len(others) - len(m.others); left > 0 {
-		m.others = append(slices.Clone(m.others), fmt.Sprintf("and %d more", left))
-	}
-	return m
 }
 
 // maxOrigin bounds each line of an origin, which leaves room for the output in a chat message.
@@ -323,10 +306,14 @@ func (r *report) origin() string {
 	return strings.Join(lines, "\n")
 }
 
-// ownOutput returns the end of the job's own output, without the exit status, which the field why already has.
+// ownOutput returns the excerpt of a failure, or else the end of the job's own output. It leaves out the exit status,
+// which the field why already has.
 func (r *report) ownOutput() string {
 	if r.asks() {
 		return ""
+	}
+	if r.excerpt != "" {
+		return r.excerpt
 	}
 	if r.Success {
 		return strings.TrimRight(plain(r.Output), "\n ")
@@ -346,218 +333,4 @@ func (r *report) link(address string) string {
 		return address
 	}
 	return fmt.Sprintf("%s/ui/#/executions/%d", strings.TrimRight(address, "/"), r.Execution)
-}
-
-// body returns the message without its title.
-func (m message) body() string {
-	var parts []string
-	for _, part := range []string{
-		m.why,
-		m.origin,
-		m.section("Last output:", m.output),
-		m.section("Also affected:", strings.Join(m.others, "\n")),
-		m.link,
-	} {
-		if part != "" {
-			parts = append(parts, part)
-		}
-	}
-	return strings.Join(parts, "\n\n")
-}
-
-func (message) section(head, text string) string {
-	if text == "" {
-		return ""
-	}
-	return head + "\n" + text
-}
-
-// colours matches terminal escape sequences.
-var colours = regexp.MustCompile(`\x1b\[[0-9;?]*[ -/]*[@-~]`)
-
-// plain removes what only terminals can display.
-func plain(text string) string {
-	text = strings.ReplaceAll(colours.ReplaceAllString(strings.ToValidUTF8(text, "\ufffd"), ""), "\r\n", "\n")
-	return strings.Map(func(r rune) rune {
-		switch {
-		case r == '\r':
-			return '\n'
-		case r < ' ' && r != '\n' && r != '\t', r >= 0x7f && r < 0xa0:
-			return -1
-		}
-		return r
-	}, text)
-}
-
-// oneLine returns a text for a header or a title.
-func oneLine(text string, limit int) string {
-	return cut(strings.Join(strings.Fields(plain(text)), " "), limit)
-}
-
-// cut shortens a text to the given number of bytes, and marks that.
-func cut(s string, limit int) string {
-	if len(s) <= limit {
-		return s
-	}
-	return text.Shorten(s, max(0, limit-len("…")))
-}
-
-// Tried is the result of sending examples to one receiver.
-type Tried struct {
-	Receiver string // without secrets
-	Of       string // the kinds of examples
-	Err      error  // nil: it accepted all of them
-}
-
-// TriedJob is the name of the job in examples.
-const TriedJob = "orrery-notify-test"
-
-const (
-	exampleWhy    = "This is a test from orrery notify test. Nothing is wrong."
-	exampleOutput = "The last lines of the job's output appear here."
-)
-
-// exampleEvents are the events for which there are examples. The recovery comes last and resolves
-// the alerts raised by the others.
-var exampleEvents = []orrery.News{
-	orrery.NewsFailure, orrery.NewsMissed, orrery.NewsSlow, orrery.NewsLate, orrery.NewsRecovery,
-}
-
-// Try sends examples to one receiver after another: the given events, or a start and a success to services
-// that monitor jobs. Mail goes to the address to, or to the sender if it is "".
-func Try(ctx context.Context, net network.Network, hooks Hooks, self, to string, events orrery.News) []Tried {
-	s := newTrial(net, hooks, self)
-	defer s.Close()
-	return s.try(ctx, to, events)
-}
-
-// newTrial returns a Sender for examples. It shares no pauses or batches with the real one.
-func newTrial(net network.Network, hooks Hooks, self string) *Sender {
-	return New(Config{
-		Self: self, Network: net, Hooks: hooks, Log: slog.New(slog.DiscardHandler),
-		Ask: func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
-			// An example has none.
-			return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
-		},
-	})
-}
-
-func (s *Sender) try(ctx context.Context, to string, events orrery.News) []Tried {
-	hooks, self := s.hooks.Load(), s.cfg.Self
-	var all []Tried
-	try := func(
-		name, of string,
-		examples []*orrerypb.Notification,
-		send func(ctx context.Context, n *orrerypb.Notification) error,
-	) {
-		tried := Tried{Receiver: name, Of: of}
-		for _, n := range examples {
-			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-			tried.Err = send(ctx, n)
-			cancel()
-			if tried.Err != nil {
-				break
-			}
-		}
-		all = append(all, tried)
-	}
-	var ofEvents []*orrerypb.Notification
-	for _, one := range exampleEvents {
-		if events&one != 0 {
-			ofEvents = append(ofEvents, example(one, self))
-		}
-	}
-	start := &orrerypb.Notification{Kind: store.NotificationBefore, Job: TriedJob, AtNs: time.Now().UnixNano()}
-	if hook := hooks.Before; hook.URL != "" {
-		try(
-			"pre-webhook-endpoint "+hook.Receiver(),
-			"a start",
-			[]*orrerypb.Notification{start},
-			func(ctx context.Context, n *orrerypb.Notification) error {
-				return s.send(ctx, n, hook)
-			},
-		)
-	}
-	if hook := hooks.After; hook.URL != "" {
-		try(
-			"webhook-endpoint "+hook.Receiver(),
-			events.String(),
-			ofEvents,
-			func(ctx context.Context, n *orrerypb.Notification) error { return s.send(ctx, n, hook) },
-		)
-	}
-	if m := hooks.Mail; m.Host != "" {
-		if to == "" {
-			to = m.sender()
-		}
-		try(
-			"mail "+m.receiver()+" to "+to,
-			events.String(),
-			ofEvents,
-			func(ctx context.Context, n *orrerypb.Notification) error {
-				r := s.exampleReport(ctx, n)
-				r.owner = to
-				return s.mail(ctx, m, r, hooks.Link, unobserved)
-			},
-		)
-	}
-	for _, service := range hooks.Services {
-		of, examples := events.String(), ofEvents
-		if service.kind.pings { // a failure would raise an alert that must be resolved manually
-			of, examples = "a start and a success", []*orrerypb.Notification{start, example(orrery.NewsRecovery, self)}
-		}
-		try(
-			service.Name+" "+orrery.Webhook{URL: service.url}.Receiver(),
-			of,
-			examples,
-			func(ctx context.Context, n *orrerypb.Notification) error {
-				return s.notifyService(ctx, service, s.exampleReport(ctx, n), hooks.Link, unobserved)
-			},
-		)
-	}
-	return all
-}
-
-// example returns a notification as the leader would find it in the outbox.
-func example(event orrery.News, self string) *orrerypb.Notification {
-	now := time.Now().UnixNano()
-	n := &orrerypb.Notification{Kind: store.NotificationAfter, Job: TriedJob, AtNs: now}
-	result := &orrerypb.Result{Output: []byte(exampleOutput)}
-	switch event {
-	case orrery.NewsFailure:
-		n.Outcome = uint32(orrery.OutcomeFailed)
-		n.Reason = "test"
-	case orrery.NewsRecovery:
-		n.Outcome = uint32(orrery.OutcomeSucceeded)
-		n.Recovers = uint32(problems &^ jobs.NewsStuck) // which has no example
-	case orrery.NewsMissed:
-		n.Kind = store.NotificationMissed
-		n.Reason = "test"
-		return n
-	case orrery.NewsLate:
-		n.Kind = store.NotificationLate
-		n.Forecast = &orrerypb.Forecast{ByNs: now, ExpectedNs: now + int64(time.Hour), Path: []string{TriedJob}}
-		return n
-	case orrery.NewsSlow:
-		n.Kind = store.NotificationSlow
-	}
-	n.Record = &orrerypb.ExecutionRecord{
-		JobName:   TriedJob,
-		StartedNs: now,
-		Outcome:   n.Outcome,
-		Slots: []*orrerypb.SlotRecord{{
-			N:        1,
-			Member:   self,
-			Outcome:  n.Outcome,
-			Attempts: []*orrerypb.AttemptRecord{{N: 1, Member: self, Outcome: n.Outcome, Result: result}},
-		}},
-	}
-	return n
-}
-
-func (s *Sender) exampleReport(ctx context.Context, n *orrerypb.Notification) *report {
-	r, _ := s.reportOf(ctx, n) // only the state could fail
-	r.why = exampleWhy
-	r.FinishedAt = r.FinishedAt.Add(-recoveryDelay) // otherwise the recovery would be delayed
-	return r
 }

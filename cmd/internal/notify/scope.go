@@ -74,10 +74,10 @@ func (s *Sender) scopes(ctx context.Context, only string) (map[string]*orrery.Sc
 // withSecrets returns a service with the values of the secrets that it refers to. Errors are never final, as secrets
 // can be set again.
 func (s *Sender) withSecrets(ctx context.Context, service Service) (_ Service, err error) {
-	if service.stored != "" {
+	if service.stored.Name != "" {
 		return s.openStored(ctx, service)
 	}
-	if service.scope == nil {
+	if service.scope == nil || service.Name == mailService {
 		return service, nil
 	}
 	if name := secretName(service.url); name != "" {
@@ -121,5 +121,5 @@ func (s *Sender) sealed(ctx context.Context, name string) (*orrerypb.SecretView,
 	return found.GetSecrets()[0], nil
 }
 
-// receiver identifies the service in errors and for pausing, without revealing a secret.
+// receiver identifies the service in errors, without revealing a secret.
 func (s Service) receiver() orrery.Webhook { return orrery.Webhook{URL: cmp.Or(s.alias, s.url)} }

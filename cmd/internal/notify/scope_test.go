@@ -110,22 +110,22 @@ func TestAScopesOwnerGetsTheMailOfJobsWithoutOne(t *testing.T) {
 	}
 }
 
-func TestAScopesAlertsAreRepeatedToItsAlertmanager(t *testing.T) {
-	url, got := listen(t, nil)
-	b := &fakeState{jobs: map[string]*troubled{"cart": failing(1), "other": failing(2)}}
-	b.jobs["cart"].state.Scope = "shop"
-	h := open(t, Hooks{}, b.ask)
-	h.cfg.Leads = func() bool { return true }
+func TestAScopeGetsOnlyItsOwnIncidents(t *testing.T) {
+	shop, ofShop := listen(t, nil)
+	ops, ofOps := listen(t, nil)
+	h := leading(t, Hooks{Services: services(t, "alertmanager "+ops)})
 	h.define(
-		orrery.Scope{Name: "shop", Notify: []string{"alertmanager " + url + " secret://key"}},
+		orrery.Scope{Name: "shop", Notify: []string{"alertmanager " + shop + " secret://key"}},
 		&orrerypb.SecretView{Scope: "shop", Sealed: []byte("KEY")},
 	)
-	if err := h.repeatAlerts(t.Context()); err != nil || len(got()) != 1 {
-		t.Fatalf("%v, received %v", err, got())
-	}
-	r, all := got()[0], alertsIn(t, got()[0].body)
-	if len(all) != 1 || all[0].Labels["job_name"] != "cart" || r.header.Get("Authorization") != "Bearer KEY" {
-		t.Errorf("received %+v", r)
+	cart := failureOf("cart", 0)
+	cart.Scope = "shop"
+	h.surveyUntil("both alerts", func() bool { return len(ofShop()) > 0 && len(ofOps()) > 0 }, cart, failureOf("other", 0))
+	for job, r := range map[string]received{"cart": ofShop()[0], "other": ofOps()[0]} {
+		all, hasKey := alertsIn(t, r.body), r.header.Get("Authorization") == "Bearer KEY"
+		if len(all) != 1 || all[0].Labels["job_name"] != job || hasKey != (job == "cart") {
+			t.Errorf("received %+v", r)
+		}
 	}
 }
 
@@ -133,6 +133,9 @@ func TestAScopesAlertsAreRepeatedToItsAlertmanager(t *testing.T) {
 func TestTheStateKnowsWhatAScopesServicesNeed(t *testing.T) {
 	for _, kind := range serviceKinds {
 		line := kind.name + " https://example.org key"
+		if kind.name == mailService {
+			line = "mail ops@example.org"
+		}
 		scope := &orrery.Scope{Notify: []string{line}}
 		got, want := scope.Notifies(orrery.ClusterNotify{}), (Hooks{Services: services(t, line)}).Wants()
 		if got != want {

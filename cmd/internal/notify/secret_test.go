@@ -76,7 +76,6 @@ func TestSecretsOfWebhooksAreNotShown(t *testing.T) {
 		},
 		"an invalid URL": {v, hook, "http://s3cret\n.h/%zz", "invalid webhook URL"},
 	} {
-		h.receivers = newReceivers()
 		err, final := h.postWithSecrets(test.vault, test.hook, map[string]string{"hook": test.value})
 		if !strings.Contains(err, test.want) || (final && name != "an invalid URL") {
 			t.Errorf("%s: %q, final %t, want %q", name, err, final, test.want)

@@ -1,5 +1,10 @@
-// Package notify sends notifications about executions, as requested by the notification outbox.
-// The Notifier handles queueing, retries and at-least-once delivery; see package actors.
+// Package notify sends two kinds of notifications.
+//
+// Events are about single executions. They wait in the state's outbox, and the Notifier of package actors queues and
+// retries them: see [Sender.Notify].
+//
+// Incidents are the entries of the cluster's status. Each receiver is sent the difference from what it was last told: see
+// [Sender.Lead], and package incident.
 package notify
 
 import (
@@ -13,7 +18,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"strconv"
@@ -29,6 +33,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/internal/gate"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -119,14 +124,19 @@ type Config struct {
 	// no secrets.
 	OpenSecret func(name string, sealed []byte) (string, error)
 
-	// Deliver sends actors.NotifyDone to the Notifier. It must not block.
+	// Deliver sends an answer to the Notifier. It must not block.
 	Deliver func(msg any)
 
 	// Cluster returns the id of the cluster, or "" until it is known. nil: there is none.
 	Cluster func() string
 
-	// Leads reports whether this member leads, and so repeats firing alerts. nil: it never does.
+	// Leads reports whether this member leads. Only [Sender.Lead] needs it.
 	Leads func() bool
+
+	// Told is what this server has told receivers without a leader, as last given to SaveTold. SaveTold keeps it across
+	// restarts, and may be nil.
+	Told     []*orrerypb.RecordTold
+	SaveTold func([]*orrerypb.RecordTold)
 }
 
 // Sender implements actors.Notify: it calls webhooks and services, and sends mail.
@@ -136,12 +146,18 @@ type Sender struct {
 	client    *http.Client
 	transport *resend.Transport
 	roots     *x509.CertPool // for mail servers; nil: the system's
-	receivers *receivers
-	batcher   *batcher
-	progress  progress
 	failures  failures
+	holds     holds
 	inFlight  chan struct{}
 	answered  func(*http.Response) // sees each response of a test; nil: this is none
+	isTrial   bool                 // it only sends examples
+	mailing   chan struct{}        // has a value for each connection to the mail server
+
+	leading, following           couriers
+	duringUpgrade, withoutLeader *localLedger
+	hasSubscribers               atomic.Bool
+	changed                      chan struct{}
+	chatPause                    time.Duration
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -151,7 +167,13 @@ type Sender struct {
 
 // New returns a Sender. Close it when done.
 func New(cfg Config) *Sender {
-	s := &Sender{cfg: cfg, receivers: newReceivers(), batcher: newBatcher(), inFlight: make(chan struct{}, maxInFlight)}
+	s := &Sender{cfg: cfg, failures: failures{log: cfg.Log}, inFlight: make(chan struct{}, maxInFlight)}
+	s.mailing = make(chan struct{}, maxMailConnections)
+	s.leading, s.following = couriers{}, couriers{}
+	s.duringUpgrade = newLocalLedger(nil, nil)
+	s.withoutLeader = newLocalLedger(cfg.Told, cfg.SaveTold)
+	s.changed = make(chan struct{}, 1)
+	s.chatPause = chatPause
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.Reload(cfg.Hooks)
 	s.transport = resend.New(&http.Transport{
@@ -163,9 +185,6 @@ func New(cfg Config) *Sender {
 		MaxResponseHeaderBytes: 64 << 10,
 	})
 	s.client = &http.Client{CheckRedirect: checkRedirect, Transport: loggingTransport{s.transport, cfg.Log}}
-	if cfg.Leads != nil {
-		s.work.Go(s.repeat)
-	}
 	return s
 }
 
@@ -188,11 +207,15 @@ func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // clusterName returns the name of the cluster in alerts; "" if it has none yet.
 func (s *Sender) clusterName() string {
-	name := s.hooks.Load().Cluster
-	if name == "" && s.cfg.Cluster != nil {
-		name = clusterid.Origin(s.cfg.Cluster())
+	return cmp.Or(s.hooks.Load().Cluster, clusterid.Origin(s.clusterID()))
+}
+
+// clusterID returns the id of the cluster; "" if it has none yet.
+func (s *Sender) clusterID() string {
+	if s.cfg.Cluster == nil {
+		return ""
 	}
-	return name
+	return s.cfg.Cluster()
 }
 
 // Reload replaces the configured receivers. Requests in progress are not affected.
@@ -207,8 +230,9 @@ func (s *Sender) Close() {
 	s.transport.Pool.CloseIdleConnections()
 }
 
-// Notify sends a notification and delivers exactly one actors.NotifyDone, unless the Sender is
-// closed first. It does not block.
+// Notify sends a notification to the receiver of its Delivery, and answers with actors.NotifyDone. If the notification has
+// no such receiver, and no webhook of its own, Notify answers with those that it has. It answers exactly once, unless the
+// Sender is closed first, and does not block.
 func (s *Sender) Notify(n *orrerypb.Notification) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -218,50 +242,69 @@ func (s *Sender) Notify(n *orrerypb.Notification) {
 	select {
 	case s.inFlight <- struct{}{}:
 	default:
-		s.cfg.Deliver(actors.NotifyDone{
-			ID:  n.GetId(),
-			Err: fmt.Sprintf("too many notifications in progress (%d)", maxInFlight),
-		})
+		s.cfg.Deliver(s.resultOf(n, fmt.Errorf("too many notifications in progress (%d)", maxInFlight)))
 		return
 	}
 	s.work.Go(func() {
 		defer func() { <-s.inFlight }()
-		s.deliver(n)
+		answer := s.answer(n)
+		if s.ctx.Err() == nil {
+			s.cfg.Deliver(answer)
+		}
 	})
 }
 
-func (s *Sender) deliver(n *orrerypb.Notification) {
+// answer handles a notification, and returns the answer for the Notifier.
+func (s *Sender) answer(n *orrerypb.Notification) any {
 	ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
 	defer cancel()
-	done := actors.NotifyDone{ID: n.GetId()}
-	err := s.dispatch(ctx, n)
+	if isAnswered, err := s.isAnswered(ctx, n); err != nil || isAnswered {
+		return s.resultOf(n, err)
+	}
+	if n.GetWebhook() != nil {
+		s.noteEvent(n)
+		return s.resultOf(n, s.sendOwn(ctx, n))
+	}
+	targets, err := s.targets(ctx, n)
 	if err != nil {
-		done.Err, done.Final = err.Error(), orrery.CodeOf(err) == orrery.Invalid
-		if retry, ok := errors.AsType[retryAfter](err); ok {
-			done.Wait = retry.delay()
+		return s.resultOf(n, err)
+	}
+	for _, t := range targets {
+		if t.gets && t.Receiver == n.GetDelivery().GetReceiver() {
+			return s.resultOf(n, t.send(ctx))
 		}
-		s.cfg.Log.Debug(
-			"notification not delivered", "job", n.GetJob(), "execution",
-			n.GetExecution(), "kind", n.GetKind(), "error", err,
-		)
 	}
-	if s.ctx.Err() != nil {
-		return
-	}
-	s.cfg.Deliver(done)
+	s.noteEvent(n)
+	return routedTo(n, targets)
 }
 
-// dispatch notifies the job's own webhook, if the notification contains it, or else the configured
-// receivers. An error with code Invalid is final.
-func (s *Sender) dispatch(ctx context.Context, n *orrerypb.Notification) error {
-	if answered, err := s.isAnswered(ctx, n); err != nil || answered {
-		return err
+// sendOwn sends a notification to the job's own webhook. The status hides a failure from before the job's last edit, which may
+// have removed that webhook. So if the job still has it, a failure is dated now, and listed under the job's current name.
+func (s *Sender) sendOwn(ctx context.Context, n *orrerypb.Notification) error {
+	to := destination{webhook: hash(n.GetWebhook().GetUrl())}
+	err := s.failures.tried(n, to, s.send(ctx, n, wire.ToWebhook(n.GetWebhook())))
+	to.job = n.GetDelivery().GetOwner()
+	if to.job != "" {
+		s.failures.observe(to, err, time.Now())
 	}
-	if n.GetWebhook() == nil {
-		return s.notifyConfigured(ctx, n)
+	return err
+}
+
+// resultOf returns the result of a try. An error with code Invalid is final.
+func (s *Sender) resultOf(n *orrerypb.Notification, err error) actors.NotifyDone {
+	done := actors.NotifyDone{ID: n.GetId(), Try: n.GetDelivery().GetTry()}
+	if err == nil {
+		return done
 	}
-	tried := s.failures.observer(n, identity{})
-	return tried(s.send(ctx, n, wire.ToWebhook(n.GetWebhook())))
+	done.Err = err.Error()
+	done.Final = orrery.CodeOf(err) == orrery.Invalid
+	if retry, ok := errors.AsType[retryAfter](err); ok {
+		done.Wait = retry.delay()
+	}
+	s.cfg.Log.Debug(
+		"notification not delivered", "job", n.GetJob(), "execution", n.GetExecution(), "kind", n.GetKind(), "error", err,
+	)
+	return done
 }
 
 // send makes the request for a notification.
@@ -271,96 +314,60 @@ func (s *Sender) send(ctx context.Context, n *orrerypb.Notification, hook orrery
 
 // post sends a report to a service.
 func (s *Sender) post(ctx context.Context, service Service, r *report, m message) error {
-	return s.exchange(ctx, service.receiver(), service.accepts, func() (*http.Request, error) {
+	accepted, lacksCheck := service.accepts, false
+	if s.isTrial {
+		accepted = func(status int) bool { lacksCheck = service.accepts(status); return false }
+	}
+	err := s.exchange(ctx, service.receiver(), accepted, func() (*http.Request, error) {
 		service.cluster = s.clusterName()
 		return s.requestOf(ctx, service.hook(r, m), r.id, r.Execution, cmp.Or(r.suffix, r.Kind))
 	})
+	if lacksCheck {
+		return fmt.Errorf("%w: the ping key is wrong, or there is no check %s; create one, or add ?create=1", err, TriedJob)
+	}
+	return err
 }
 
-// exchange makes a request unless the receiver is paused. accepted, which may be nil, reports which
-// other statuses count as success. An error with code Invalid is final. Errors only show the host
-// of a URL, as the rest may be secret.
+// exchange makes a request. accepted, which may be nil, reports which other statuses count as success. An error with code
+// Invalid is final, and a [retryAfter] says when to try again. Errors only show the host of a URL, as the rest may be secret.
 func (s *Sender) exchange(
 	ctx context.Context, hook orrery.Webhook, accepted func(status int) bool, build func() (*http.Request, error),
 ) error {
-	host, address := hook.Receiver(), nameOf(hook)
-	addressTicket, err := s.receivers.admit(address)
-	if err != nil {
-		return err
-	}
-	ticket, err := s.receivers.admit(host)
-	if err != nil {
+	if err := s.holds.check(hook.URL); err != nil {
 		return err
 	}
 	request, err := build()
 	if err != nil {
 		return err
 	}
-	reached := false
-	request = request.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { reached = false }, // a new connection, if the old one was closed
-		GotConn: func(httptrace.GotConnInfo) { reached = true },
-	}))
-	response, err := s.client.Do(request)
+	response, err := s.client.Do(request.WithContext(ctx))
 	if err != nil {
 		err = withoutAddress(err)
 		if hook.IsSecret() {
 			err = withoutHost(err)
 		}
-		err = fmt.Errorf("post to %s: %w", host, err)
-		switch {
-		case s.ctx.Err() != nil:
-		case reached: // other addresses there may work
-			s.recordResult(host, ticket, nil, 0)
-			s.recordResult(address, addressTicket, err, 0)
-		default:
-			s.recordResult(host, ticket, err, 0)
-		}
-		return err
+		return fmt.Errorf("post to %s: %w", hook.Receiver(), err)
 	}
 	defer response.Body.Close()
 	if s.answered != nil {
 		s.answered(response)
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, 64<<10) // so the connection can be reused
-	if err = statusError(host, response); err != nil && accepted != nil && accepted(response.StatusCode) {
-		err = nil
+	err = statusError(hook.Receiver(), response)
+	if err == nil || (accepted != nil && accepted(response.StatusCode)) {
+		return nil
 	}
-	s.recordResult(host, ticket, nil, 0) // the host works, whatever it answered
-	if orrery.CodeOf(err) == orrery.Invalid {
-		s.recordResult(address, addressTicket, nil, 0) // the request is at fault, not the address
-	} else {
-		s.recordResult(address, addressTicket, err, parseRetryAfter(response))
+	if wait := network.RetryAfter(response); wait > 0 && orrery.CodeOf(err) != orrery.Invalid {
+		return s.holds.begin(hook.URL, err, wait)
 	}
 	return err
 }
 
-// nameOf identifies the URL of a receiver without revealing it.
-func nameOf(hook orrery.Webhook) string {
+// hash tells texts apart, and is too short to give a secret away.
+func hash(text string) uint32 {
 	h := fnv.New32a()
-	_, _ = io.WriteString(h, hook.URL)
-	return fmt.Sprintf("%s/… (%08x)", hook.Receiver(), h.Sum32())
-}
-
-// parseRetryAfter returns the pause that a response requests, in seconds or as a date; 0: none.
-func parseRetryAfter(r *http.Response) time.Duration {
-	text := r.Header.Get("Retry-After")
-	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds > 0 { // some servers send fractions
-		return time.Duration(min(seconds, maxRetryAfter.Seconds()) * float64(time.Second))
-	}
-	if at, err := http.ParseTime(text); err == nil {
-		return max(0, time.Until(at))
-	}
-	return 0
-}
-
-func (s *Sender) recordResult(name string, ticket int, err error, pause time.Duration) {
-	switch changed := s.receivers.record(name, ticket, err, pause); {
-	case changed && err != nil:
-		s.cfg.Log.Warn("notification receiver keeps failing: pausing it", "receiver", name, "error", err)
-	case changed:
-		s.cfg.Log.Info("notification receiver has recovered", "receiver", name)
-	}
+	_, _ = io.WriteString(h, text)
+	return h.Sum32()
 }
 
 func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook orrery.Webhook) (*http.Request, error) {
@@ -374,7 +381,7 @@ func (s *Sender) request(ctx context.Context, n *orrerypb.Notification, hook orr
 	}
 	hook, err = hook.FillSecrets(notice, secrets)
 	if err != nil {
-		return nil, err
+		return nil, option.AdviseScope(err, n.GetScope())
 	}
 	return s.requestOf(ctx, hook, n.GetId(), n.GetExecution(), keySuffix(n))
 }
@@ -401,8 +408,8 @@ func (s *Sender) requestOf(
 		if kind == store.NotificationLate { // it has no execution
 			key = fmt.Sprintf("%d-%s", id, kind)
 		}
-		if s.cfg.Cluster != nil && s.cfg.Cluster() != "" {
-			key = s.cfg.Cluster() + "-" + key
+		if cluster := s.clusterID(); cluster != "" {
+			key = cluster + "-" + key
 		}
 		setDefault(request.Header, "Idempotency-Key", key)
 		setDefault(request.Header, HeaderNotification, strconv.FormatUint(id, 10))

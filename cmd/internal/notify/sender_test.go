@@ -2,7 +2,6 @@ package notify
 
 import (
 	"context"
-	"errors"
 	"io"
 	"log/slog"
 	"maps"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
@@ -24,6 +24,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
+	routing "github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -36,14 +37,16 @@ const timeout = 2 * time.Minute
 type harness struct {
 	*Sender
 	t    *testing.T
-	done chan actors.NotifyDone
+	done chan any
 	log  witness.Log
+
+	surveyed time.Duration // after ended, the time of the latest survey
 }
 
 func open(
 	t *testing.T, hooks Hooks, ask func(context.Context, *orrerypb.Request) (*orrerypb.Response, error),
 ) *harness {
-	h := &harness{t: t, done: make(chan actors.NotifyDone, 1000)}
+	h := &harness{t: t, done: make(chan any, 1000)}
 	if ask == nil {
 		_, record := failed("the \"disk\" is full")
 		ask = func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
@@ -53,7 +56,7 @@ func open(
 	h.Sender = New(Config{
 		Self: "m3", Network: network.System(), Hooks: hooks, Ask: ask,
 		Log:     slog.New(slog.NewTextHandler(&h.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
-		Deliver: func(msg any) { h.done <- msg.(actors.NotifyDone) },
+		Deliver: func(msg any) { h.done <- msg },
 	})
 	t.Cleanup(h.Close)
 	return h
@@ -61,13 +64,46 @@ func open(
 
 func (h *harness) next() actors.NotifyDone {
 	h.t.Helper()
+	return h.nextAnswer().(actors.NotifyDone)
+}
+
+func (h *harness) nextAnswer() any {
+	h.t.Helper()
 	select {
-	case done := <-h.done:
-		return done
+	case answer := <-h.done:
+		return answer
 	case <-time.After(timeout):
 		h.t.Fatal("nothing was delivered")
-		return actors.NotifyDone{}
+		return nil
 	}
+}
+
+// routes returns the receivers of a notification.
+func (h *harness) routes(n *orrerypb.Notification) []routing.Route {
+	h.t.Helper()
+	h.Notify(n)
+	return h.nextAnswer().(routing.Routed).Routes
+}
+
+// notify tries a notification once at each of its receivers. It returns the first failure, if there is one.
+func (h *harness) notify(n *orrerypb.Notification, others ...*orrerypb.Notification) (first actors.NotifyDone) {
+	h.t.Helper()
+	h.Notify(n)
+	answer := h.nextAnswer()
+	routed, isRouted := answer.(routing.Routed)
+	if !isRouted {
+		return answer.(actors.NotifyDone)
+	}
+	for _, route := range routed.Routes {
+		n := proto.CloneOf(n)
+		n.Delivery = &orrerypb.Delivery{Receiver: route.Receiver, Others: others}
+		h.Notify(n)
+		done := h.next()
+		if first.Err == "" {
+			first = done
+		}
+	}
+	return first
 }
 
 // post sends a notification to a webhook and returns what is delivered.
@@ -145,8 +181,7 @@ func TestConfiguredWebhooks(t *testing.T) {
 	notify := func(kind string) {
 		n, _ := failed("")
 		n.Kind = kind
-		h.Notify(n)
-		if done := h.next(); done.Err != "" {
+		if done := h.notify(n); done.Err != "" {
 			t.Fatal(done.Err)
 		}
 	}
@@ -203,20 +238,19 @@ func TestParseHeaders(t *testing.T) {
 	}
 }
 
-// A URL that sends Retry-After is paused; other URLs of the same host are not.
+// A receiver gets no request during the pause that it has asked for, but its callers keep asking.
 func TestRetryAfter(t *testing.T) {
 	for name, test := range map[string]struct {
 		status int
 		after  string
-		wait   time.Duration // at least
+		pause  time.Duration
 	}{
-		"too many requests":      {429, "30", 29 * time.Second},
-		"until a date":           {429, time.Now().Add(time.Hour).UTC().Format(http.TimeFormat), 59 * time.Minute},
-		"for longer than it may": {429, "1e9", 59 * time.Minute},
-		"a host that is busy":    {503, "120", time.Minute},
+		"too many requests":      {429, "300", 5 * time.Minute},
+		"until a date":           {429, time.Now().Add(time.Hour).UTC().Format(http.TimeFormat), time.Hour},
+		"for longer than it may": {429, "1e9", time.Hour},
+		"a host that is busy":    {503, "600.5", 10 * time.Minute},
 		"no word of how long":    {429, "", 0},
 		"not a time":             {429, "soon", 0},
-		"wrong credentials":      {401, "", 0},
 	} {
 		url, got := listen(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/busy" {
@@ -224,25 +258,35 @@ func TestRetryAfter(t *testing.T) {
 				w.WriteHeader(test.status)
 			}
 		})
-		h := open(t, Hooks{}, nil)
-		busy := orrery.Webhook{URL: url + "/busy"}
-		tries := 1
-		if test.wait == 0 {
-			tries = failuresUntilPause
-		}
-		for range tries {
-			if done := h.post(busy); done.Err == "" || done.Final || done.Wait != 0 {
-				t.Errorf("%s: delivered %+v", name, done)
-			}
-		}
-		if test.wait > 0 { // otherwise the pause is a second, which a slow machine may overrun
-			if done := h.post(busy); done.Wait < test.wait || done.Wait > maxRetryAfter || len(got()) != tries {
-				t.Errorf("%s: then %+v after %d requests", name, done, len(got()))
-			}
+		h, busy := open(t, Hooks{}, nil), orrery.Webhook{URL: url + "/busy"}
+		h.post(busy)
+		done := h.post(busy)
+		isHeld := len(got()) == 1 && done.Wait == askAgainAfter && strings.Contains(done.Err, "asked for a pause until")
+		left := max(0, time.Until(h.holds.byURL[busy.URL].until))
+		if done.Err == "" || done.Final || isHeld != (test.pause > 0) || (left-test.pause).Abs() > timeout {
+			t.Errorf("%s: delivered %+v after %d requests, and %s are left", name, done, len(got()), left)
 		}
 		if done := h.post(orrery.Webhook{URL: url + "/other"}); done.Err != "" {
 			t.Errorf("%s: another address there: %+v", name, done)
 		}
+	}
+}
+
+func TestASuccessfulTestEndsAPause(t *testing.T) {
+	var isBusy atomic.Bool
+	url, _ := listen(t, func(w http.ResponseWriter, _ *http.Request) {
+		if isBusy.Swap(false) {
+			w.Header().Set("Retry-After", "3600")
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	})
+	h := open(t, Hooks{Services: services(t, "webhook "+url)}, state(owned("")))
+	isBusy.Store(true)
+	h.notify(end(1, orrery.OutcomeFailed))
+	before := h.notify(end(1, orrery.OutcomeFailed))
+	result, err := h.Test(t.Context(), "config:1", "", orrery.NewsFailure)
+	if after := h.notify(end(1, orrery.OutcomeFailed)); before.Err == "" || err != nil || after.Err != "" {
+		t.Errorf("%+v, then the test %+v, %v, then %+v", before, result, err, after)
 	}
 }
 
@@ -345,142 +389,13 @@ func TestCertificatesAreVerified(t *testing.T) {
 	}
 }
 
-// A hanging receiver times out, is then paused, and blocks no other.
-func TestHangingReceiver_long(t *testing.T) {
+func TestAHangingReceiverTimesOut_long(t *testing.T) {
 	longtest.Only(t)
 	t.Parallel()
-	release := make(chan struct{})
-	host, got := listen(t, func(_ http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/works" {
-			return
-		}
-		select {
-		case <-release:
-		case <-r.Context().Done():
-		}
-	})
-	hanging, works := host+"/hangs", host+"/works"
-	h := open(t, Hooks{}, nil)
-	var rested atomic.Int64 // the first pause is shorter than this test may be stalled
-	begin := time.Now()
-	h.receivers.now = func() time.Time { return begin.Add(time.Duration(rested.Load())) }
-	n, _ := failed("")
-	n.Webhook = &orrerypb.Webhook{Url: hanging} // shared from here on, and not to be changed
-	for range failuresUntilPause {
-		h.Notify(n)
-	}
-	if done := h.post(orrery.Webhook{URL: works}); done.Err != "" {
-		t.Errorf("another address there: %+v", done)
-	}
-	for range failuresUntilPause {
-		if done := h.next(); !strings.Contains(done.Err, "no answer within 8s") || done.Final {
-			t.Errorf("delivered %+v", done)
-		}
-	}
-	done := h.post(orrery.Webhook{URL: hanging})
-	if !strings.Contains(done.Err, "is paused for") || done.Final ||
-		done.Wait <= 0 || len(got()) != failuresUntilPause+1 {
-		t.Errorf("then: %+v after %d requests", done, len(got()))
-	}
-	if done := h.post(orrery.Webhook{URL: works}); done.Err != "" {
-		t.Errorf("another address there, then: %+v", done)
-	}
-	if log := h.log.String(); strings.Count(log, "keeps failing: pausing it") != 1 {
-		t.Errorf("logged %s", log)
-	}
-	close(release)
-	rested.Store(int64(firstPause))
-	if done := h.post(orrery.Webhook{URL: hanging}); done.Err != "" {
-		t.Errorf("after the rest: %+v", done)
-	}
-	if log := h.log.String(); strings.Count(log, "has recovered") != 1 {
-		t.Errorf("logged %s", log)
-	}
-}
-
-// An unreachable host has recovered as soon as it accepts a connection, whatever happens to that
-// request.
-func TestHostRecoversForAllURLs(t *testing.T) {
-	host, _ := listen(t, func(_ http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/breaks" {
-			panic(http.ErrAbortHandler)
-		}
-	})
-	h := open(t, Hooks{}, nil)
-	now := time.Now()
-	h.receivers.now = func() time.Time { return now }
-	for range failuresUntilPause {
-		h.receivers.record(orrery.Webhook{URL: host}.Receiver(), 0, errors.New("refused"), 0)
-	}
-	if done := h.post(orrery.Webhook{URL: host + "/works"}); !strings.Contains(done.Err, "is paused for") {
-		t.Fatalf("while it is gone: %+v", done)
-	}
-	now = now.Add(firstPause)
-	if done := h.post(orrery.Webhook{URL: host + "/breaks"}); done.Err == "" {
-		t.Fatalf("delivered %+v", done)
-	}
-	if done := h.post(orrery.Webhook{URL: host + "/works"}); done.Err != "" {
-		t.Errorf("another address there: %+v", done)
-	}
-}
-
-// After a pause only one of many requests is admitted. The pauses grow up to their limit.
-func TestPauses(t *testing.T) {
-	now := time.Unix(0, 0)
-	r := newReceivers()
-	r.now = func() time.Time { return now }
-	bad := errors.New("503")
-	for range failuresUntilPause {
-		ticket, err := r.admit("h")
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.record("h", ticket, bad, 0)
-	}
-	for rest := firstPause; rest < 4*maxPause; rest *= 2 {
-		now = now.Add(min(rest, maxPause) - 1)
-		alone, ok := errors.AsType[*pausedError](admitted(r))
-		if !ok || alone.wait != 1 {
-			t.Fatalf("before %v have passed: %+v", rest, alone)
-		}
-		now = now.Add(1)
-		ticket, err := r.admit("h")
-		if err != nil || admitted(r) == nil {
-			t.Fatalf("after %v: %v; and then one more", rest, err)
-		}
-		r.record("h", ticket, bad, 0)
-	}
-	if !r.record("h", 0, nil, 0) || admitted(r) != nil || r.record("h", 0, nil, 0) {
-		t.Error("one that is back is not asked")
-	}
-	for i := range 3 * maxReceivers {
-		r.record(string(rune(i)), 0, bad, 0)
-	}
-	if len(r.failing) > maxReceivers {
-		t.Errorf("%d receivers are remembered", len(r.failing))
-	}
-}
-
-func admitted(r *receivers) error {
-	_, err := r.admit("h")
-	return err
-}
-
-// Concurrent requests that fail after the pause has started do not extend it.
-func TestConcurrentFailuresCountOnce(t *testing.T) {
-	now := time.Unix(0, 0)
-	r := newReceivers()
-	r.now = func() time.Time { return now }
-	tickets := make([]int, maxInFlight)
-	for i := range tickets {
-		tickets[i], _ = r.admit("h")
-	}
-	for _, ticket := range tickets {
-		r.record("h", ticket, errors.New("503"), 0)
-	}
-	now = now.Add(firstPause)
-	if err := admitted(r); err != nil {
-		t.Errorf("after the first rest: %v", err)
+	url, _ := listen(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	done := open(t, Hooks{}, nil).post(orrery.Webhook{URL: url})
+	if !strings.Contains(done.Err, "no answer within 8s") || done.Final {
+		t.Errorf("delivered %+v", done)
 	}
 }
 

@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
-	"mime"
 	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/orrery-scheduler/orrery"
@@ -26,10 +24,12 @@ type Service struct {
 	key  string // "": none
 	kind *serviceKind
 
+	incidents bool // it gets incidents instead of events
+
 	scope *orrery.Scope // that defines it; nil: the member's configuration does
 	alias string        // secret://NAME, if url came from there
 
-	stored string // the name under which the cluster stores it; url and key are then still sealed
+	stored receiver.ID // under which the cluster stores it; url and key are then still sealed
 
 	cluster string // name of this cluster; "": unknown
 }
@@ -42,14 +42,27 @@ type serviceKind struct {
 
 	// pings means that it monitors each job itself, and gets every start and end.
 	pings bool
-	// alerts means that it groups alerts and closes them on recovery.
-	alerts bool
 	// expires means that it resolves alerts that are not repeated.
 	expires bool
 
-	// request returns the request to post. Its URL defaults to that of the service.
-	request func(s Service, r *report, m message) orrery.Webhook
+	// These return the request to post, whose URL defaults to that of the service. A chat takes a message about events
+	// or incidents. Any other service has its own form for each of the two that it can get.
+	chat    func(s Service, m message) orrery.Webhook
+	ofEvent func(s Service, r *report, m message) orrery.Webhook
+	ofNews  func(s Service, n news) orrery.Webhook
 }
+
+// The services that take no such request.
+const (
+	mailService      = "mail"      // an address, through the configured mail server
+	heartbeatService = "heartbeat" // a check that expects a ping for as long as the cluster schedules
+)
+
+// forPeople reports whether people read the service's messages as they come.
+func (k *serviceKind) forPeople() bool { return k.chat != nil || k.name == mailService }
+
+// takesEvents reports whether the service can get events. Otherwise it always gets incidents.
+func (k *serviceKind) takesEvents() bool { return k.chat != nil || k.ofEvent != nil }
 
 // Limits of the services, from their documentation.
 const (
@@ -63,21 +76,17 @@ const (
 )
 
 var serviceKinds = []*serviceKind{
-	{name: "slack", request: slack},
-	{name: "teams", request: teams},
-	{name: "discord", request: discord},
-	{name: "ntfy", request: ntfy},
-	{
-		name:    "pagerduty",
-		preset:  "https://events.pagerduty.com/v2/enqueue",
-		needKey: true,
-		alerts:  true,
-		request: pagerDuty,
-	},
-	{name: "alertmanager", alerts: true, expires: true, request: alertmanager},
-	{name: "healthchecks", pings: true, request: healthchecks},
-	{name: "cronitor", pings: true, request: cronitor},
-	{name: receiver.Webhook, request: webhook},
+	{name: "slack", chat: slack},
+	{name: "teams", chat: teams},
+	{name: "discord", chat: discord},
+	{name: "ntfy", chat: ntfy},
+	{name: mailService},
+	{name: "pagerduty", preset: "https://events.pagerduty.com/v2/enqueue", needKey: true, ofNews: pagerDuty},
+	{name: "alertmanager", expires: true, ofNews: alertmanager},
+	{name: "healthchecks", pings: true, ofEvent: healthchecks},
+	{name: "cronitor", pings: true, ofEvent: cronitor},
+	{name: heartbeatService},
+	{name: receiver.Webhook, ofEvent: webhook, ofNews: incidentWebhook},
 }
 
 // ServiceNames returns the names of the known services.
@@ -94,6 +103,20 @@ func kindNamed(name string) *serviceKind {
 		return serviceKinds[at]
 	}
 	return nil
+}
+
+// serviceNamed returns a service without its address. The name may end in [receiver.IncidentsSuffix]. The error lists the
+// names.
+func serviceNamed(name string) (Service, error) {
+	name, wantsIncidents := strings.CutSuffix(name, receiver.IncidentsSuffix)
+	switch kind := kindNamed(name); {
+	case kind == nil:
+		return Service{}, fmt.Errorf("expected a line that begins with one of %s", strings.Join(ServiceNames(), ", "))
+	case wantsIncidents && (kind.pings || name == heartbeatService):
+		return Service{}, fmt.Errorf("%s gets no incidents: expected a chat, mail or webhook", name)
+	default:
+		return Service{Name: name, kind: kind, incidents: wantsIncidents || !kind.takesEvents()}, nil
+	}
 }
 
 // ParseServices parses services in the form "NAME URL" or "NAME URL KEY". Errors omit URLs and
@@ -119,11 +142,15 @@ func parseService(fields []string, secrets bool) (Service, error) {
 	if len(fields) == 0 {
 		return Service{}, fmt.Errorf(`expected "NAME URL", such as "ntfy https://ntfy.sh/topic"`)
 	}
-	kind := kindNamed(strings.ToLower(fields[0]))
-	if kind == nil {
-		return Service{}, fmt.Errorf("expected a line that begins with one of %s", strings.Join(ServiceNames(), ", "))
+	s, err := serviceNamed(strings.ToLower(fields[0]))
+	if err != nil {
+		return Service{}, err
 	}
-	s, rest := Service{Name: kind.name, kind: kind}, fields[1:]
+	rest := fields[1:]
+	if s.Name == mailService {
+		s.url, err = parseMailbox(rest)
+		return s, err
+	}
 	s.url = s.kind.preset
 	if len(rest) > 0 &&
 		(s.url == "" || len(rest) > 1 || (strings.Contains(rest[0], "://") && secretName(rest[0]) == "")) {
@@ -135,6 +162,8 @@ func parseService(fields []string, secrets bool) (Service, error) {
 		rest = rest[1:]
 	}
 	switch {
+	case secrets && s.Name == heartbeatService:
+		return Service{}, fmt.Errorf("%s: it is about the whole cluster; expected it among the cluster's receivers", s.Name)
 	case !secrets && secretName(s.url)+secretName(s.key) != "":
 		return Service{}, fmt.Errorf("%s: only a scope can refer to a secret; expected the value itself", s.Name)
 	case !isHTTP(s.url) && secretName(s.url) == "":
@@ -152,9 +181,44 @@ func isHTTP(address string) bool {
 	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != ""
 }
 
+// host returns where the service is, without anything secret.
+func (s Service) host() string {
+	if s.Name == mailService {
+		return s.url
+	}
+	return s.receiver().Receiver()
+}
+
 // hook returns the filled-in request for a report.
 func (s Service) hook(r *report, m message) orrery.Webhook {
-	h := s.kind.request(s, r, m)
+	if s.kind.chat != nil {
+		return s.complete(s.kind.chat(s, m))
+	}
+	return s.complete(s.kind.ofEvent(s, r, m))
+}
+
+// hookOfNews returns the filled-in request for changes of incidents.
+func (s Service) hookOfNews(n news) orrery.Webhook {
+	if s.kind.chat != nil {
+		return s.complete(s.kind.chat(s, n.message()))
+	}
+	return s.complete(s.kind.ofNews(s, n))
+}
+
+// withBearer adds the service's key to a request, if it has one.
+func (s Service) withBearer(h orrery.Webhook) orrery.Webhook {
+	if s.key == "" {
+		return h
+	}
+	if h.Headers == nil {
+		h.Headers = map[string]string{}
+	}
+	h.Headers["Authorization"] = "Bearer " + s.key
+	return h
+}
+
+// complete gives a request the service's URL and the type JSON, unless it has its own.
+func (s Service) complete(h orrery.Webhook) orrery.Webhook {
 	h.URL = cmp.Or(h.URL, s.url)
 	if h.Headers == nil {
 		h.Headers = map[string]string{}
@@ -179,133 +243,13 @@ func payload(value any) orrery.Webhook {
 	return orrery.Webhook{Payload: string(text)}
 }
 
-// truncated returns the body of a message, shortening the output first.
-func (m message) truncated(limit int) string {
-	if over := len(m.body()) - limit; over > 0 {
-		m.output = cut(m.output, max(0, len(m.output)-over-len("…")))
-	}
-	return cut(m.body(), limit)
-}
-
 // webhook posts the summary that other webhooks get without a payload.
 func webhook(s Service, r *report, _ message) orrery.Webhook {
 	h, err := orrery.Webhook{}.Fill(r.Notice)
 	if err != nil {
 		panic("notify: " + err.Error()) // there is no template that could fail
 	}
-	if s.key != "" {
-		h.Headers["Authorization"] = "Bearer " + s.key
-	}
-	return h
-}
-
-// slackEscapes escapes Slack's special characters, so that a job's output cannot mention users.
-var slackEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
-
-func slack(_ Service, _ *report, m message) orrery.Webhook {
-	sign := ":red_circle:"
-	if m.good {
-		sign = ":large_green_circle:"
-	}
-	if m.asks {
-		sign = ":raised_hand:"
-	}
-	// Escaping makes a text up to five times longer.
-	text := slackEscapes.Replace(m.title + "\n" + m.truncated(slackText/2))
-	return payload(map[string]any{"text": sign + " " + cut(text, slackText), "unfurl_links": false})
-}
-
-func discord(_ Service, _ *report, m message) orrery.Webhook {
-	return payload(map[string]any{
-		"content":          m.title + "\n" + m.truncated(discordText-len(m.title)-1),
-		"allowed_mentions": map[string]any{"parse": []string{}}, // a job's output must not mention users
-	})
-}
-
-func teams(_ Service, _ *report, m message) orrery.Webhook {
-	colour := "Attention"
-	if m.good {
-		colour = "Good"
-	}
-	if m.asks {
-		colour = "Accent"
-	}
-	link := m.link
-	m.link = ""
-	card := map[string]any{
-		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.4",
-		"body": []any{
-			map[string]any{"type": "TextBlock", "text": m.title, "weight": "Bolder", "color": colour, "wrap": true},
-			map[string]any{
-				"type": "TextBlock",
-				"text": strings.ReplaceAll(m.truncated(teamsText/2), "\n", "\n\n"),
-				"wrap": true,
-			},
-		},
-	}
-	if link != "" {
-		card["actions"] = []any{map[string]any{"type": "Action.OpenUrl", "title": "Open", "url": link}}
-	}
-	return payload(map[string]any{"type": "message", "attachments": []any{
-		map[string]any{"contentType": "application/vnd.microsoft.card.adaptive", "content": card},
-	}})
-}
-
-func ntfy(s Service, _ *report, m message) orrery.Webhook {
-	h := orrery.Webhook{Headers: map[string]string{
-		"Content-Type": "text/plain; charset=utf-8",
-		"Title":        mime.BEncoding.Encode("utf-8", m.title),
-		"Tags":         "rotating_light",
-		"Priority":     "high",
-	}}
-	if m.asks {
-		h.Headers["Tags"] = "raised_hand"
-	} else if m.good {
-		h.Headers["Tags"] = "white_check_mark"
-		h.Headers["Priority"] = "default"
-	}
-	if m.link != "" {
-		h.Headers["Click"] = m.link
-	}
-	if s.key != "" {
-		h.Headers["Authorization"] = "Bearer " + s.key
-	}
-	h.Payload = m.truncated(ntfyText)
-	return h
-}
-
-// incident returns PagerDuty's key for the incident of a job. Clusters that share an account may have
-// jobs of the same name.
-func (s Service) incident(job string) string {
-	if s.cluster != "" {
-		job = s.cluster + "/" + job
-	}
-	return cut("orrery/"+job, pagerDutyKey)
-}
-
-func pagerDuty(s Service, r *report, m message) orrery.Webhook {
-	event := map[string]any{"routing_key": s.key, "dedup_key": s.incident(r.JobName), "event_action": "resolve"}
-	if r.isProblem() {
-		severity := "error"
-		if r.event == orrery.NewsSlow {
-			severity = "warning"
-		}
-		event["event_action"] = "trigger"
-		event["client"] = "Orrery"
-		if m.link != "" {
-			event["client_url"] = m.link
-		}
-		event["payload"] = map[string]any{
-			"summary":        cut(m.title+": "+m.why, pagerDutyTitle),
-			"source":         cmp.Or(r.member, r.ReportingNode),
-			"severity":       severity,
-			"component":      r.JobName,
-			"group":          s.cluster,
-			"timestamp":      r.at.Format(time.RFC3339),
-			"custom_details": map[string]any{"why": m.why, "output": m.output, "execution": r.Execution},
-		}
-	}
-	return payload(event)
+	return s.withBearer(h)
 }
 
 // at returns an address below that of the service, with its query.

@@ -3,16 +3,20 @@ package notify
 import (
 	"flag"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	gomail "github.com/wneessen/go-mail"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/incident"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
@@ -47,8 +51,8 @@ func TestServiceRequests_golden(t *testing.T) {
 	for _, kind := range serviceKinds {
 		for _, line := range []string{kind.name + " https://h/p?q=1 KEY", kind.name + " https://h/alerts/"} {
 			all, err := ParseServices([]string{line})
-			if err != nil {
-				continue // it needs a key
+			if err != nil || !kind.takesEvents() {
+				continue
 			}
 			for _, s := range stories {
 				if (s.Kind == store.NotificationBefore && !kind.pings) || (all[0].key == "" && s.ExitCode != 3) {
@@ -63,15 +67,12 @@ func TestServiceRequests_golden(t *testing.T) {
 					link = "https://o/"
 					all[0].cluster = "main"
 				}
-				h := all[0].hook(&s, s.message([]string{"other failed"}, link))
-				fmt.Fprintf(&got, "%s, when it %s\n%s\n", line, s.headline(), h.URL)
-				for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
-					fmt.Fprintf(&got, "%s: %s\n", name, h.Headers[name])
-				}
-				fmt.Fprintf(&got, "%s\n\n", h.Payload)
+				h := all[0].hook(&s, withOthers(s.message(link), "other failed"))
+				printRequest(&got, line+", when it "+s.headline(), h)
 			}
 		}
 	}
+	printIncidents(t, &got)
 	if *update {
 		if err := os.WriteFile(path, []byte(got.String()), 0o644); err != nil {
 			t.Fatal(err)
@@ -86,6 +87,39 @@ func TestServiceRequests_golden(t *testing.T) {
 	}
 }
 
+func printRequest(to io.Writer, about string, h orrery.Webhook) {
+	fmt.Fprintf(to, "%s\n%s\n", about, h.URL)
+	for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
+		fmt.Fprintf(to, "%s: %s\n", name, h.Headers[name])
+	}
+	fmt.Fprintf(to, "%s\n\n", h.Payload)
+}
+
+// printIncidents prints the requests for the life of a job's incident and of a problem's.
+func printIncidents(t *testing.T, to io.Writer) {
+	backup := incident.Incident{Entry: failureOf("backup", 0), Kinds: []string{"failed"}}
+	member := incident.Incident{
+		Entry: incident.Entry{ID: "problem:member:db1", Severity: incident.Error, Since: ended, Title: "member db1 does not answer"},
+		Below: failuresOf(2),
+	}
+	for _, name := range []string{"slack-incidents", "webhook-incidents", "pagerduty", "alertmanager"} {
+		service := services(t, name+" https://h/p KEY")[0]
+		service.cluster = "main"
+		for _, one := range []incident.Incident{backup, member} {
+			var tracker incident.Tracker
+			var told []*orrerypb.Told
+			for day, present := range [][]incident.Incident{{one}, {one}, nil, nil} {
+				at := ended.Add(time.Minute).AddDate(0, 0, day)
+				for _, change := range tracker.Changes(incident.Survey{At: at}, present, told) {
+					h := service.hookOfNews(news{[]incident.Change{change}, at, "https://o/", "m3"})
+					printRequest(to, fmt.Sprintf("%s, when %s is %s", name, one.ID, change.Event), h)
+					told = []*orrerypb.Told{change.Told}
+				}
+			}
+		}
+	}
+}
+
 // A message quotes only the job's own output: the sentence before it says how it ended.
 func TestOwnOutput(t *testing.T) {
 	for output, want := range map[string]string{
@@ -95,12 +129,12 @@ func TestOwnOutput(t *testing.T) {
 		"a\nexit status 3; output:\nnot our line\n": "a\nexit status 3; output:\nnot our line",
 	} {
 		s := report{Notice: orrery.Notice{Outcome: "failed", ExitCode: 3, Output: output}, event: orrery.NewsFailure}
-		if got := s.message(nil, "").output; got != want {
+		if got := s.message("").output; got != want {
 			t.Errorf("%q: quotes %q, want %q", output, got, want)
 		}
 	}
 	s := report{Notice: orrery.Notice{Success: true, Output: "exit status 0; output:\nx"}}
-	if got := s.message(nil, "").output; got != s.Output {
+	if got := s.message("").output; got != s.Output {
 		t.Errorf("a success quotes %q", got)
 	}
 }

@@ -20,26 +20,31 @@ import (
 // maxAddress bounds the bytes of a URL and a key. Few servers take a longer request line.
 const maxAddress = 8 << 10
 
-// SecretOf returns the value of a receiver's secret. Errors have code Invalid, and quote nothing.
-func SecretOf(a api.ReceiverAddress) (string, error) {
+// SecretOf returns the service under which a receiver is stored, and the value of its secret. Errors have code Invalid, and
+// quote nothing.
+func SecretOf(a api.ReceiverAddress) (service, value string, _ error) {
 	url, key := strings.TrimSpace(a.URL), strings.TrimSpace(a.Key)
 	kind := kindNamed(a.Service)
 	isInvisible := func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
 	switch {
 	case kind == nil:
-		return "", orrery.Invalidf("service: expected one of %s", strings.Join(ServiceNames(), ", "))
+		return "", "", orrery.Invalidf("service: expected one of %s", strings.Join(ServiceNames(), ", "))
 	case len(url+key) > maxAddress:
-		return "", orrery.Invalidf("the URL and the key have %d bytes: expected at most %d", len(url+key), maxAddress)
+		return "", "", orrery.Invalidf("the URL and the key have %d bytes: expected at most %d", len(url+key), maxAddress)
 	case strings.ContainsFunc(url+key, isInvisible):
-		return "", orrery.Invalidf("the URL or the key contains a space or an invisible character")
-	case !isHTTP(cmp.Or(url, kind.preset)):
-		return "", orrery.Invalidf("url: expected one that begins with http:// or https:// and names a host")
+		return "", "", orrery.Invalidf("the URL or the key contains a space or an invisible character")
+	case a.Service != mailService && !isHTTP(cmp.Or(url, kind.preset)):
+		return "", "", orrery.Invalidf("url: expected one that begins with http:// or https:// and names a host")
 	}
-	value := strings.TrimSpace(cmp.Or(url, kind.preset) + " " + key)
-	if _, err := parseService(strings.Fields(a.Service+" "+value), false); err != nil {
-		return "", orrery.Invalidf("%v", err)
+	service = a.Service
+	if a.Incidents && (kind.takesEvents() || service == heartbeatService) {
+		service += receiver.IncidentsSuffix
 	}
-	return value, nil
+	value = strings.TrimSpace(cmp.Or(url, kind.preset) + " " + key)
+	if _, err := parseService(strings.Fields(service+" "+value), false); err != nil {
+		return "", "", orrery.Invalidf("%v", err)
+	}
+	return service, value, nil
 }
 
 // currentHooks returns the member's hooks, with the stored receivers after its own services.
@@ -54,8 +59,9 @@ func (s *Sender) currentHooks(ctx context.Context) (Hooks, error) {
 	hooks.Services = slices.Clone(hooks.Services)
 	for _, secret := range found.GetSecrets() {
 		id, _ := receiver.Of(secret)
-		if kind := kindNamed(id.Service); kind != nil {
-			hooks.Services = append(hooks.Services, Service{Name: id.Service, kind: kind, stored: id.Name})
+		if service, err := serviceNamed(id.Service); err == nil {
+			service.stored = id
+			hooks.Services = append(hooks.Services, service)
 		}
 	}
 	return hooks, err
@@ -63,7 +69,7 @@ func (s *Sender) currentHooks(ctx context.Context) (Hooks, error) {
 
 // openStored returns a stored receiver with its URL and key. Errors are never final, as it can be set again.
 func (s *Sender) openStored(ctx context.Context, service Service) (Service, error) {
-	id := receiver.ID{Service: service.Name, Name: service.stored}
+	id := service.stored
 	found, err := s.sealed(ctx, id.SecretName())
 	if err != nil {
 		return service, err

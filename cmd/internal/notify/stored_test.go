@@ -44,11 +44,12 @@ func TestAnUnreadableReceiverIsRetriedAndDelaysNoOther(t *testing.T) {
 	h.define(orrery.Scope{Name: "shop"}, storedWebhook(url+"/ops"))
 	withTheKey := h.cfg.OpenSecret
 	h.cfg.OpenSecret = func(string, []byte) (string, error) { return "", errors.New("another key") }
-	if done := h.notify(failureIn(1, "")); done.Final || !strings.Contains(done.Err, "ops cannot be decrypted") {
-		t.Errorf("the first try ended with %+v", done)
+	if done := h.notify(failureIn(1, "")); done.Final || !strings.Contains(done.Err, "ops cannot be decrypted") ||
+		paths(got()) != "/file" {
+		t.Errorf("the first try ended with %+v, after %s", done, paths(got()))
 	}
 	h.cfg.OpenSecret = withTheKey
-	if done := h.notify(failureIn(1, "")); done.Err != "" || paths(got()) != "/file/ops" {
+	if done := h.notify(failureIn(1, "")); done.Err != "" || !strings.HasSuffix(paths(got()), "/ops") {
 		t.Errorf("the second ended with %+v, after %s", done, paths(got()))
 	}
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/notify/mailtest"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func TestAReceiverFailsUntilItIsCured(t *testing.T) {
@@ -25,12 +28,7 @@ func TestAReceiverFailsUntilItIsCured(t *testing.T) {
 		})
 		hooks := Hooks{Services: services(t, "slack "+url+"/bad", "slack "+url+"/ops")}
 		h := open(t, hooks, state(owned("")))
-		for id := range uint64(3) {
-			h.notify(end(id+1, orrery.OutcomeFailed))
-		}
-		h.batcher.now = func() time.Time { return time.Now().Add(batchWindow) }
-		h.notify(end(2, orrery.OutcomeFailed))
-		h.notify(end(3, orrery.OutcomeFailed))    // was in the refused batch
+		h.notify(end(1, orrery.OutcomeFailed))
 		h.notify(end(4, orrery.OutcomeSucceeded)) // is not for a chat
 		h.Reload(hooks)
 		all, err := h.Receivers(t.Context())
@@ -45,5 +43,79 @@ func TestAReceiverFailsUntilItIsCured(t *testing.T) {
 		if left := h.Undelivered(); len(left) > 0 {
 			t.Errorf("after %s: %+v", name, left)
 		}
+	}
+}
+
+// A paused receiver gets one request a minute, so most of its jobs have no try of their own.
+func TestJobsThatWaitForAFailingReceiverAreListed(t *testing.T) {
+	h := open(t, Hooks{}, nil)
+	to := destination{receiver: identity{name: "config:webhook"}}
+	n := end(1, orrery.OutcomeFailed)
+	n.Delivery = &orrerypb.Delivery{Waiting: []*orrerypb.Notification{{Job: "payroll"}}}
+	down := errors.New("503")
+	_ = h.failures.tried(n, to, down)
+	for _, job := range []string{"backup", "payroll"} {
+		to.job = job
+		h.failures.failed(to, down, time.Time{}, time.Now().Add(failingAfter))
+	}
+	if left := h.failures.list(time.Now()); len(left) != 2 {
+		t.Errorf("listed %+v", left)
+	}
+	_ = h.failures.tried(n, to, nil)
+	if left := h.failures.list(time.Now()); len(left) > 0 {
+		t.Errorf("after a success: %+v", left)
+	}
+	if log := h.log.String(); strings.Count(log, "keeps failing") != 1 || strings.Count(log, "has recovered") != 1 {
+		t.Errorf("logged %s", log)
+	}
+}
+
+func TestAMailTestGoesToTheFailingOwner(t *testing.T) {
+	server := mailtest.New(t, mailtest.Options{Answers: map[string]string{"RCPT eve@example.org": "550 5.1.1 no such user"}})
+	h := mailer(t, server, Mail{}, owned("eve@example.org"))
+	h.notify(end(1, orrery.OutcomeFailed))
+	if result, _ := h.Test(t.Context(), "config:mail", "", orrery.NewsFailure); !strings.Contains(result.Error, "no such user") {
+		t.Errorf("the test has ended with %+v", result)
+	}
+	if result, _ := h.Test(t.Context(), "config:mail", "ann@example.org", orrery.NewsFailure); result.Error != "" {
+		t.Fatalf("%+v", result)
+	}
+	if left := h.Undelivered(); len(left) != 1 {
+		t.Errorf("after a test of another address, the status lists %+v", left)
+	}
+}
+
+func TestTheFailureOfAnOwnWebhookFollowsItsURL(t *testing.T) {
+	url, _ := listen(t, func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.Header.Get("Idempotency-Key"), "before") {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	})
+	h := open(t, Hooks{}, nil)
+	start := end(1, orrery.OutcomeNone)
+	start.Kind = "before"
+	start.Webhook = &orrerypb.Webhook{Url: url}
+	start.Delivery = &orrerypb.Delivery{Owner: start.Job}
+	h.notify(start)
+	if left := h.Undelivered(); len(left) != 1 || !left[0].Made.After(ended) {
+		t.Errorf("the job still has that webhook, so no edit may hide %+v", left)
+	}
+	h.post(orrery.Webhook{URL: url})
+	if left := h.Undelivered(); len(left) > 0 {
+		t.Errorf("after that URL has taken an end: %+v", left)
+	}
+}
+
+func TestARefusedSummaryNamesEachJobsOwnExecution(t *testing.T) {
+	var f failures
+	other := &orrerypb.Notification{Job: "report", Execution: 8}
+	n := &orrerypb.Notification{Job: "backup", Execution: 7, Delivery: &orrerypb.Delivery{Others: []*orrerypb.Notification{other}}}
+	_ = f.tried(n, destination{receiver: identity{name: "chat"}}, orrery.Invalidf("410 Gone"))
+	errs := map[string]string{}
+	for _, left := range f.list(time.Now()) {
+		errs[left.Job] = left.Err
+	}
+	if !strings.Contains(errs["backup"], "execution 7 was") || !strings.Contains(errs["report"], "execution 8 was") {
+		t.Errorf("the refusals are %q", errs)
 	}
 }

@@ -115,7 +115,7 @@ func maskerOf(in, name string) masker {
 			return maskTrigger
 		}
 	case "orrery.Result":
-		if name == "Output" {
+		if name == "Output" || name == "Excerpt" {
 			return maskOption
 		}
 		if name == "Results" {

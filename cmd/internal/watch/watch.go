@@ -22,6 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -183,7 +184,7 @@ func (s *subscription) options() (_ *orrery.OptionValues, err error) {
 	}
 	options, err := orrery.FillSecrets(t.Kind, t.Options, secrets)
 	if err != nil {
-		return nil, err
+		return nil, option.AdviseScope(err, s.trigger.GetConfinement().GetScope())
 	}
 	s.masks = strings.NewReplacer(masks...)
 	return set.Read(options), nil

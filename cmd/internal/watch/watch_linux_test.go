@@ -372,6 +372,17 @@ func TestAFailedSubscriptionSaysWhyWithoutSecrets(t *testing.T) {
 	}
 }
 
+func TestTheAdviceForAMissingSecretNamesTheScope(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	trigger := m.trigger("nats", map[string]string{"url": "secret://broker", "subject": "a"})
+	trigger.Confinement = &orrerypb.Confinement{Scope: "shop"}
+	m.listen(trigger)
+	if ended, _ := m.next().(actors.ListenEnded); !strings.Contains(ended.Err, "--scope shop") {
+		t.Errorf("got %q", ended.Err)
+	}
+}
+
 func TestAScanFindsRegularFiles(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)

@@ -65,6 +65,8 @@ export interface Archive {
   endpoint?: string;
   region?: string;
   addressing?: string;
+  sse?: string;
+  sse_kms_key_id?: string;
   /** of the history, which the storage must show; it stays when the archive moves or the cluster is rebuilt */
   id?: string;
   /** number of executions and audit entries that are not written yet */
@@ -161,6 +163,8 @@ export interface Attention {
   dismissible?: boolean;
   /** of stranded work that has no execution: one before it in its chain, by which to dismiss it */
   behind?: string;
+  /** the ID of the finding that has caused it, such as member:db1; to acknowledge that finding covers this entry */
+  under?: string;
   /** other jobs that the same cure lets run */
   stranded?: Array<string>;
   /** the stranded jobs that a new run in place of the cure would leave waiting */
@@ -520,6 +524,8 @@ export interface Cure {
   command: string;
   /** with retry: an execution of that job that has succeeded since, for other work */
   newer_success?: string;
+  /** with cancel: all executions of the job that wait or run, and not only that one */
+  all?: boolean;
   /** with run: the date to run for; absent: today */
   date?: string;
   /** with run or retry: the values to give */
@@ -737,8 +743,10 @@ export interface Execution {
   left_out_count?: number;
   /** the first 100 members that were left out and have not caught up. Once the execution has succeeded, its retry runs on them */
   lacking?: Array<string>;
-  /** with the reasons start_failed and restarted, and for an HTTP call without a response: the cause in the words of its member, if that has reported one */
+  /** with the reasons start_failed and restarted, and for an HTTP call: the cause in the words of its member, such as 'HTTP 500', if that has reported one */
   failure?: string;
+  /** plain text that explains a failure better than the end of output: the last lines of stdout and then of stderr, or the status and the start of an HTTP response */
+  excerpt?: string;
   /** the first line of output says why it failed, and the job's own output follows */
   output_has_reason?: boolean;
   /** version of the job that it runs; it follows edits until it has members */
@@ -861,8 +869,10 @@ export interface Finding {
   scope?: string;
   /** one sentence */
   text: string;
-  /** when it began, or when the leader first saw it */
+  /** when it began, or when a leader first saw it */
   since: string;
+  /** number of jobs whose entries in attention are under it, including acknowledged ones */
+  jobs?: number;
   /** absent unless somebody has acknowledged it */
   acknowledged?: Acknowledgement | null;
 }
@@ -1225,6 +1235,10 @@ export interface Member {
   missing_features?: Array<string>;
   /** it cannot write or start jobs, and gets only work that no healthy member can run; only the leader knows */
   sick?: boolean;
+  /** the only user that a job's su may name, because the agent cannot switch to another; - if su is disabled; only the leader knows */
+  only_su?: string;
+  /** the pause that keeps new work from it now; only with resources=true */
+  paused_by?: string;
   /** only for a remote worker, which has no address */
   remote?: RemoteWorker | null;
 }
@@ -1385,8 +1399,8 @@ export interface NamedView {
 export interface Need {
   /** name of the job */
   job: string;
-  /** outcome that the job must have */
-  on?: "success" | "failure" | "lost" | "always";
+  /** outcome that the job must have. An alarm or a clean-up wants 'failure_or_loss', which includes the loss of the job's member */
+  on?: "success" | "failure" | "lost" | "always" | "failure_or_loss";
 }
 
 export interface Notify {
@@ -1400,6 +1414,12 @@ export interface Notify {
   before?: Webhook | null;
   /** called when an execution ends, is missed, or is slow */
   after?: Webhook | null;
+  /** open an incident only after this many failed executions in a row. Events are not delayed. Default: 1, unless alert_after is set */
+  alert_after_failures?: number;
+  /** open an incident for failed or missed executions only after this long without a success, at most 30 days. With alert_after_failures, either one opens it */
+  alert_after?: string;
+  /** mail the owner every execution that has output, as cron does, and no other success except a recovery */
+  output?: boolean;
 }
 
 export interface Occurrence {
@@ -1445,8 +1465,12 @@ export interface Overview {
   member: string;
   /** number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several */
   all_problems?: number;
+  /** number of things that need attention: the findings and the entries of attention that nobody has acknowledged, listed or not, without the entries that are under a finding */
+  all_entries?: number;
   /** what each problem is about, in the same order; older releases send none */
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
+  /** for each problem, in the same order, the ID of the finding that it is below, or an empty text; absent if none is */
+  problems_under?: Array<string>;
   /** the problems that do not repeat attention */
   other_problems?: Array<string>;
   /** those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none */
@@ -1675,8 +1699,10 @@ export interface Receiver {
   /** those that the cluster does not store are named after their place, such as config:mail or scope:shop:1 */
   name: string;
   service: string;
-  /** the scheme, host and port of its URL */
+  /** the scheme, host and port of its URL, or the address of mail */
   host?: string;
+  /** it gets incidents instead of events */
+  incidents?: boolean;
   /** where it is defined; configuration is the leader's */
   source: "cluster" | "configuration" | "scope";
   /** that defines it */
@@ -1954,14 +1980,14 @@ export interface Rerun {
 export interface RestoreChange {
   /** most urgent first */
   effect: "run" | "hold" | "stop" | "continue" | "skip" | "unreadable" | "drop" | "revive" | "revert" | "keep";
-  /** job, booking, trigger, execution, backfill, notification, secret, token, login, worker, roles, settings, calendar, pause, resource or scope */
+  /** job, booking, trigger, execution, backfill, notification, secret, token, login, worker, roles, receivers, settings, calendar, pause, resource or scope */
   kind: string;
-  /** that the bookings or executions belong to */
+  /** that the bookings or executions belong to; with the reason renamed, the job's present name */
   job?: string;
   count: number;
   /** up to 10,000 of them, and fewer once the plan has 100,000: keys, ids or names; of triggers, their jobs */
   names: Array<string>;
-  reason?: "has_run" | "cancelled" | "not_due" | "still_waits" | "since" | "was_open" | "revoked" | "not_in_cluster" | "outdated" | "rebooked" | "retried" | "follows" | "enabled" | "call_key" | "caller";
+  reason?: "has_run" | "cancelled" | "not_due" | "still_waits" | "since" | "was_open" | "revoked" | "not_in_cluster" | "outdated" | "rebooked" | "retried" | "follows" | "enabled" | "renamed" | "changed" | "call_key" | "caller";
   /** the effect and its reason, as a clause */
   why: string;
 }
@@ -1971,6 +1997,8 @@ export interface RestorePlan {
   schedule_paused: boolean;
   /** creating and changing jobs is paused afterwards */
   writes_paused: boolean;
+  /** afterwards the cluster starts no job, sends nothing and writes to no archive */
+  drill?: boolean;
   /** number of jobs that have missed work since the snapshot */
   jobs: number;
   /** number of executions that run_missed would start */
@@ -2084,6 +2112,11 @@ export interface Session {
   clear?: boolean;
 }
 
+export interface SettingsPlan {
+  /** lines for people about the history that would be deleted and the jobs that would move; empty if there is nothing to confirm */
+  effects: Array<string>;
+}
+
 export interface Settled {
   /** how many this request has released or discarded; at most 1,000 */
   settled: number;
@@ -2112,8 +2145,12 @@ export interface Status {
   member: string;
   /** number of jobs that need attention, plus the findings that nobody has acknowledged; one sentence of problems may cover several */
   all_problems?: number;
+  /** number of things that need attention: the findings and the entries of attention that nobody has acknowledged, listed or not, without the entries that are under a finding */
+  all_entries?: number;
   /** what each problem is about, in the same order; older releases send none */
   problem_kinds: ("cluster" | "job" | "pause" | "calendar" | "resource" | "scope" | "worker")[];
+  /** for each problem, in the same order, the ID of the finding that it is below, or an empty text; absent if none is */
+  problems_under?: Array<string>;
   /** the problems that do not repeat attention */
   other_problems?: Array<string>;
   /** those problems one by one, including acknowledged ones, up to 100 of a topic; older releases send none */
@@ -2409,8 +2446,10 @@ export interface Why {
   unsaid?: boolean;
   /** set if its member does not respond and no other member matches the job */
   place?: string;
-  /** last lines of a failed execution's output */
+  /** excerpt of a failed execution's output, as plain text */
   output?: string;
+  /** output is the start of an HTTP response, and not the last lines of a command */
+  output_is_response?: boolean;
   /** alive members, for an execution that waits for one */
   members?: Array<MemberWhy>;
   /** the sentences of text, each in pieces */

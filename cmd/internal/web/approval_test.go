@@ -49,7 +49,7 @@ func TestARunIsApproved_long(t *testing.T) {
 		inspect(b, "approval-role")
 	})
 	o.as(t, "who started it can only reject", rootToken, "", func(t *testing.T, b *browsertest.Tab) {
-		matches(b, ".verdict .amber", "release waits for an approval")
+		matches(b, ".verdict .amber", "2 things need attention")
 		inspect(b, "approval-now")
 		b.Press("Review: release")
 		matches(b, ".question [role=note]", "second person")

@@ -75,9 +75,10 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		}
 		inspect(b, "attention-list")
 		visit(b, "")
-		b.Says("11 jobs need attention.")
-		matches(b, "nav .count", "^11$")
+		b.Says("9 things need attention.")
+		matches(b, "nav .count", "^9$")
 		b.Press("Show 1 more")
+		b.Check("the count equals the rows", `document.querySelectorAll(".attention .rows > li").length === 9`)
 		for _, k := range kinds {
 			if k.kind != "stranded" {
 				matches(b, row(k.kind+" "+k.job), k.says)
@@ -92,9 +93,9 @@ func TestFromTroubleToItsCure_long(t *testing.T) {
 		inspect(b, "attention-acknowledge")
 		b.Press("Acknowledge")
 		matches(b, row("missed nas-backup"), "Acknowledged by .*the NAS is being moved.*Unacknowledge")
-		matches(b, "nav .count", "^10$")
+		matches(b, "nav .count", "^8$")
 		b.Press("Undo")
-		matches(b, "nav .count", "^11$")
+		matches(b, "nav .count", "^9$")
 	}}, {"a run alone leaves the join stranded", func(_ *member, b *browsertest.Tab) {
 		up()
 		visit(b, "jobs/enrich")

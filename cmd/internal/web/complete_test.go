@@ -24,7 +24,7 @@ var suggested = map[string]struct{ text, want string }{
 	"no other spelling":              {"name: a\nmeta‸", ""},
 	"keys beside a command":          {"name: a\ncommand: ls\ncw‸", "cwd"},
 	"keys below an executor":         {"name: a\nhttp:\n  expect‸", "expectCode expectBody"},
-	"no read-only field":             {"name: a\nsuccess‸", ""},
+	"no read-only field":             {"name: a\nsuccess‸", "success_codes"},
 	"keys below a key":               {"name: a\nretries:\n  backoff:\n    max: 1h\n    ‸", "initial factor jitter"},
 	"back at the outer level":        {"name: a\nretries:\n  backoff:\n    max: 1h\n  ‸", "count on member"},
 	"keys in braces":                 {"name: a\ndays: {only: [SUN], ‸}", "except instead"},

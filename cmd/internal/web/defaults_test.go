@@ -43,9 +43,9 @@ func TestFormsStartFromTheValuesInForce_long(t *testing.T) {
 		m.t.Helper()
 		m.until(path+" has "+want, func() bool { return strings.Contains(string(m.ask("GET", path, "")), want) })
 	}
-	savesNoList := func(m *member, b *browsertest.Tab) {
+	savesNoList := func(m *member, b *browsertest.Tab, button string) {
 		b.T.Helper()
-		b.Press("Save")
+		b.Press(button)
 		b.Says("Settings saved.")
 		if config := string(m.ask("GET", "v1/cluster/config", "")); strings.Contains(config, "notify_when") {
 			b.T.Errorf("the settings are %s", config)
@@ -65,11 +65,26 @@ func TestFormsStartFromTheValuesInForce_long(t *testing.T) {
 		b.Press("Save")
 		stored(m, "v1/jobs/report", `"when":`+all)
 	}}, {"another setting leaves the events at their default", func(m *member, b *browsertest.Tab) {
+		m.ask("POST", "v1/jobs", `{"name":"report","schedule":"0 0 2 * * * 2024,2100","command":"false"}`)
 		b.Press("Change the settings")
 		b.Fill("Time zone for jobs that set none", "Asia/Tokyo")
-		savesNoList(m, b)
+		b.Press("Save")
+		b.Says("this changes the due times of 1 job")
+		inspect(b, "settings-confirm-zone")
+		savesNoList(m, b, "Change anyway")
 		visit(b, "jobs/report")
 		b.Says("Tokyo") // without a reload
+	}}, {"a setting asks before it deletes history", func(m *member, b *browsertest.Tab) {
+		b.Press("Change the settings")
+		b.Wait(`document.querySelector("dialog [name=history_max_age]") !== null`)
+		browsertest.JS[bool](b, `(document.querySelector("[name=history_max_age]").value = "72h", true)`)
+		b.Press("Save")
+		b.Says("executions will be kept for 3 days instead of 30 days")
+		inspect(b, "settings-confirm")
+		stored(m, "v1/cluster/config", `"history_max_age":"720h`)
+		b.Press("Change anyway")
+		stored(m, "v1/cluster/config", `"history_max_age":"72h`)
+		b.Says("history_max_age from 720h0m0s to 72h0m0s")
 	}}, {"a tick adds to the events of the cluster", func(m *member, b *browsertest.Tab) {
 		b.Says("failure, recovery, missed, late")
 		b.Press("Change the settings")
@@ -103,7 +118,7 @@ func TestFormsStartFromTheValuesInForce_long(t *testing.T) {
 	}}, {"the default events are stored as no list", func(m *member, b *browsertest.Tab) {
 		b.Press("Change the settings")
 		b.Press("slow")
-		savesNoList(m, b)
+		savesNoList(m, b, "Save")
 	}}})
 
 	o := newOffice(t)

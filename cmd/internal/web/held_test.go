@@ -69,7 +69,7 @@ func TestAPersonDecidesAboutHeldBookings_long(t *testing.T) {
 		inspect(b, "held-list")
 		visit(b, "")
 		b.Says("2 jobs have held bookings")
-		matches(b, `.attention [data-key^="held charge"]`, "11 may have run.*Discard those that have run")
+		matches(b, `.attention [data-key^="held charge"]`, "11 may have run.*Mark those that have run as done")
 		inspect(b, "held-now")
 		b.Press("Review bookings: charge")
 		b.Says("It has held bookings.")
@@ -122,7 +122,8 @@ func TestAPersonDecidesAboutHeldBookings_long(t *testing.T) {
 		b.Press("Discard all")
 		matches(b, ".messages", `remind: 1\D001 bookings discarded\.`)
 		b.Wait(noneListed)
-		if runs := string(m.ask("GET", "v1/jobs/remind/executions", "")); strings.TrimSpace(runs) != "[]" {
+		runs := string(m.ask("GET", "v1/jobs/remind/executions", ""))
+		if strings.Count(runs, `"state":`) != strings.Count(runs, `"state":"skipped"`) {
 			b.T.Errorf("remind has run: %s", runs)
 		}
 	}}, {"the audit log has the decisions", func(_ *member, b *browsertest.Tab) {

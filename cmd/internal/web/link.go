@@ -30,9 +30,9 @@ var entries = []string{"pages/now.js", "pages/execution.js", "main.js"}
 // loader begins the first script. Its parameter is the address of the second.
 const loader = `const $modules = {};
 let $rest;
-async function $load(name) {
-  if (!$modules[name]) await ($rest ??= import(%q).then((rest) => rest.default($modules, $load)));
-  return $modules[name];
+async function $load(n) {
+  if (!$modules[n]) await ($rest ??= import(%q).then((rest) => rest.default($modules, $load)));
+  return $modules[n];
 }
 `
 
@@ -42,13 +42,22 @@ type linker struct {
 	sources fs.FS
 	linked  map[string]bool // false while its imports are being linked
 	lazy    map[string]bool // imported by import()
+	numbers map[string]int  // of the modules in $modules; their names would take a kilobyte more
 	out     strings.Builder
+}
+
+// numberOf returns the number of a module, which it gets when it is first mentioned.
+func (l *linker) numberOf(name string) int {
+	if l.numbers[name] == 0 {
+		l.numbers[name] = len(l.numbers) + 1
+	}
+	return l.numbers[name]
 }
 
 // link returns the two scripts. The first loads the second from restAddress. It fails for a missing
 // module, a cycle of imports, and a form of import or export that it does not support.
 func link(sources fs.FS, restAddress string) (first, rest string, err error) {
-	l := &linker{sources: sources, linked: map[string]bool{}, lazy: map[string]bool{}}
+	l := &linker{sources: sources, linked: map[string]bool{}, lazy: map[string]bool{}, numbers: map[string]int{}}
 	fmt.Fprintf(&l.out, loader, restAddress)
 	if err := l.add(entries...); err != nil {
 		return "", "", err
@@ -92,12 +101,12 @@ func (l *linker) module(name string) error {
 	text := replace(importOf, withoutComments(string(source)), func(match []string) string {
 		from := path.Join(path.Dir(name), match[2])
 		imports = append(imports, from)
-		return fmt.Sprintf("const {%s} = $modules[%q];", strings.ReplaceAll(match[1], " as ", ": "), from)
+		return fmt.Sprintf("const {%s} = $modules[%d];", strings.ReplaceAll(match[1], " as ", ": "), l.numberOf(from))
 	})
 	text = replace(lazyOf, text, func(match []string) string {
 		from := path.Join(path.Dir(name), match[1])
 		l.lazy[from] = true
-		return fmt.Sprintf("$load(%q)%s", from, match[2])
+		return fmt.Sprintf("$load(%d)%s", l.numberOf(from), match[2])
 	})
 	text = replace(exportOf, text, func(match []string) string {
 		exports = append(exports, match[2])
@@ -109,7 +118,7 @@ func (l *linker) module(name string) error {
 	if err := l.add(imports...); err != nil {
 		return err
 	}
-	fmt.Fprintf(&l.out, "$modules[%q] = (() => {\n%sreturn { %s };\n})();\n", name, text, strings.Join(exports, ", "))
+	fmt.Fprintf(&l.out, "$modules[%d] = (() => {\n%sreturn { %s };\n})();\n", l.numberOf(name), text, strings.Join(exports, ", "))
 	return nil
 }
 

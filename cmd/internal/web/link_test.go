@@ -29,7 +29,7 @@ func TestTheFolderCanBeLinked(t *testing.T) {
 func TestALazyImportIsLinkedWhateverFollowsIt(t *testing.T) {
 	for _, after := range []string{";", ".then(run);", ".catch(fail);"} {
 		first, _, err := link(modulesOf(`import("./late.js")`+after+"\n", "late.js", ""), "./rest.js")
-		if err != nil || !strings.Contains(first, `$load("late.js")`+after) {
+		if err != nil || !strings.Contains(first, `$load(3)`+after) {
 			t.Errorf("%s: %v in\n%s", after, err, first)
 		}
 	}
@@ -44,20 +44,20 @@ func TestEachModuleIsLinkedOnceAfterItsImports(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const wantFirst = `$modules["a.js"] = (() => {
+	const wantFirst = `$modules[3] = (() => {
 const a = 1;
 async function f() {}
 return { a, f };
 })();
-$modules["main.js"] = (() => {
-const { a: b } = $modules["a.js"];
-const page = ($load("pages/late.js"));
+$modules[5] = (() => {
+const { a: b } = $modules[3];
+const page = ($load(4));
 return {  };
 })();
 `
 	const wantRest = `export default ($modules, $load) => {
-$modules["pages/late.js"] = (() => {
-const { a } = $modules["a.js"];
+$modules[4] = (() => {
+const { a } = $modules[3];
 class Late {}
 return { Late };
 })();

@@ -55,7 +55,7 @@ func TestOwedWorkHasItsOwnRows_long(t *testing.T) {
 		fix(m, "globex")
 		bill(m, "acme", "initech", "hooli", "globex")
 		b := openNow(m, "hooli")
-		b.Says("Job invoice has work undone.")
+		b.Says("3 things need attention.")
 		marked(b, "acme", "failed, owed")
 		inspect(b, "owed-now")
 
@@ -169,7 +169,7 @@ func TestSilentTroubleHasACure_long(t *testing.T) {
 		matches(b, `.jobs-rows li:has(.name > a[href="#/jobs/sync"])`, "running.*stuck.*Cancel")
 		inspect(b, "kinds-list")
 		visit(b, "")
-		b.Says("3 jobs need attention.")
+		b.Says("3 things need attention.")
 		inspect(b, "kinds-now")
 		b.Press("Cancel sync")
 		b.Press("Cancel the execution")
@@ -178,6 +178,31 @@ func TestSilentTroubleHasACure_long(t *testing.T) {
 		b.Fill("Value", "another password")
 		b.Press("Save")
 		b.Says("All is well.")
+	}}})
+}
+
+func TestOneButtonEndsAPileOfHangingExecutions_long(t *testing.T) {
+	longtest.Only(t)
+	t.Parallel()
+	playStories(t, []story{{"a check hangs each time", func(m *member, b *browsertest.Tab) {
+		m.ask("POST", "v1/jobs:apply", `
+- {name: check, schedule: "@every 1s", notify: {slow_after: 1s}, command: "sleep 600"}
+- {name: dump, schedule: "@manually", command: "true", tags: {host: db1}}`)
+		m.until("the pile is listed", func() bool { return strings.Contains(string(m.ask("GET", "v1/attention", "")), "--all") })
+		m.ask("POST", "v1/jobs/check/toggle", "")
+		visit(b, "jobs")
+		matches(b, `.jobs-rows li:has(.name > a[href="#/jobs/dump"])`, "on host=db1")
+		inspect(b, "pile-list")
+		visit(b, "")
+		b.Press("Cancel all check")
+		inspect(b, "pile-cancel")
+		b.Press("Cancel them")
+		m.until("none runs", func() bool {
+			return strings.TrimSpace(string(m.ask("GET", "v1/jobs/check/executions?state=running", ""))) == "[]"
+		})
+		visit(b, "jobs/check")
+		matches(b, ".history", "cancelled")
+		inspect(b, "pile-history")
 	}}})
 }
 

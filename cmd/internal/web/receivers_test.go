@@ -52,7 +52,7 @@ func TestAReceiverFromTheBrowserOutlivesTheLeader_long(t *testing.T) {
 	b.Press("Save")
 	b.Wait(`!document.querySelector("dialog[open], .entries .amber")`)
 	b.Press("Test ops")
-	b.Says(leader.name + " sent: failure, recovery.")
+	b.Says(leader.name + " sent: an incident and its end.")
 	for path, want := range map[string]string{"v1/receivers": slack.URL, "v1/audit": "test_receiver", "v1/snapshot": ""} {
 		if text := string(m.ask("GET", path, "")); strings.Contains(text, "s3cret") || !strings.Contains(text, want) {
 			t.Errorf("%s is %q", path, text)
@@ -71,6 +71,8 @@ func TestAReceiverFromTheBrowserOutlivesTheLeader_long(t *testing.T) {
 	m.until("the failure has arrived", notified.Load)
 
 	b.Press("Delete ops")
+	b.Says("Its open incidents will be closed.")
+	inspect(b, "receiver-delete")
 	b.Press("Delete")
 	b.Says("There are no receivers yet.")
 }

@@ -83,6 +83,7 @@ func (s session) setsQuietly(address string) {
 
 // archivingCluster returns a cluster of one server and some workers that is not started yet, and its program.
 func archivingCluster(t *testing.T, workers int) (*live.Cluster, session, string) {
+	dir := t.TempDir() // first, so that the test's folders outlive the cluster
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -94,7 +95,7 @@ func archivingCluster(t *testing.T, workers int) (*live.Cluster, session, string
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cluster.Close() })
-	return cluster, session{t, cluster.Member("m1").URL(), t.TempDir()}, programs.Agent
+	return cluster, session{t, cluster.Member("m1").URL(), dir}, programs.Agent
 }
 
 func TestRowsAndOutputWaitForAnUnmountedShare_long(t *testing.T) {

@@ -2,11 +2,18 @@ package orrerytest
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 )
+
+// copyFolder copies a folder in which a server may be writing.
+func (s session) copyFolder(from, to string) {
+	s.Helper()
+	s.poll(func() error { return errors.Join(os.RemoveAll(to), os.CopyFS(to, os.DirFS(from))) })
+}
 
 func TestOutputOutlivesItsRecord_long(t *testing.T) {
 	folder, lost := t.TempDir(), newSession(t)
@@ -20,6 +27,8 @@ func TestOutputOutlivesItsRecord_long(t *testing.T) {
 	lost.do("resource set door 0")
 	lost.do("job run waiting")
 	lost.do("archive flush")
+	left := t.TempDir() // the archive as a loss leaves it: with the later output, but without the later rows
+	lost.copyFolder(folder+"/runs", left+"/runs")
 	snapshot := filepath.Join(lost.dir, "snapshot")
 	lost.do("snapshot save " + snapshot)
 	lost.do("resource set door 1")
@@ -32,10 +41,11 @@ func TestOutputOutlivesItsRecord_long(t *testing.T) {
 		return nil
 	})
 	lost.do("execution unrecorded -o json", `^\[\]\n$`)
+	lost.copyFolder(folder+"/output", left+"/output")
 
 	s := startSession(t)
 	s.do("snapshot restore --force " + snapshot)
-	s.do("archive set --take-over file://" + folder)
+	s.do("archive set --take-over file://" + left)
 	s.do("execution unrecorded", `^ID.*\n3\.0 +1 +m1\n`)
 	s.do("execution unrecorded --to-id 2 -o json", `^\[\]\n`)
 	s.pipe("", "execution unrecorded --from-id 3 --to-id 2", exit.Usage, "the lower id first")

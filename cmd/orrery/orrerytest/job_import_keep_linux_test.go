@@ -12,27 +12,27 @@ func TestAnImportKeepsWhatItsFileCannotSay(t *testing.T) {
 	edit := func(job, old, new string) { s.apply(strings.Replace(s.do("job export "+job), old, new, 1), "update") }
 	const added = "notify: {when: [failure]}\ndays: {except: [12-25]}\nowner: ann\nexecutor:"
 
-	const crontab = "job import crontab - --timezone UTC --apply"
-	s.pipe("OLD=1\n0 3 * * * backup", crontab, exit.OK, "create")
+	const crontab, noMail = "job import crontab - --timezone UTC --apply", "MAILTO=\"\"\n"
+	s.pipe(noMail+"OLD=1\n0 3 * * * backup", crontab, exit.OK, "create")
 	edit("backup", "executor:", "retries: 2\ndisabled: true\noverlap: queue\nqueue_limit: 3\n"+added)
 	edit("backup", "executor_config:", "executor_config:\n  mem_limit: 1GB")
 	before := s.do("job export backup")
 	s.pipe(
-		"OLD=1\n0 3 * * * backup",
+		noMail+"OLD=1\n0 3 * * * backup",
 		crontab,
 		exit.OK,
 		"unchanged: 1 definition",
 		"job backup keeps owner, disabled, retries, executor_config.mem_limit, days, overlap, queue_limit, notify\n",
 	)
-	s.pipe("0 4 * * * backup", crontab, exit.OK, "update +backup +schedule,executor_config ")
+	s.pipe(noMail+"0 4 * * * backup", crontab, exit.OK, "update +backup +schedule,metadata,executor_config ")
 	after := s.do("job export backup")
 	if strings.Contains(after, "OLD") || !strings.Contains(after, "mem_limit") || !strings.Contains(before, "OLD") {
 		t.Errorf("before:\n%s\nafter:\n%s", before, after)
 	}
-	s.pipe("0 4 * * * backup", crontab+" --watch "+s.dir+" --ping "+examplePing, exit.OK,
+	s.pipe(noMail+"0 4 * * * backup", crontab+" --watch "+s.dir+" --ping "+examplePing, exit.OK,
 		"loses retries: ", "loses overlap: ", "loses executor_config.mem_limit: ",
 		"keeps owner, disabled, days, notify\n")
-	s.pipe("0 4 * * * backup", crontab, exit.OK, "keeps owner, disabled, days, notify\n")
+	s.pipe(noMail+"0 4 * * * backup", crontab, exit.OK, "keeps owner, disabled, days, notify\n")
 
 	const checks = "job import healthchecks - --apply"
 	s.pipe(`{"checks": [{"slug": "sync", "tags": "a", "status": "paused", "timeout": 60, "grace": 60, "uuid": "c3a9e0f4-6b2d-4e18-a7c5-90d1f8b24e37"}]}`, checks, exit.OK, "create")

@@ -32,7 +32,7 @@ func TestImportCrontab(t *testing.T) {
 	}
 	for _, want := range []string{
 		"assuming Europe/Berlin",
-		"cron mailed the output to ann@example.org, ops@example.org: set mail-host",
+		"output and failures are mailed to ann@example.org, ops@example.org",
 		"stdin:5: is skipped: ",
 		"each job may run on any member",
 	} {
@@ -54,8 +54,7 @@ func TestImportReportsSkippedJobs(t *testing.T) {
 		"* * * * * date\n# 5 * * * * not now\n": exit.OK,
 	} {
 		_, stderr, code := run(t, crontab, "job", "import", "crontab", "-", "--apply", "--addr", agent.server.URL)
-		if code != want || strings.Contains(stderr, "orrery: 1 skipped") != (want == exit.Failed) ||
-			strings.Contains(stderr, "mailed") {
+		if code != want || strings.Contains(stderr, "orrery: 1 skipped") != (want == exit.Failed) {
 			t.Errorf("%q: exit code %d, want %d: %s", crontab, code, want, stderr)
 		}
 	}

@@ -161,13 +161,13 @@ func (f *fakeAgent) answer(t *testing.T, command string) string {
 	return all
 }
 
-var sinceNow = regexp.MustCompile(`from=20[^&]*`)
+var sinceNow = regexp.MustCompile(`(from|now)=20[^&]*`)
 
 // note records a request and reports whether to fail it.
 func (f *fakeAgent) note(r *http.Request) (refuses bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	request := r.Method + " " + sinceNow.ReplaceAllString(r.RequestURI, "from=…")
+	request := r.Method + " " + sinceNow.ReplaceAllString(r.RequestURI, "${1}=…")
 	if !slices.Contains(f.asked, request) {
 		f.asked = append(f.asked, request)
 	}

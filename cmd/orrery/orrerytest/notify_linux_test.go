@@ -33,7 +33,7 @@ func TestAFailingReceiverIsNamedWithACure_long(t *testing.T) {
 			return nil
 		})
 	}
-	text := s.pipe("", "status", exit.Failed, `410 Gone \(receiver bad\)`, "orrery notify test bad")
+	text := s.pipe("", "status", exit.Failed, `410 Gone, so the message about execution \d was dropped \(receiver bad\)`, "orrery notify test bad")
 	if !strings.Contains(text, "2 things") {
 		t.Errorf("want both jobs to need attention:\n%s", text)
 	}

@@ -3,6 +3,7 @@ package orrerytest
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -232,4 +233,41 @@ func TestRecipeReplacesACronJob_long(t *testing.T) {
 	r.do("job list --disabled true", "nightly-report")
 	r.enter()
 	r.do("job list --disabled false", "nightly-report")
+}
+
+// Each program that an everyday recipe calls fails in turn, and the job must then fail too.
+func TestEverydayRecipesNoticeAFailure_long(t *testing.T) {
+	s := newSession(t)
+	calls := map[string]string{
+		"backup": "tar mv", "largest-logs": "du sort", "mirror": "rsync", "disk-space": "df", "dump": "pg_dump gzip mv",
+	}
+	for _, block := range recipeBlock.FindAllStringSubmatch(docSection(t, "docs/recipes.md", "Everyday jobs"), -1) {
+		var job map[string]any
+		if block[1] != "yaml" || yaml.Unmarshal([]byte(block[2]), &job) != nil || calls[job["name"].(string)] == "" {
+			continue
+		}
+		name := job["name"].(string)
+		programs := strings.Fields(calls[name])
+		delete(calls, name)
+		bin := t.TempDir()
+		maps.Copy(job, map[string]any{"schedule": "@manually", "retries": 0, "env": map[string]string{"PATH": bin + ":$PATH"}})
+		definition, _ := yaml.Marshal(job)
+		s.apply(strings.ReplaceAll(string(definition), "/var/tmp", s.dir))
+		for _, broken := range append(programs, "") {
+			want := exit.OK
+			for _, program := range programs {
+				text := "#!/bin/sh\ncat\n"
+				if program == broken {
+					text, want = "#!/bin/sh\nexit 1\n", exit.Failed
+				}
+				if err := os.WriteFile(filepath.Join(bin, program), []byte(text), 0o755); err != nil {
+					t.Fatal(err)
+				}
+			}
+			s.pipe("", "job run --wait "+name, want)
+		}
+	}
+	if len(calls) > 0 {
+		t.Errorf("the page lacks %v", calls)
+	}
 }

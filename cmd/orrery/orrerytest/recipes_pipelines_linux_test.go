@@ -35,8 +35,9 @@ func newPipeline(t *testing.T, heading string, servers int) *recipe {
 // saveCounted is save, with commands that first note a word for [expectRuns].
 func (r *recipe) saveCounted(word string) {
 	r.Helper()
-	counted := fmt.Sprintf("command: |\n  echo \"%s\" >> %s/ran\n", word, r.dir)
-	r.save("command: |\n", counted, "command: ", counted+"  ")
+	note := fmt.Sprintf("  echo \"%s\" >> %s/ran\n", word, r.dir)
+	const command, sh, bash = "command: |\n", "#!/bin/sh -eu\n", "#!/bin/bash -euo pipefail\n"
+	r.save(sh, sh+note, bash, bash+note, command, command+note, "command: ", command+note+"  ")
 }
 
 // numbered returns a prefix with each number from first to last.

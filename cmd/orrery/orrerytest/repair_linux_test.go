@@ -111,7 +111,7 @@ func TestDoneWarnsOfMissingResults_long(t *testing.T) {
 	s.do("job run count")
 	s.do("execution done "+s.latest("count", "failed"),
 		`warning: .*job "load", which follows.*rows: missing.*table: missing.*orrery execution retry ID -p rows=VALUE -p table=VALUE`,
-		`warning: .*job "split", which follows.*parts.*run count again`)
+		`warning: .*job "split", which follows.*parts.*orrery job run split --item NAME`)
 	s.do("execution retry " + s.latest("load", "failed") + " -p rows=3 -p table=a")
 	s.untilFile("loaded", "a/3")
 }

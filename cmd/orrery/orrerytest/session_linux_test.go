@@ -2,7 +2,9 @@ package orrerytest
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -121,12 +123,16 @@ func newSession(t *testing.T) session {
 }
 
 // startSession starts a cluster of one server.
-func startSession(t *testing.T) session {
+func startSession(t *testing.T) session { return startSessionWith(t, "", nil) }
+
+// startSessionWith is startSession with some keys of the configuration, and an admin's token unless that is "".
+func startSessionWith(t *testing.T, token string, settings map[string]any) session {
+	dir := t.TempDir() // first, so that the test's folders outlive the cluster, which may keep its archive in one
 	programs, err := live.Build{}.Make(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	cluster, err := live.New(live.Options{Programs: programs, Servers: 1, Direct: true})
+	cluster, err := live.New(live.Options{Programs: programs, Servers: 1, Direct: true, Token: token, Settings: settings})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +146,10 @@ func startSession(t *testing.T) session {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := session{t, leader.URL(), t.TempDir()}
+	s := session{t, leader.URL(), dir}
+	if token != "" {
+		s.addr = strings.Replace(s.addr, "://", "://x:"+token+"@", 1)
+	}
 	s.apply("{calendar: first, dates: [01-01]}") // waits until the new cluster has raised the version of its state
 	s.do("calendar delete first")
 	return s
@@ -158,4 +167,16 @@ func (s session) latest(job, state string) string {
 	list := "execution list --limit 1 " + job
 	s.until(list, job+" +"+state)
 	return strings.Fields(strings.Split(s.do(list), "\n")[1])[0]
+}
+
+// get reads from the API. Unlike a command, it opens no new connection.
+func (s session) get(path string, into any) {
+	response, err := http.Get(s.addr + path)
+	if err != nil {
+		s.Fatal(err)
+	}
+	defer response.Body.Close()
+	if err := json.NewDecoder(response.Body).Decode(into); err != nil {
+		s.Fatalf("GET %s: %s: %v", path, response.Status, err)
+	}
 }

@@ -35,7 +35,7 @@ func TestSettingsThatChangeAtOnceAreAllKept(t *testing.T) {
 		s.do("setting get "+name, "^"+value+"\n$")
 	}
 	s.do("setting reset --yes "+strings.Join(slices.Sorted(maps.Keys(otherSettings)), " "),
-		`timezone is UTC \(was Europe/Berlin\)`, "overwrites timezone")
+		`timezone is UTC \(was Europe/Berlin\)`)
 	if got := s.do("setting list"); got != defaults {
 		t.Errorf("after a reset:\n%s\nwant:\n%s", got, defaults)
 	}

@@ -3,9 +3,11 @@ package orrerytest
 import (
 	"errors"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
 )
@@ -100,6 +102,8 @@ func TestARestoreLeavesNoChainHalfDone_long(t *testing.T) {
 	rebuilt.do("booking discard pay inv-3", "orrery execution done "+id)
 	rebuilt.do("job run pay --key inv-3 -p customer=3", "its key runs nothing")
 	rebuilt.do("execution done " + id)
+	rebuilt.untilStatus("job receipt .*if it has run before the restore, run orrery execution done")
+	rebuilt.do("job retry receipt --yes")
 	rebuilt.untilFile("receipts", "1", "2", "3")
 	rebuilt.untilFile("paid", "1", "2", "3")
 	rebuilt.do("booking get pay inv-3", "succeeded")
@@ -186,4 +190,30 @@ func TestARestoreBringsBackNoKeyAndNoVersion_long(t *testing.T) {
 	other.untilStatus("secret hook cannot be read")
 	other.pipe(rotated, "secret set hook", exit.OK)
 	other.until("status", "all is well")
+}
+
+func TestARestoreRefusesASlowClock_long(t *testing.T) {
+	s := newSession(t)
+	snapshot, err := os.ReadFile(s.save())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ahead, want := range map[time.Duration]int{time.Hour: http.StatusConflict, -time.Hour: http.StatusOK} {
+		path := "/v1/snapshot?now=" + time.Now().Add(ahead).UTC().Format(time.RFC3339)
+		s.until("job list")
+		if got := s.status("POST", path, "Content-Type", "application/octet-stream", string(snapshot)); got != want {
+			t.Errorf("a caller whose clock is %s ahead gets %d, want %d", ahead, got, want)
+		}
+	}
+}
+
+func TestThePlanKnowsARenamedJob_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(chargeJob)
+	plan := "snapshot restore " + s.save()
+	s.do("job rename charge bill")
+	const renamed = `revert +job +bill +charge +becomes as in the snapshot, where it has this name\n`
+	s.pipe("", plan, exit.Usage, `WHY\n`+renamed+`orrery: `)
+	s.apply(chargeJob) // another job takes the name
+	s.pipe("", plan, exit.Usage, `WHY\ndrop +job +- +charge .*\n`+renamed+`orrery: `)
 }

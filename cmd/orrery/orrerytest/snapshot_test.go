@@ -143,7 +143,9 @@ func TestRestoreListsMissedWork(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(plan)
 	})
 	mux.HandleFunc("POST /v1/snapshot", func(_ http.ResponseWriter, r *http.Request) {
-		restores = append(restores, r.URL.RawQuery)
+		query := r.URL.Query()
+		query.Del("now")
+		restores = append(restores, query.Encode())
 	})
 	server := httptest.NewServer(mux)
 	defer server.Close()

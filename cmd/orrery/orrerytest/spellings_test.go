@@ -94,7 +94,7 @@ func TestHelpShowsOneSpelling(t *testing.T) {
 		}
 	}
 	help, _, _ := run(t, "", "--help")
-	if !strings.Contains(help, "\nDaily work:\n  booking") {
+	if !strings.Contains(help, "\nDaily work:\n") || !strings.Contains(help, "\nMore ways to schedule:\n  booking") {
 		t.Errorf("the commands have no headings:\n%s", help)
 	}
 }

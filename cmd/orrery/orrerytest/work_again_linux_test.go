@@ -2,6 +2,8 @@ package orrerytest
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/exit"
@@ -123,6 +125,21 @@ var againStories = map[string]func(s session){
 		s.do("execution done dump")
 		s.until("job attention ship", "was booked or started by hand")
 		s.pipe("", "job retry ship", exit.Conflict, "was booked or started by hand")
+	},
+
+	"an unanswered call hides no other doubt": func(s session) {
+		hangUp := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			panic(http.ErrAbortHandler)
+		}))
+		defer hangUp.Close()
+		s.apply(`
+- {name: stall, schedule: "@manually", http: {method: POST, url: "` + hangUp.URL + `"}}
+- {name: wrap, needs: [{job: stall}], command: "true"}`)
+		s.pipe("", "job run stall --date 2024-03-01 --wait", exit.Failed)
+		s.do("job run wrap --date 2024-03-01 --wait")
+		s.do("job attention stall", "may have taken effect", "was run by hand")
+		s.pipe("", "job retry stall", exit.Conflict, "may have taken effect", "was run by hand")
+		s.pipe("", "execution done stall", exit.Conflict, "was run by hand")
 	},
 
 	"a booking with the same values may be the same work": func(s session) {

@@ -1,7 +1,6 @@
 package orrerytest
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -100,6 +99,11 @@ type pairCase struct {
 	ways [2]way
 
 	mendedAfter int // how many of the ways are tried before the cause of the failure is gone
+
+	failed  string // the execution that has failed first
+	story   string // what has been done so far
+	repeats int    // how often the work was asked for even if it is done
+	isLetGo bool
 }
 
 func TestSomePairsOfWaysDoWorkOnce_long(t *testing.T) {
@@ -116,27 +120,37 @@ func TestEveryPairOfWaysDoesWorkOnce_soak(t *testing.T) {
 
 // playPairs plays one in every oneIn of the cases for some kinds of work.
 func playPairs(s session, kinds map[string]workKind, oneIn int) {
+	playEach(s, definePairs(s, kinds, oneIn), (*pairCase).play)
+}
+
+// definePairs creates the jobs for one in every oneIn of the cases.
+func definePairs(s session, kinds map[string]workKind, oneIn int) (cases []*pairCase) {
 	longtest.Avoid(s.T, "0 0 * * *", 2*time.Minute)
-	var cases []pairCase
 	var definitions strings.Builder
 	for name, kind := range kinds {
 		own := slices.DeleteFunc(slices.Clone(ways), func(w way) bool { return w.kinds != "" && !strings.Contains(w.kinds, name) })
 		for n := 0; n < len(own)*len(own)*2; n += oneIn {
-			c := pairCase{s, fmt.Sprint(name, "-", n), kind, [2]way{own[n/2%len(own)], own[n/2/len(own)]}, n % 2}
+			pair := [2]way{own[n/2%len(own)], own[n/2/len(own)]}
+			c := &pairCase{job: fmt.Sprint(name, "-", n), kind: kind, ways: pair, mendedAfter: n % 2}
 			cases = append(cases, c)
 			fmt.Fprintf(&definitions, "- {name: %s, timezone: UTC, %s command: %q}\n", c.job, kind.keys, fmt.Sprintf(
 				"test %s != %s -o -e DIR/%s.mended && echo %[1]s >> DIR/%[3]s", kind.effect, kind.all[0], c.job))
 		}
 	}
 	s.apply(definitions.String())
+	return cases
+}
+
+// playEach plays the cases side by side in a session, each in a subtest.
+func playEach(s session, cases []*pairCase, play func(*pairCase)) {
 	const together = 16 // the cases mostly wait
 	var workers sync.WaitGroup
 	for some := range slices.Chunk(cases, len(cases)/together+1) {
 		workers.Go(func() {
 			for _, c := range some {
 				s.Run(c.job, func(t *testing.T) {
-					c.T = t
-					c.play()
+					c.session = session{t, s.addr, s.dir}
+					play(c)
 				})
 			}
 		})
@@ -145,53 +159,69 @@ func playPairs(s session, kinds map[string]workKind, oneIn int) {
 }
 
 // play lets the work fail, tries the two ways, and then follows all advice. It checks the effects after each step.
-func (c pairCase) play() {
-	c.attempt(c.kind.start, "")
-	failed := c.latestFailure(c.job)
+func (c *pairCase) play() {
+	c.fail()
+	c.step(0)
+	c.step(1)
+	c.finish()
+}
+
+// fail starts the work, and waits for its failure.
+func (c *pairCase) fail() {
+	c.attempt(c.kind.start)
+	c.failed = c.latestFailure(c.job)
 	c.poll(c.checkIdle) // a booking may have started late
-	var story string
-	var repeats int
-	var isLetGo bool
-	steps := append(c.ways[:], way{command: followAdvice})
-	for i, w := range steps {
-		if i == c.mendedAfter {
-			c.write(c.job+".mended", "")
-			story += "mend it; "
-		}
-		before := c.effects()
-		isAccepted := c.attempt(w.command, failed)
-		story += fmt.Sprintf("%s (accepted: %t); ", w.command, isAccepted)
-		if isAccepted && w.again {
-			repeats++
-		}
-		if isLetGo && !w.again && repeats == 0 && len(c.effects()) > len(before) {
-			c.Errorf("work that was let go has run: %s", story)
-		}
-		isLetGo = isLetGo || (isAccepted && w.letsGo)
-		c.judge(story, repeats, isLetGo)
+}
+
+// step tries one of the two ways.
+func (c *pairCase) step(i int) {
+	if i == c.mendedAfter {
+		c.write(c.job+".mended", "")
+		c.story += "mend it; "
 	}
+	c.take(c.ways[i])
+}
+
+// finish follows all advice, which must leave nothing undone.
+func (c *pairCase) finish() {
+	c.take(way{command: followAdvice})
 	if left := c.attention(); len(left) > 0 {
-		c.Errorf("the advice has not cured %+v: %s", left[0], story)
+		c.Errorf("the advice has not cured %+v: %s", left[0], c.story)
 	}
 }
 
+// take tries a way, and checks the effects.
+func (c *pairCase) take(w way) {
+	before := c.effects()
+	isAccepted := c.attempt(w.command)
+	c.story += fmt.Sprintf("%s (accepted: %t); ", w.command, isAccepted)
+	if isAccepted && w.again {
+		c.repeats++
+	}
+	if c.isLetGo && !w.again && c.repeats == 0 && len(c.effects()) > len(before) {
+		c.Errorf("work that was let go has run: %s", c.story)
+	}
+	c.isLetGo = c.isLetGo || (isAccepted && w.letsGo)
+	c.judge()
+}
+
 // judge checks that each effect has happened once, is listed, was let go, or was asked for again.
-func (c pairCase) judge(story string, repeats int, isLetGo bool) {
+func (c *pairCase) judge() {
 	effects := c.effects()
 	for _, effect := range c.kind.all {
 		n := len(slices.DeleteFunc(slices.Clone(effects), func(other string) bool { return other != effect }))
 		switch {
-		case n > 1+repeats:
-			c.Errorf("%s has happened %d times: %s", effect, n, story)
-		case n == 0 && !isLetGo && len(c.attention()) == 0:
-			c.Errorf("%s has not happened, and is not listed: %s", effect, story)
+		case n > 1+c.repeats:
+			c.Errorf("%s has happened %d times: %s", effect, n, c.story)
+		case n == 0 && !c.isLetGo && len(c.attention()) == 0:
+			c.Errorf("%s has not happened, and is not listed: %s", effect, c.story)
 		}
 	}
 }
 
 // attempt tries a way, waits until the job is idle, and reports whether Orrery has accepted the request. A way that is
 // not asked to repeat work must not do so, whatever was asked before.
-func (c pairCase) attempt(command, failed string) (isAccepted bool) {
+func (c *pairCase) attempt(command string) (isAccepted bool) {
 	before := c.effects()
 	switch command {
 	case followAdvice:
@@ -199,7 +229,7 @@ func (c pairCase) attempt(command, failed string) (isAccepted bool) {
 			isAccepted = c.typeIn(strings.TrimPrefix(a.Cure.Command, "orrery ")) || isAccepted
 		}
 	case pressRetry:
-		response, err := http.Post(c.addr+"/v1/executions/"+failed+"/retry?intent=finish", "", nil)
+		response, err := http.Post(c.addr+"/v1/executions/"+c.failed+"/retry?intent=finish", "", nil)
 		if err != nil {
 			c.Fatal(err)
 		}
@@ -207,7 +237,7 @@ func (c pairCase) attempt(command, failed string) (isAccepted bool) {
 		isAccepted = response.StatusCode == http.StatusOK
 	default:
 		typed := strings.ReplaceAll(command, "ANEW", c.kind.runAnew)
-		isAccepted = c.typeIn(strings.NewReplacer("JOB", c.job, "ID", failed).Replace(typed))
+		isAccepted = c.typeIn(strings.NewReplacer("JOB", c.job, "ID", c.failed).Replace(typed))
 	}
 	c.poll(c.checkIdle)
 	mayRepeat := slices.ContainsFunc(ways, func(w way) bool { return w.command == command && w.again })
@@ -220,7 +250,7 @@ func (c pairCase) attempt(command, failed string) (isAccepted bool) {
 }
 
 // typeIn runs a command, and reports whether it has succeeded.
-func (c pairCase) typeIn(command string) bool {
+func (c *pairCase) typeIn(command string) bool {
 	words, err := shellquote.Split(command)
 	if err != nil {
 		c.Fatal(err)
@@ -232,17 +262,17 @@ func (c pairCase) typeIn(command string) bool {
 	return code == exit.OK
 }
 
-func (c pairCase) effects() []string {
+func (c *pairCase) effects() []string {
 	text, _ := os.ReadFile(filepath.Join(c.dir, c.job)) // it does not exist before the first effect
 	return strings.Fields(string(text))
 }
 
-func (c pairCase) attention() (all []api.Attention) {
+func (c *pairCase) attention() (all []api.Attention) {
 	c.get("/v1/attention?job="+c.job, &all)
 	return all
 }
 
-func (c pairCase) checkIdle() error {
+func (c *pairCase) checkIdle() error {
 	var all []api.Execution
 	c.get("/v1/executions?job="+c.job, &all)
 	for _, x := range all {
@@ -251,16 +281,4 @@ func (c pairCase) checkIdle() error {
 		}
 	}
 	return nil
-}
-
-// get reads from the API. Unlike a command, it opens no new connection.
-func (c pairCase) get(path string, into any) {
-	response, err := http.Get(c.addr + path)
-	if err != nil {
-		c.Fatal(err)
-	}
-	defer response.Body.Close()
-	if err := json.NewDecoder(response.Body).Decode(into); err != nil {
-		c.Fatalf("GET %s: %s: %v", path, response.Status, err)
-	}
 }

@@ -171,17 +171,22 @@ func (s *Scheduler) processStep(p *Part) Step {
 
 // memberIsFull reports whether an attempt must wait for a slot on the member that it was given to.
 func (s *Scheduler) memberIsFull(p *Part) bool {
-	free, limited := s.member(p.Member).Has[slots]
-	needs := func(r *Run) int { _, member := s.uses(r); return member[slots] }
-	for i := 0; limited && free >= needs(p.Run) && i < len(s.open); i++ {
-		for _, o := range s.open[i].Parts {
-			if o != p && o.Member == p.Member &&
-				(o.State == Running || (o.State == Assigned && o.assigned < p.assigned)) {
-				free -= needs(o.Run)
+	m := s.member(p.Member)
+	has, limited := m.Has[slots]
+	if !limited {
+		return false
+	}
+	used := amounts{}
+	for _, r := range s.open {
+		for _, o := range r.Parts {
+			isAhead := o.State == Running || (o.State == Assigned && o.assigned < p.assigned)
+			if o != p && o.Member == p.Member && isAhead {
+				s.take(used, r, []string{m.Name}, true)
 			}
 		}
 	}
-	return limited && free < needs(p.Run)
+	_, needs := s.uses(p.Run)
+	return used[site{m.Name, slots}]+needs[slots] > has+used.spareFor(m.Name, p.Run.Job.Name)
 }
 
 // Limit returns when and why a running process gets TERM. KILL follows after the job's kill_grace.

@@ -13,6 +13,12 @@ type Booking struct {
 	Values map[string]string
 	Member string // that has the file
 
+	Arrived       time.Duration // of its file or message; 0: it has none, or that is known to be new
+	AwaitsArchive bool          // it is held only until an archive is read
+	AskedFor      bool          // by a request or call, whose sender may repeat the key
+
+	interrupted bool // a restore has cancelled its run
+
 	author string
 	date   string
 	asap   bool // it was made for now, not for a time
@@ -20,9 +26,13 @@ type Booking struct {
 
 // bookings are those of one job.
 type bookings struct {
-	waiting []Booking // by time and key
-	done    map[string]bool
-	seenBy  map[string][]string // the members that have seen the file of a key, in that order
+	waiting   []Booking // by time and key
+	held      []Booking // likewise; see held.go
+	done      map[string]bool
+	discarded map[string]bool     // those of done that have not run
+	seenBy    map[string][]string // the members that have seen the file of a key, in that order
+
+	doubtUntil time.Duration // a file or message that had arrived by then may have run before a restore
 }
 
 // maxBookedAhead is how many booked runs of a job may wait for members.
@@ -35,18 +45,30 @@ func (s *Scheduler) Book(j *Job, b Booking) {
 	if j.bookings.repeats(b, s.Now) {
 		return
 	}
+	held := j.bookings.heldIndex(b.Key)
+	if held >= 0 {
+		b.AwaitsArchive = j.bookings.held[held].AwaitsArchive
+	} else {
+		b.AwaitsArchive = s.ArchiveUnread && b.AskedFor && j.bookings.index(b.Key) < 0
+	}
+	isHeld := held >= 0 || j.bookings.mayHaveRun(b) || b.AwaitsArchive
+	j.bookings.dropHeld(b.Key)
 	s.CancelBooking(j, b.Key)
 	b.At, b.asap = cmp.Or(b.At, s.Now), b.At == 0
 	b.author = s.Author
 	b.date = s.dateAt(j, b.At)
+	if isHeld {
+		s.holdBooking(j, b)
+		return
+	}
 	j.bookings.waiting = append(j.bookings.waiting, b)
 	j.bookings.sort()
 }
 
 // repeats reports whether the key of a booking has run, or is about to.
 func (bs *bookings) repeats(b Booking, now time.Duration) bool {
-	i := bs.index(b.Key)
-	return bs.done[b.Key] || (i >= 0 && bs.waiting[i].At <= now && cmp.Or(b.At, now) <= now)
+	stays := func(o Booking) bool { return o.Key == b.Key && (o.interrupted || max(o.At, b.At) <= now) }
+	return bs.done[b.Key] || slices.ContainsFunc(bs.waiting, stays) || slices.ContainsFunc(bs.held, stays)
 }
 
 // index returns the position of a key among those that wait, or -1.
@@ -55,9 +77,9 @@ func (bs *bookings) index(key string) int {
 }
 
 func (bs *bookings) sort() {
-	slices.SortFunc(bs.waiting, func(a, b Booking) int {
-		return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Key, b.Key))
-	})
+	byTime := func(a, b Booking) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Key, b.Key)) }
+	slices.SortFunc(bs.waiting, byTime)
+	slices.SortFunc(bs.held, byTime)
 }
 
 // redateBookings keeps the bookings that were made for now due after the time has stepped back, in their order.
@@ -80,8 +102,12 @@ func (s *Scheduler) redateBookings(now time.Duration) {
 	}
 }
 
-// CancelBooking removes a booking that waits.
+// CancelBooking removes a booking that waits. One that is held is discarded, unless it only awaits an archive.
 func (s *Scheduler) CancelBooking(j *Job, key string) {
+	if i := j.bookings.heldIndex(key); i >= 0 && !j.bookings.held[i].AwaitsArchive {
+		j.bookings.discard(key)
+	}
+	j.bookings.dropHeld(key)
 	j.bookings.waiting = slices.DeleteFunc(j.bookings.waiting, func(b Booking) bool { return b.Key == key })
 }
 
@@ -160,6 +186,7 @@ func (bs *bookings) take(key string) (b Booking) {
 		b = bs.waiting[i]
 		bs.waiting = slices.Delete(bs.waiting, i, i+1)
 	}
+	bs.dropHeld(key)
 	if bs.done == nil {
 		bs.done = map[string]bool{}
 	}

@@ -21,6 +21,7 @@
 //	attempts.go   processes, time limits and retries; with take_over.go
 //	outcome.go    how a run ends; with chain.go, follow.go and values.go for what follows
 //	resume.go     a member comes back with a lost attempt
+//	restore.go    a snapshot is restored; with snapshot.go, and held.go for the bookings that are in doubt
 //	notify.go     notifications; with finish_by.go, owed.go and undone.go
 //
 // The other files have no rules. Those named tolerance_*.go say how far a real cluster may differ from the rules, and

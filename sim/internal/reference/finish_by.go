@@ -47,7 +47,7 @@ func (s *Scheduler) promiseAfter(j *Job, after time.Duration) promise {
 	root := j
 	for len(root.Schedule.Needs) > 0 {
 		need := root.Schedule.Needs[0]
-		if need.On == scenario.OnFailure || need.On == scenario.OnLoss {
+		if awaitsTrouble(need.On) {
 			return promise{by: Never} // it is not expected to run
 		}
 		root = s.named[need.Job]
@@ -104,7 +104,7 @@ func (s *Scheduler) unsettled(j *Job, p promise) bool {
 			parent := s.named[n.Job]
 			end := parent.ends[p.date]
 			failed := end != nil && !end.endedAs(n.On) && j.Schedule.Join != scenario.JoinAny
-			return n.On != scenario.OnFailure && n.On != scenario.OnLoss && (failed || s.unsettled(parent, p))
+			return !awaitsTrouble(n.On) && (failed || s.unsettled(parent, p))
 		})
 }
 
@@ -137,4 +137,9 @@ func (s *Scheduler) ReportLate(j *Job, date string, by time.Duration) error {
 	wanted := j.NotifyOn != scenario.NotifyNever
 	s.notify("late", j, nil, j.wantsAlerts() || (j.NotifyOn != "" && wanted), wanted)
 	return nil
+}
+
+// awaitsTrouble reports whether a need is only met if something goes wrong.
+func awaitsTrouble(on scenario.Condition) bool {
+	return on == scenario.OnFailure || on == scenario.OnLoss || on == scenario.OnFailureOrLoss
 }

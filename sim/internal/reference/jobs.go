@@ -71,7 +71,7 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 	}
 	j.over = j.over && v.Ephemeral && sameDuty(j.Job, v.Job)
 	s.editTriggers(j, v)
-	v.Number = j.Number + 1
+	v.Number = s.nextNumber(j)
 	j.Version = v
 	j.promises = promises{since: s.Now}
 	j.reaches = min(j.reaches, s.Now)

@@ -69,7 +69,8 @@ func (s *Scheduler) notifyEnd(r *Run, settled bool) {
 	if recovery {
 		t.missed = 0
 	}
-	if r.Outcome == r.former {
+	restatesFailure := r.Cause == Repaired && r.Reason == "incomplete" && !r.hadAttempt() && !s.CoarseWork
+	if r.Outcome == r.former || restatesFailure {
 		return
 	}
 	wanted := v.wantsAll() || (v.NotifyOn == scenario.NotifyFailure && r.failed())

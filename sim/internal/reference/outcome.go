@@ -53,6 +53,9 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	if r.Phase == Closed {
 		return
 	}
+	if outcome == Succeeded && r.lacksMembers() && !s.CoarseWork {
+		s.reportMissed(r)
+	}
 	neverStarted := r.Phase != Started
 	r.Phase = Closed
 	r.Outcome = outcome
@@ -95,7 +98,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	}
 	s.countFailure(r)
 	s.notifyEnd(r, settled)
-	r.counts = !j.deleted && !cancelledBackfill && r.taker() == nil
+	r.counts = !j.deleted && !cancelledBackfill && r.taker() == nil && reason != restored
 	r.stopsChain = outcome == Succeeded && r.stopping == "user" && !s.IgnoresLateCancels
 	s.continueChain(r)
 	s.keepPromises()
@@ -135,6 +138,8 @@ func (r *Run) endedAs(on scenario.Condition) bool {
 		return r.Outcome == Failed
 	case scenario.OnLoss:
 		return r.Outcome == Lost
+	case scenario.OnFailureOrLoss:
+		return r.Outcome == Failed || r.Outcome == Lost
 	}
 	return r.Outcome == Succeeded
 }

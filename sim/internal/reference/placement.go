@@ -19,7 +19,8 @@ type Member struct {
 	Users  []string       // that it runs jobs as
 	Token  *Token         // that has admitted it; nil unless it is a remote worker
 
-	Faulty bool // it may get work, but nothing depends on that
+	HasSpare bool // its number of slots is the default; see spare.go
+	Faulty   bool // it may get work, but nothing depends on that
 }
 
 // Token admits remote workers.
@@ -130,6 +131,9 @@ func (s *Scheduler) take(used amounts, r *Run, members []string, again bool) {
 		for name, n := range member {
 			used[site{m, name}] += n
 		}
+		if s.hasSpare(m) {
+			used.noteHolder(m, r.Job.Name, member[slots])
+		}
 	}
 }
 
@@ -159,7 +163,11 @@ func (r *Run) busyMembers() (all []string) {
 func (s *Scheduler) fits(r *Run, m *Member, used amounts) bool {
 	_, member := s.uses(r)
 	for name, n := range member {
-		if has, limited := m.Has[name]; (limited || name != slots) && used[site{m.Name, name}]+n > has {
+		has, limited := m.Has[name]
+		if name == slots {
+			has += used.spareFor(m.Name, r.Job.Name)
+		}
+		if (limited || name != slots) && used[site{m.Name, name}]+n > has {
 			return false
 		}
 	}

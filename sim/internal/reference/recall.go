@@ -31,6 +31,7 @@ type Memory struct {
 	Cause        Cause
 	Due, Through time.Duration
 	Booking      string // its key
+	InDoubt      bool   // it only stands for a booking that is held
 	Parent       *Run   // that ended last
 	Repairs      *Run
 	Repair       Repair
@@ -49,7 +50,7 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 		if needs := m.Job.Schedule.Needs; len(needs) > 1 {
 			parents = append([]*Run{}, t.parents(needs)...)
 		}
-		r = s.create(m.Job, Run{Cause: m.Cause, parents: parents, tree: t})
+		r = s.create(m.Job, Run{Cause: m.Cause, Date: t.root.Date, parents: parents, tree: t})
 		r.inherited = s.handedTo(t, m.Job)
 		s.refreshValues(r)
 		t.decided = append(t.decided, m.Job)
@@ -58,7 +59,8 @@ func (s *Scheduler) RecallRun(m Memory) *Run {
 			Cause: m.Cause, Due: m.Due, Through: m.Through, given: m.Values, only: m.Items, pinned: m.Items,
 		})
 	}
-	if m.Cause == Booked {
+	r.PredatesRestore = m.InDoubt
+	if m.Cause == Booked && !m.InDoubt {
 		b := m.Job.bookings.take(m.Booking)
 		r.file = b.Key
 		r.given = b.Values
@@ -114,7 +116,7 @@ func (s *Scheduler) RecallEdit(r *Run) { r.Def = r.Job.Version }
 func (s *Scheduler) RecallUnplaced(r *Run, p *Part) {
 	switch {
 	case p == nil:
-		r.unplaced = true
+		r.unplaced = r.Phase != Queued // a catch-up that is queued again begins its wait anew
 	case r.FansOut():
 		p.State = Ended
 		p.outcome = cmp.Or(p.outcome, Lost)
@@ -214,6 +216,11 @@ func (s *Scheduler) RecallEnd(r *Run, outcome Outcome, reason string) {
 		r.aside = aside
 	}
 	s.close(r, outcome, reason)
+	s.dropFollows()
+}
+
+// dropFollows forgets the runs that are due after their parents, since the cluster says which follow.
+func (s *Scheduler) dropFollows() {
 	for _, f := range s.follows {
 		f.Parents[0].tree.open--
 	}
@@ -271,6 +278,7 @@ func (s *Scheduler) RecallStep(by time.Duration) {
 // TakeOver lets the scheduler decide again. No run may be due after its parents.
 func (s *Scheduler) TakeOver() {
 	s.recalling = false
+	s.dropFollows()
 	s.toSettle = nil
 	for _, j := range s.jobs {
 		j.promises = promises{since: s.Now}

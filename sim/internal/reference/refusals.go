@@ -90,7 +90,7 @@ func (s *Scheduler) CheckBook(name string, b Booking) error {
 		return errElsewhere
 	case j.over || s.Now >= j.Expires:
 		return errors.New("the job runs no more")
-	case j.bookings.index(b.Key) >= 0, s.startsAtOnce(j, b):
+	case j.bookings.index(b.Key) >= 0, j.bookings.heldIndex(b.Key) >= 0, s.startsAtOnce(j, b):
 		return nil
 	}
 	return s.checkQuota(j.Scope, quota{bookings: 1})
@@ -103,9 +103,9 @@ func (s *Scheduler) startsAtOnce(j *Job, b Booking) bool {
 		!s.paused && !j.Disabled && !s.held(j, s.Now) && s.takesBooking(j)
 }
 
-// CheckCancelBooking answers [Scheduler.CancelBooking].
+// CheckCancelBooking answers [Scheduler.CancelBooking]. To cancel a discarded booking again changes nothing.
 func (s *Scheduler) CheckCancelBooking(name, key string) error {
-	if j := s.named[name]; j != nil && j.bookings.index(key) < 0 {
+	if j := s.named[name]; j != nil && j.bookings.index(key) < 0 && j.bookings.heldIndex(key) < 0 && !j.bookings.discarded[key] {
 		return errors.New("no booking with that key waits")
 	}
 	return s.CheckJob(name)

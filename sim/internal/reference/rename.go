@@ -64,7 +64,7 @@ func (s *Scheduler) Rename(j *Job, to string) {
 	for _, other := range changed {
 		v := *other.Version
 		v.rename(from, to)
-		v.Number++
+		v.Number = s.nextNumber(other)
 		other.Version = &v
 	}
 	for _, other := range changed {

@@ -47,7 +47,8 @@ type Scheduler struct {
 	writing    bool        // a list of jobs is half written
 	effort     *effort     // nil: no limit
 
-	WritesPaused bool // no job may be written; callers set it
+	WritesPaused  bool // no job may be written; callers set it
+	ArchiveUnread bool // it may know keys that the cluster lacks since a restore, so new keys are held; callers set it
 
 	Upgraded bool // an earlier release created the cluster, so jobs without a scope may run as the users of scopes
 	Former   bool // the state still has the version of an earlier release, in which no run is owed
@@ -72,6 +73,8 @@ type Scheduler struct {
 	scopes    map[string]scenario.Definition
 	secrets   map[string]string // their scopes
 	tokens    []APIToken
+
+	versionFloor uint64 // of the latest restore
 
 	reconfigured time.Duration // when the waits end that began under a former misfire_after
 
@@ -104,6 +107,9 @@ type Job struct {
 	reaches time.Duration
 
 	Recalled bool // something that happened to it was recalled, so its undone work is unknown
+
+	KeptBookings bool // the latest restore has left its bookings as they were
+	restored     bool // it was in a snapshot that was restored
 
 	editors      []string // of all its versions
 	leastHistory int      // likewise
@@ -164,6 +170,8 @@ type Run struct {
 	Reason  string // of an outcome other than success, in the product's words
 
 	Recalled bool // its beginning was not seen, so its times and notifications are unknown
+
+	PredatesRestore bool // so the cluster may have forgotten it, or know another end
 
 	work
 
@@ -416,6 +424,9 @@ func (s *Scheduler) create(j *Job, r Run) *Run {
 
 // Job returns the job of a name, or nil.
 func (s *Scheduler) Job(name string) *Job { return s.named[name] }
+
+// JobCount returns how many jobs exist.
+func (s *Scheduler) JobCount() int { return len(s.jobs) }
 
 // Configure changes the settings that may change while a cluster runs.
 func (s *Scheduler) Configure(misfireAfter time.Duration, notifyWhen scenario.News) {

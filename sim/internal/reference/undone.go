@@ -130,7 +130,7 @@ func (s *Scheduler) reportLostWork(r, newcomer *Run) {
 		return o != r && o.stopping == "" && (sameWork(r, o) || (!r.isOwn() && !o.isOwn() && apart < 12*time.Hour))
 	}
 	switch {
-	case s.CoarseWork, !r.owed, r.hadAttempt(), r.stopping != "", r.Job.LatestOnly && newcomer.number > r.number:
+	case s.CoarseWork, !r.owed, r.stopping != "", r.Job.LatestOnly && newcomer.number > r.number:
 	case !r.isOwn() && (r.due != 0 || r.Job.hasDone(r.Date)):
 	case !slices.ContainsFunc(r.Job.open, standsIn):
 		s.reportMissed(r)

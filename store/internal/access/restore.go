@@ -50,11 +50,21 @@ func (k Kept) Replace(t *kv.Tx, meta *orrerypb.StateMeta) {
 
 // DropToken removes a token of a backup, and reports whether there was one with that name in the scope.
 func DropToken(t *kv.Tx, scope, name string) bool {
-	found := slices.DeleteFunc(allTokens(t), func(token *orrerypb.TokenRecord) bool {
-		return token.Scope != scope || token.Name != name
-	})
-	dropTokens(t, found...)
-	return len(found) > 0
+	token := TokenNamed(t, scope, name)
+	if token != nil {
+		dropTokens(t, token)
+	}
+	return token != nil
+}
+
+// TokenNamed returns the token with a name in a scope, or nil.
+func TokenNamed(t *kv.Tx, scope, name string) *orrerypb.TokenRecord {
+	for _, token := range allTokens(t) {
+		if token.Scope == scope && token.Name == name {
+			return token
+		}
+	}
+	return nil
 }
 
 // VoidWorker removes a remote worker of a backup at a time, in Unix nanoseconds. It reports whether that was a member.

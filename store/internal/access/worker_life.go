@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -59,7 +60,21 @@ func (w Writer) resignWorker(ref *orrerypb.WorkerRef) *orrerypb.Answer {
 	if worker == nil {
 		return apply.Unchanged()
 	}
+	if w.Has(feature.UnsentOutput) && ref.Unsent > 0 && w.Meta.Archive.GetLocation() != nil {
+		w.noteUnsent(worker, ref.Unsent)
+	}
 	return w.release(worker, placement.ActionResignWorker)
+}
+
+// unsentKept bounds the workers whose unsent output is recorded: the list is stored with every entry.
+const unsentKept = 10
+
+// noteUnsent records output that is lost with a worker. The worker's own record ends when its name is used again.
+func (w Writer) noteUnsent(worker *orrerypb.WorkerRecord, attempts uint32) {
+	a := w.Meta.Archive
+	a.Unsent = append(a.Unsent[max(0, len(a.Unsent)+1-unsentKept):], &orrerypb.UnsentOutput{
+		Member: worker.Name, Admission: worker.Admission, Scope: worker.Scope, Attempts: attempts, AtNs: w.At,
+	})
 }
 
 func (w Writer) release(worker *orrerypb.WorkerRecord, action string) *orrerypb.Answer {

@@ -83,6 +83,18 @@ const NoteRollback = archive.ActionRollback
 // release 1.0.0 lost when it replayed an older log.
 const DismissDropped = "dismiss_dropped_writes"
 
+// Redefinitions are the actions that change what a stored job does, or keep it from running.
+var Redefinitions = []string{UpdateJob, RenameJob, DisableJob, DeleteJob, PutPause}
+
+// Changes are the actions whose effect only a snapshot can bring back, because the archive's rows lack it. SetArchive
+// stands for those from while the archive was off.
+var Changes = []string{
+	CreateJob, UpdateJob, DeleteJob, DetachJob, RenameJob, EnableJob, DisableJob,
+	PauseSchedule, ResumeSchedule, PauseWrites, ResumeWrites, PutPause, ResumePause, DeletePause,
+	PutCalendar, DeleteCalendar, PutResource, DeleteResource, PutScope, DeleteScope,
+	SetConfig, SetSecret, RemoveSecret, CreateToken, AdmitWorker, SetArchive,
+}
+
 // OfPause returns the action of a command that pauses the whole cluster or, if paused is false, resumes the cluster.
 // writes says that the command affects writes of jobs instead of the schedule.
 func OfPause(paused, writes bool) string {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -19,9 +21,10 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The leader also finds problems that belong to no job, such as a member that does not answer. The state does not
-// store these problems, only their acknowledgements, by the problem's id. So it cannot look up a problem's scope, and
-// relies on the member that sends the command to name the scope.
+// The leader also finds problems that belong to no job, such as a member that does not answer. The state stores
+// two things by the id of such a problem: a person's acknowledgement, and the leader's sighting, from which the next
+// leader learns when the problem began. The state cannot look up a problem's scope, and relies on the member that sends
+// the command to name the scope.
 
 // maxKnownProblems is how many problems can be acknowledged in each scope, and for the cluster itself. It leaves room
 // to acknowledge the absence of each of many remote workers.
@@ -29,19 +32,28 @@ const maxKnownProblems = 1000
 
 var acknowledgeProblemCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.AcknowledgeProblem]{
 	Since: feature.Problems,
+	Fields: func(command *orrerypb.AcknowledgeProblem) feature.Feature {
+		return pick.If(hasSightings(command), feature.Sightings, 0)
+	},
 	Permit: func(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) error {
+		if hasSightings(command) {
+			return tx.CheckAdmin()
+		}
 		if !command.GetWithdraw() {
 			return tx.CheckRole(orrery.RoleRun, command.GetScope(), nil)
 		}
 		known := loadKnownProblem(tx.KV, command.Id)
 		unknown := orrery.Errorf(orrery.NotFound, "problem %q is not acknowledged", command.Id)
-		if known == nil {
+		if !hasAcknowledgement(known) {
 			return unknown
 		}
 		return tx.CheckRole(orrery.RoleRun, known.Acknowledgement.Scope, unknown)
 	},
 	Apply: acknowledgeProblem,
 	Audit: func(_ *txn.Tx, command *orrerypb.AcknowledgeProblem, _ *orrerypb.Answer) *orrerypb.AuditRecord {
+		if hasSightings(command) {
+			return nil
+		}
 		return &orrerypb.AuditRecord{
 			Action: pick.If(command.Withdraw, action.Unacknowledge, action.Acknowledge),
 			About:  strings.TrimSuffix(command.Id+": "+command.Note, ": "),
@@ -53,12 +65,16 @@ var acknowledgeProblemCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.A
 // covers recurrences of the problem. Without one, it covers only the current occurrence, for at most the default time.
 // A withdrawal with IfAtNs applies only to the acknowledgement that was made at that time.
 func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrerypb.Answer {
-	key, former := records.KnownProblems.Key(command.Id), loadKnownProblem(tx.KV, command.Id).GetAcknowledgement()
+	if hasSightings(command) {
+		return recordSightings(tx, command)
+	}
+	known := loadKnownProblem(tx.KV, command.Id)
 	if command.Withdraw {
-		if former == nil || cmp.Or(command.IfAtNs, former.AtNs) != former.AtNs {
+		at := known.GetAcknowledgement().GetAtNs()
+		if !hasAcknowledgement(known) || cmp.Or(command.IfAtNs, at) != at {
 			return apply.Unchanged()
 		}
-		tx.KV.Del(key)
+		saveKnownProblem(tx.KV, &orrerypb.KnownProblem{Id: command.Id, Sighting: known.Sighting})
 		return apply.Changed()
 	}
 	span := cmp.Or(time.Duration(command.ForNs), attention.AcknowledgedFor)
@@ -66,16 +82,17 @@ func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrer
 		return apply.Refusal(err)
 	}
 	others := slices.DeleteFunc(KnownProblems(tx.KV), func(p *orrerypb.KnownProblem) bool {
-		return p.Id == command.Id || p.Acknowledgement.Scope != command.Scope
+		return p.Id == command.Id || !hasAcknowledgement(p) || p.Acknowledgement.Scope != command.Scope
 	})
 	if len(others) >= maxKnownProblems {
 		return apply.Refuse(orrery.Conflict,
 			"%d problems are acknowledged, the maximum: withdraw one first", len(others))
 	}
 	lasting := command.ForNs != 0
-	tx.KV.Put(key, records.Encode(&orrerypb.KnownProblem{
-		Id:      command.Id,
-		SinceNs: pick.If(lasting, 0, command.SinceNs),
+	saveKnownProblem(tx.KV, &orrerypb.KnownProblem{
+		Id:       command.Id,
+		Sighting: known.GetSighting(),
+		SinceNs:  pick.If(lasting, 0, command.SinceNs),
 		Acknowledgement: &orrerypb.Acknowledgement{
 			Note:    command.Note,
 			Who:     tx.Author.GetWho(),
@@ -84,12 +101,59 @@ func acknowledgeProblem(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrer
 			Scope:   command.Scope,
 			Lasting: lasting,
 		},
-	}))
+	})
 	return apply.Changed()
 }
 
-// KnownProblems returns all acknowledged problems, ordered by id. Expired acknowledgements are included until the
-// leader withdraws them.
+// hasSightings reports whether a command is the leader's report, and not an acknowledgement.
+func hasSightings(command *orrerypb.AcknowledgeProblem) bool {
+	return len(command.GetSeen())+len(command.GetEnded()) > 0
+}
+
+// recordSightings deletes the sightings of the problems that have ended, and stores the others of the command, as far
+// as [attention.MaxSightings] allows. Acknowledgements stay as they are.
+func recordSightings(tx *txn.Tx, command *orrerypb.AcknowledgeProblem) *orrerypb.Answer {
+	for _, id := range command.Ended {
+		if known := loadKnownProblem(tx.KV, id); known != nil {
+			known.Sighting = nil
+			saveKnownProblem(tx.KV, known)
+		}
+	}
+	isUnseen := func(p *orrerypb.KnownProblem) bool { return p.Sighting == nil }
+	count := len(slices.DeleteFunc(KnownProblems(tx.KV), isUnseen))
+	for _, seen := range command.Seen {
+		known := cmp.Or(loadKnownProblem(tx.KV, seen.GetId()), &orrerypb.KnownProblem{Id: seen.GetId()})
+		if known.Id == "" || (isUnseen(known) && count >= attention.MaxSightings) {
+			continue
+		}
+		if isUnseen(known) {
+			count++
+		}
+		known.Sighting = proto.CloneOf(seen)
+		known.Sighting.RecordedNs = tx.At
+		saveKnownProblem(tx.KV, known)
+	}
+	return apply.Changed()
+}
+
+// hasAcknowledgement reports whether a record, which may be nil, has an acknowledgement, even an expired one.
+func hasAcknowledgement(p *orrerypb.KnownProblem) bool {
+	return p.GetAcknowledgement().GetUntilNs() != 0
+}
+
+// saveKnownProblem stores a record, or deletes it if it has neither an acknowledgement nor a sighting.
+func saveKnownProblem(t *kv.Tx, p *orrerypb.KnownProblem) {
+	key := records.KnownProblems.Key(p.Id)
+	if !hasAcknowledgement(p) && p.Sighting == nil {
+		t.Del(key)
+		return
+	}
+	p.Acknowledgement = cmp.Or(p.Acknowledgement, &orrerypb.Acknowledgement{})
+	t.Put(key, records.Encode(p))
+}
+
+// KnownProblems returns all problems that are acknowledged or have a sighting, ordered by id. Expired acknowledgements
+// are included until the leader withdraws them.
 func KnownProblems(t *kv.Tx) (all []*orrerypb.KnownProblem) {
 	t.Scan(records.KnownProblems.Prefix, "", func(key, _ string) bool {
 		all = append(all, records.Load[orrerypb.KnownProblem](t, key))
@@ -98,7 +162,7 @@ func KnownProblems(t *kv.Tx) (all []*orrerypb.KnownProblem) {
 	return all
 }
 
-// loadKnownProblem returns the record of an acknowledged problem, or nil if the problem is not acknowledged.
+// loadKnownProblem returns the record of a problem, or nil if it has none.
 func loadKnownProblem(t *kv.Tx, id string) *orrerypb.KnownProblem {
 	return records.Load[orrerypb.KnownProblem](t, records.KnownProblems.Key(id))
 }

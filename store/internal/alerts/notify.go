@@ -1,11 +1,14 @@
 package alerts
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/notices"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -55,6 +58,8 @@ func NotifyEnd(tx *txn.Tx, x *txn.Execution, end orrery.Occasion) {
 			Outcome:   x.Outcome,
 		})
 		return
+	case tx.Has(feature.QuietMarks) && onlyRestatesFailure(x):
+		return
 	case tx.Has(feature.Alerts):
 		notifyOccasion(tx, x, NotificationAfter, orrery.Reason(x.Reason), end)
 		return
@@ -74,13 +79,16 @@ func NotifyEnd(tx *txn.Tx, x *txn.Execution, end orrery.Occasion) {
 	}
 }
 
+// onlyRestatesFailure reports whether x is a repair that has run nothing, and fails only because items are still
+// undone, as when a person marks one of two failed items as done.
+func onlyRestatesFailure(x *txn.Execution) bool {
+	return x.Repairs != 0 && x.Reason == string(orrery.ReasonIncomplete) && !facts.HasStarted(x.ExecutionRecord)
+}
+
 // notifyOccasion queues a notification about an execution for the job's own webhook and for the shared receivers, each
 // only if it wants to hear of the occasion. It reports whether anything was queued.
 func notifyOccasion(tx *txn.Tx, x *txn.Execution, kind string, reason orrery.Reason, o orrery.Occasion) bool {
-	own, members := x.Def.Job.Notify.Receivers(Subscriptions(tx, x.Scope), o)
-	if tx.Has(feature.MissedAlerts) {
-		own, members = x.Def.Job.Receivers(Subscriptions(tx, x.Scope), o)
-	}
+	own, members := receivers(tx.Meta, &x.Def.Job, Subscriptions(tx, x.Scope), o)
 	if own {
 		Enqueue(tx, x, &orrerypb.Notification{
 			Kind:     kind,
@@ -89,15 +97,37 @@ func notifyOccasion(tx *txn.Tx, x *txn.Execution, kind string, reason orrery.Rea
 			Recovers: uint32(o.Recovers &^ jobs.NewsStuck),
 		})
 	}
-	if members != orrery.AudienceNone {
+	mailsOutput := kind == NotificationAfter && x.Def.Job.Notify.Output && hasOutput(tx, x)
+	if members != orrery.AudienceNone || mailsOutput {
 		Enqueue(tx, x, &orrerypb.Notification{
-			Kind:     kind,
-			Reason:   string(reason),
-			Audience: uint32(members),
-			Recovers: uint32(o.Recovers),
+			Kind:        kind,
+			Reason:      string(reason),
+			Audience:    uint32(members),
+			Recovers:    uint32(o.Recovers),
+			MailsOutput: mailsOutput,
 		})
 	}
 	return own || members != orrery.AudienceNone
+}
+
+// hasOutput reports whether the last attempt of any slot has printed something. That of a failure always has: its reason.
+func hasOutput(tx *txn.Tx, x *txn.Execution) bool {
+	return slices.ContainsFunc(tx.Slots(x), func(slot *orrerypb.SlotRecord) bool {
+		return len(facts.LastAttempt(slot).GetResult().GetOutput()) > 0
+	})
+}
+
+// receivers is [orrery.Job.Receivers] by the rules of the state's version.
+func receivers(
+	meta *orrerypb.StateMeta, job *orrery.Job, cluster orrery.ClusterNotify, o orrery.Occasion,
+) (own bool, members orrery.Audience) {
+	switch {
+	case feature.Has(meta.Version, feature.StuckAlways):
+		return job.Receivers(cluster, o)
+	case feature.Has(meta.Version, feature.MissedAlerts):
+		return jobs.FormerReceivers(*job, cluster, o)
+	}
+	return job.Notify.Receivers(cluster, o)
 }
 
 // Enqueue completes n with the identity and a summary of the execution, and adds n to the outbox. The notification can

@@ -21,7 +21,13 @@ import (
 // leader detects that. The state remembers one stuck execution for each job, to avoid repeating the notification.
 
 var stuckCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Stuck]{
-	Since:     feature.Stuck,
+	Since: feature.Stuck,
+	Fields: func(command *orrerypb.Stuck) feature.Feature {
+		if command.Beside > 0 || command.Fills != "" {
+			return feature.Piles
+		}
+		return 0
+	},
 	AdminOnly: true,
 	Apply:     reportStuck,
 	NoAudit:   apply.Internal,
@@ -50,7 +56,7 @@ func reportStuck(tx *txn.Tx, command *orrerypb.Stuck) *orrerypb.Answer {
 // alerts, and no execution of the job that was reported earlier is still stuck.
 func ShouldReportStuck(s *txn.State, t *kv.Tx, j *orrerypb.JobState, x *orrerypb.ExecutionRecord) bool {
 	cluster := subscriptionsIn(s, t, s.Meta, x.Scope)
-	_, members := s.Definition(t, x.Uid, x.JobVersion).Job.Receivers(cluster, orrery.Occasion{News: jobs.NewsStuck})
+	_, members := receivers(s.Meta, &s.Definition(t, x.Uid, x.JobVersion).Job, cluster, orrery.Occasion{News: jobs.NewsStuck})
 	return members == orrery.AudienceAll && stuckRun(t, j) == 0
 }
 

@@ -123,3 +123,11 @@ func ReportMissed(tx *txn.Tx, j *txn.Job, x *txn.Execution, reason orrery.Reason
 		tx.SaveJob(j)
 	}
 }
+
+// ReportAway reports a roll as missed if it is about to succeed without members that were away. Like any undone work,
+// those members delay the job's recovery. The caller saves the execution.
+func ReportAway(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+	if tx.Has(feature.AwayAlerts) && items.Count(x.Others, items.Away.Is) > 0 {
+		ReportMissed(tx, j, x, orrery.Reason(items.ReasonAway))
+	}
+}

@@ -18,7 +18,8 @@ const (
 	ActionFlush  = "flush_archive"
 	ActionDelete = "delete_archive"
 
-	ActionRollback = "note_rollback"
+	ActionRollback    = "note_rollback"
+	ActionFlushFailed = "flush_archive_failed"
 )
 
 // Writer applies the [Commands].
@@ -63,7 +64,18 @@ func (w Writer) flush(*orrerypb.FlushArchive) *orrerypb.Answer {
 	}
 	a := w.Meta.Archive
 	a.Flush = a.LastRow
+	if w.Has(feature.FailedFlushes) {
+		a.Awaited = a.LastRow + 1 // its own audit entry
+	}
 	return &orrerypb.Answer{Changed: true, Rows: a.Rows}
+}
+
+// auditFailedFlush records the first failure of a write that a flush waits for.
+func (w Writer) auditFailedFlush() {
+	if a := w.Meta.Archive; a.Awaited > a.Written {
+		a.Awaited = 0
+		w.AuditAsCluster(&orrerypb.AuditRecord{Action: ActionFlushFailed, About: a.Error})
+	}
 }
 
 var sealCommand = apply.Declare(apply.Command[Writer, *orrerypb.Seal]{
@@ -130,6 +142,7 @@ func (w Writer) archived(command *orrerypb.Archived) *orrerypb.Answer {
 		a.Error = strings.ToValidUTF8(command.Error[:min(len(command.Error), MaxErrorBytes)], "")
 		a.FailingNs = cmp.Or(a.FailingNs, w.At)
 		a.Failures++
+		w.auditFailedFlush()
 	default:
 		w.dropUpTo(a.Sealed.Last)
 		a.Written = a.Sealed.Last
@@ -222,8 +235,12 @@ func copyAgain(a *orrerypb.ArchiveState, after, to uint64) {
 	}
 }
 
-// canCopy reports whether the state has the subject of a row, so that a copy of the history would add it again.
+// canCopy reports whether the state has the subject of a row, so that a copy of the history would add it again. Accepted
+// work needs no copy: it is in the snapshot that follows.
 func (w Writer) canCopy(row *orrerypb.ArchiveRow) bool {
+	if row.GetAccepted() != nil {
+		return true
+	}
 	if entry := row.GetAudit(); entry != nil {
 		_, has := w.KV.Get(records.Audit.Key(entry.AtNs, entry.Id))
 		return has

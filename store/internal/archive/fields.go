@@ -13,6 +13,9 @@ var (
 	rowExecution = peek.FieldOf((*orrerypb.ArchiveRow)(nil), "execution")
 	rowAudit     = peek.FieldOf((*orrerypb.ArchiveRow)(nil), "audit")
 	rowGap       = peek.FieldOf((*orrerypb.ArchiveRow)(nil), "gap")
+	rowAccepted  = peek.FieldOf((*orrerypb.ArchiveRow)(nil), "accepted")
+
+	acceptedScope = peek.FieldOf((*orrerypb.Accepted)(nil), "scope")
 
 	gapTo      = peek.FieldOf((*orrerypb.ArchiveGap)(nil), "to_ns")
 	gapCreated = peek.FieldOf((*orrerypb.ArchiveGap)(nil), "created_ns")

@@ -26,6 +26,8 @@ var Table = &kv.Table{Space: records.Archive.Prefix, Read: func(key, value strin
 	row := kv.Row{Size: int64(len(value)), Age: key}
 	if x := peek.Bytes(value, rowExecution); x != "" {
 		row.Owner = kindExecution + peek.Bytes(x, executionScope)
+	} else if work := peek.Bytes(value, rowAccepted); work != "" {
+		row.Owner = kindExecution + peek.Bytes(work, acceptedScope)
 	} else if entry := peek.Bytes(value, rowAudit); entry != "" {
 		row.Owner = kindAudit + teams.OwnerOfAudit(entry)
 	}
@@ -73,6 +75,10 @@ func (o Outbox) moveNextToGap() bool {
 		return false
 	}
 	row := records.Load[orrerypb.ArchiveRow](o.KV, key)
+	if row.GetAccepted() != nil { // it is no history, and the next snapshot will have its work
+		o.drop(row.Number)
+		return true
+	}
 	g := gapOf(gap.Full, row)
 	g.Job = "" // a gap for each job might take as much room as it makes
 	g.Uid = 0

@@ -1,5 +1,5 @@
-// Package archive is the outbox of the history's archive. While an archive is set, each end of an execution and each
-// audit entry adds a row. The leader takes the rows out in files:
+// Package archive is the outbox of the history's archive. While an archive is set, each end of an execution, each
+// audit entry and each piece of accepted work adds a row. The leader takes the rows out in files:
 //
 //	row ──Seal──▶ in the sealed file ──Archived──▶ gone
 //	 └──the outbox is full──▶ counted in a gap, which is a row
@@ -50,9 +50,11 @@ func (l Limits) MayCopy(a *orrerypb.ArchiveState) bool {
 // Outbox adds rows within a command.
 type Outbox struct {
 	*apply.Context
-	Limits Limits
-	Teams  teams.Teams
-	Urgent []string // the actions of the audit entries that are written without delay
+	Limits  Limits
+	Teams   teams.Teams
+	Urgent  []string // the actions of the audit entries that are written without delay
+	Prompt  []string // and of those that are written within seconds, like accepted work
+	Changes []string // and of those that call for a new snapshot
 }
 
 // IsOn reports whether an archive is set.
@@ -72,6 +74,11 @@ func (o Outbox) AddExecution(x *orrerypb.ExecutionRecord) uint64 {
 	return o.add(row)
 }
 
+// AddAccepted adds a row about accepted work, which is written within seconds. The archive must be on.
+func (o Outbox) AddAccepted(work *orrerypb.Accepted) {
+	o.Meta.Archive.Prompt = o.add(&orrerypb.ArchiveRow{AtNs: o.At, Body: &orrerypb.ArchiveRow_Accepted{Accepted: work}})
+}
+
 // AddAudit adds an audit entry if the archive is on, and sets the entry's ArchiveRow.
 func (o Outbox) AddAudit(entry *orrerypb.AuditRecord) {
 	if !o.IsOn() {
@@ -81,6 +88,12 @@ func (o Outbox) AddAudit(entry *orrerypb.AuditRecord) {
 	ownEntry := entry.Action == ActionSet || entry.Action == ActionFlush // they include it
 	if ownEntry || (o.Has(feature.Restores) && slices.Contains(o.Urgent, entry.Action)) {
 		o.Meta.Archive.Flush = entry.ArchiveRow
+	}
+	if o.Has(feature.RestoredWork) && slices.Contains(o.Prompt, entry.Action) {
+		o.Meta.Archive.Prompt = entry.ArchiveRow
+	}
+	if o.Has(feature.RestoredWork) && slices.Contains(o.Changes, entry.Action) {
+		o.Meta.Archive.ChangedNs = entry.AtNs
 	}
 }
 

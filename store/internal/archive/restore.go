@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -68,6 +69,11 @@ func (w Writer) Inherit(backup Kept, written uint64, lost *orrerypb.ArchiveGap) 
 	a, theirs := w.Meta.Archive, cmp.Or(proto.CloneOf(backup.state), &orrerypb.ArchiveState{})
 	if a.Location == nil && theirs.Location != nil {
 		a.OffNs = cmp.Or(a.OffNs, w.At)
+	}
+	// The cluster may have got its archive after the backup, which only the written rows show.
+	hadArchive := theirs.Location != nil || theirs.Undecided || (theirs.LastUrl == "" && written > 0)
+	if a.Location == nil && w.Has(feature.ArchiveChoice) {
+		a.Undecided = hadArchive && !w.Meta.Restored.GetDrill()
 	}
 	turnOff(theirs)
 	if a.Location == nil && theirs.LastUrl != "" && !sharesHistory(a, theirs) {

@@ -30,7 +30,7 @@ var setCommand = apply.Declare(apply.Command[Writer, *orrerypb.SetArchive]{
 			return nil
 		}
 		if command.Location == nil {
-			return &orrerypb.AuditRecord{Action: ActionDelete, About: w.Meta.Archive.LastUrl}
+			return &orrerypb.AuditRecord{Action: ActionDelete, About: w.Meta.Archive.GetLastUrl()}
 		}
 		return &orrerypb.AuditRecord{Action: ActionSet, About: w.Meta.Archive.LastUrl}
 	},
@@ -44,8 +44,6 @@ func (w Writer) set(command *orrerypb.SetArchive) *orrerypb.Answer {
 		return w.compare(command)
 	case command.Adopt && w.Has(feature.ArchiveID):
 		return w.adopt(command)
-	case to == nil && !w.IsOn():
-		return refuseWithoutArchive()
 	case to == nil:
 		return w.delete()
 	case to.Url == "":
@@ -120,6 +118,7 @@ func (w Writer) setByIdentity(command *orrerypb.SetArchive) *orrerypb.Answer {
 	a.Identity = cmp.Or(to.Identity, a.Identity)
 	a.LastUrl = to.Url
 	a.OffNs = 0
+	a.Undecided = false
 	a.PendingGaps = nil
 	w.addGaps(gaps)
 	a.Flush = a.LastRow
@@ -230,8 +229,25 @@ func refuseWithoutArchive() *orrerypb.Answer {
 	return apply.Refuse(orrery.NotFound, "the cluster has no archive")
 }
 
+// delete turns the archive off. It also settles what a restore has left open: the cluster does without an archive, and
+// gives up on one that the restore could not read.
 func (w Writer) delete() *orrerypb.Answer {
 	a := w.Meta.Archive
+	isUnread := w.Meta.Restored.GetUnread() != nil && w.Has(feature.ArchiveChoice)
+	if isUnread {
+		w.Meta.Restored = proto.CloneOf(w.Meta.Restored) // answers to queries share the record
+		w.Meta.Restored.Unread = nil
+	}
+	switch {
+	case w.IsOn():
+	case a.GetUndecided():
+		a.Undecided = false
+		return apply.Changed()
+	case isUnread:
+		return apply.Changed()
+	default:
+		return refuseWithoutArchive()
+	}
 	answer := &orrerypb.Answer{Changed: true, Rows: a.Rows}
 	if w.Has(feature.ArchiveGaps) {
 		a.OffNs = w.At

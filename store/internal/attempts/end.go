@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
@@ -25,6 +26,9 @@ func BackOff(tx *txn.Tx, x *txn.Execution, i int) {
 	// A resumed attempt was declared lost earlier. The back-off that began with that loss continues.
 	if !last.Resumed {
 		slot.BackoffForNs = BackoffFor(x.Def, x.Id, i, slot.N)
+		if tx.Has(feature.RetryAfter) {
+			slot.BackoffForNs = max(slot.BackoffForNs, min(last.GetResult().GetRetryAfterNs(), LongestAsked(x.Def)))
+		}
 		slot.BackoffSetNs = tx.At
 		slot.BackoffTerm = tx.State.Term
 	}
@@ -40,6 +44,9 @@ func BackOff(tx *txn.Tx, x *txn.Execution, i int) {
 func BackoffFor(def *defs.Definition, execution uint64, slot int, n uint32) int64 {
 	return int64(def.Job.Retry.Delay(int(n), execution<<16|uint64(slot)))
 }
+
+// LongestAsked returns up to how many nanoseconds a server can prolong the back-off of a job's call: the job's maximum.
+func LongestAsked(def *defs.Definition) int64 { return int64(def.Job.Retry.Backoff.WithDefaults().Max) }
 
 // CloseSlot gives a slot its outcome. The caller must then call [life.CloseIfDone], because the slot may have been the
 // execution's last open slot.

@@ -101,6 +101,9 @@ var Commands = []apply.Row[Log]{apply.Declare(apply.Command[Log, *orrerypb.Note]
 		if note.Action == ActionTestJob {
 			return l.CheckRole(orrery.RoleWrite, note.Scope, nil)
 		}
+		if l.Has(feature.ScopeNotes) {
+			return l.CheckRole(orrery.RoleAdmin, note.Scope, nil)
+		}
 		return l.CheckAdmin()
 	},
 	Apply: func(Log, *orrerypb.Note) *orrerypb.Answer { return apply.Changed() },

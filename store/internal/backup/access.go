@@ -81,9 +81,15 @@ func keepCallerAccess(tx *txn.Tx, w *witnesses, rep *report, caller *orrerypb.Au
 		}
 		rep.addSubject(restore.Keep, kept, restore.OfCaller)
 	}
+	keepAdminEntry(tx, w, rep, caller)
+}
+
+// keepAdminEntry adds the role entry that made the caller an admin in the replaced state, unless the caller is one anyway.
+func keepAdminEntry(tx *txn.Tx, w *witnesses, rep *report, caller *orrerypb.Author) {
 	if isCallerAdmin(tx, w, caller) {
 		return
 	}
+	replaced := w.replaced
 	ref := defs.RefOf(wire.KindScope, orrery.AllScopes)
 	inBackup, inCluster := defs.Current(tx.State.Catalog, ref), defs.Current(replaced.catalog, ref)
 	scope := replaced.access.WithAdminEntry(inBackup, inCluster, caller)
@@ -108,6 +114,7 @@ func keepClusterAccess(tx *txn.Tx, w *witnesses, rep *report) {
 	for _, ref := range defs.Refs(tx.State.Catalog, wire.KindScope) {
 		if defs.Current(replaced.catalog, ref) == nil {
 			dropRoles(tx, rep, ref, restore.NotInCluster)
+			dropNotify(tx, rep, ref, restore.NotInCluster)
 		}
 	}
 	for _, ref := range defs.Refs(replaced.catalog, wire.KindScope) {
@@ -152,6 +159,7 @@ func repeatRevocations(tx *txn.Tx, w *witnesses, rep *report) {
 			}
 		case action.PutScope, action.DeleteScope:
 			dropRoles(tx, rep, defs.RefOf(wire.KindScope, row.About), restore.Revoked)
+			dropNotify(tx, rep, defs.RefOf(wire.KindScope, row.About), restore.Revoked)
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
+	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -48,12 +49,15 @@ func Adapt(s *txn.State, as Raised) Restoration {
 	r.step(func(tx *txn.Tx) {
 		audit.Merge(tx.KV, tx.Meta, as.Audit, knowsClusterIDs(s, as) && !r.witnesses.ownBackup)
 		recordRestore(tx, r.witnesses, r.as.With)
+		r.noteWhatIsUnknown(tx, raisedID)
 		keepFormerScopes(tx, r.witnesses)
+		keepTold(tx, r.witnesses)
 	})
 	r.step(func(tx *txn.Tx) { done.Tokens, done.Workers = r.restoreAccess(tx) })
 	r.settleWork()
 	r.step(func(tx *txn.Tx) {
 		supersedeRuns(tx, lastBackupID)
+		reportRenamedJobs(tx, r.witnesses, r.report)
 		reportReenabledJobs(tx, r.witnesses, r.report)
 		reportLostRuns(r.witnesses, r.report)
 		reportLostCalls(tx, r.witnesses, r.report)
@@ -61,6 +65,8 @@ func Adapt(s *txn.State, as Raised) Restoration {
 		r.settleArchive(tx, originalArchive, raisedID)
 		tx.AuditLog().Trim() // comes last, because the log's limits depend on the scopes that were kept
 	})
+
+	r.learnUnread()
 
 	var restored inventory
 	s.KV.View(func(t *kv.Tx) { restored = inventoryOf(s, t) })
@@ -86,6 +92,7 @@ func AdaptRecovered(s *txn.State, as Raised) Restoration {
 	r.step(func(tx *txn.Tx) {
 		tx.Meta.Archive = nil // nothing may be archived while work is settled: see settleArchive
 		recordRestore(tx, r.witnesses, r.as.With)
+		r.noteWhatIsUnknown(tx, raisedID)
 		r.restoreAccess(tx)
 	})
 	r.settleWork()
@@ -146,6 +153,10 @@ type restorer struct {
 	report    *report       // the effects so far
 	notes     *bookingNotes // what the steps so far have learned about bookings
 
+	// guesses has, by job, the executions that the restore had ended before its archive could be read. It is nil during
+	// the restore itself.
+	guesses map[uint64][]uint64
+
 	// droppedSince is the creation time, in Unix nanoseconds, of the oldest execution that the restore has removed from
 	// the history. It is math.MaxInt64 if none was removed.
 	droppedSince int64
@@ -155,11 +166,13 @@ type restorer struct {
 func newRestorer(s *txn.State, as Raised) *restorer {
 	w := newWitnesses(s, as)
 	plan := restore.Plan{Own: w.ownBackup, Access: chooseAccess(s, as, w.ownBackup), Archived: as.With.Archived}
+	plan.Drill = as.With.Drill
+	plan.Refusal = checkDrill(w, as)
 	return &restorer{
 		state:        s,
 		as:           as,
 		witnesses:    w,
-		report:       &report{plan: plan, missed: map[string]*Missed{}, explained: map[subject]bool{}},
+		report:       newReport(plan),
 		notes:        &bookingNotes{fates: map[bookingID]bookingFate{}},
 		droppedSince: math.MaxInt64,
 	}
@@ -194,13 +207,14 @@ func (r *restorer) settleWork() {
 		backupRows := loadChainOutbox(tx)
 		// Known outcomes come first: only an execution that is still open afterwards can be in doubt.
 		r.replayEnds(tx)
-		keepUndone(tx, r.witnesses)
+		r.witnesses.eachTrackedJob(tx, keepUndone)
 		r.settleExecutions(tx)
-		keepDateOutcomes(tx, r.witnesses)
+		r.witnesses.eachTrackedJob(tx, keepDateOutcomes)
 		// Bookings follow executions, because cancelling an execution makes its booking wait again.
 		r.settleBookings(tx)
-		clearSucceededBookings(tx)
+		clearSettledBookings(tx)
 		r.settleChainOutbox(tx, backupRows)
+		repeatDismissals(tx, r.witnesses)
 		r.settleTriggers(tx)
 		keepPauses(tx, r.witnesses, r.as.Floor)
 		r.moveSkips(tx)
@@ -239,5 +253,18 @@ func settleNotifications(tx *txn.Tx, w *witnesses, last uint64) {
 	for _, n := range w.replaced.notices {
 		tx.KV.Put(n.Key, n.Value)
 		tx.Meta.Notifications++
+	}
+}
+
+// keepTold replaces the backup's record of what receivers were told by that of the replaced state. The next status then
+// resolves or opens exactly the incidents that the restore has changed.
+func keepTold(tx *txn.Tx, w *witnesses) {
+	for _, told := range load.Records(tx.KV, records.Told.Prefix) {
+		tx.KV.Del(told.Key)
+	}
+	if tx.Has(feature.Incidents) {
+		for _, told := range w.replaced.told {
+			tx.KV.Put(told.Key, told.Value)
+		}
 	}
 }

@@ -3,7 +3,6 @@ package backup
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -24,9 +23,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// The functions in this file update the backup's bookings from four sources, in this order: the bookings of the
-// replaced state, the executions that have closed since the backup, the audit rows about bookings, and the audit rows
-// about retries.
+// The functions in this file update the backup's bookings from the bookings of the replaced state, and from the
+// executions that have closed since the backup. An archive of release 1.2.0 has no rows about accepted work, so the
+// audit rows about bookings and retries are read too.
 
 // learnFromJob copies the bookings of a job of the replaced state to the job's counterpart in the backup. Bookings that
 // have started are copied so that their keys do not run again. Waiting bookings are copied only if the backup is the
@@ -40,6 +39,7 @@ func (r *restorer) learnFromJob(tx *txn.Tx, replaced *replacedJob) {
 		b := new(orrerypb.Booking)
 		records.Decode(row.Value, b)
 		switch {
+		case bookings.IsWaiting(b) && j != nil && !r.witnesses.ownBackup && r.comesBack(tx, j, row.Key):
 		case bookings.IsWaiting(b) && (j == nil || !r.witnesses.ownBackup):
 			r.report.addBooking(restore.Drop, replaced.names[0], row.Key, "")
 		case j == nil && b.Execution != 0:
@@ -62,7 +62,7 @@ func (r *restorer) learnFromJob(tx *txn.Tx, replaced *replacedJob) {
 func (r *restorer) learnFromEnds(tx *txn.Tx) {
 	jobs := restore.JobsIn(r.witnesses.evidence)
 	for _, uid := range slices.Sorted(maps.Keys(jobs)) {
-		j := witnessedJob(tx, uid, jobs[uid])
+		j := witnessedJob(tx, uid, jobs[uid].Name)
 		for _, key := range slices.Sorted(maps.Keys(jobs[uid].Bookings)) {
 			switch {
 			case j == nil && r.witnesses.ownBackup && r.witnesses.replaced.jobs[uid] != nil:
@@ -72,10 +72,27 @@ func (r *restorer) learnFromEnds(tx *txn.Tx) {
 			case r.notes.fates[bookingID{j.Uid, key}] == stillWaits && r.witnesses.sawAll:
 			// The key was booked again after that execution, and the new booking has yet to run.
 			default:
-				adoptBooking(tx, r.notes, j, key, proto.CloneOf(jobs[uid].Bookings[key]), true)
+				accepted := restore.AcceptedBooking(r.witnesses.evidence, uid, key)
+				adoptBooking(tx, r.notes, j, key, withRequest(jobs[uid].Bookings[key], accepted), true)
 			}
 		}
 	}
+}
+
+// withRequest returns a copy of the booking that a run has left behind. If the run has not succeeded, the copy gets what
+// a retry needs and the archived run lacks: secret values, and the body of a call or message. accepted may be nil.
+func withRequest(ended *orrerypb.Booking, accepted *orrerypb.Accepted) *orrerypb.Booking {
+	b, request := proto.CloneOf(ended), accepted.GetBooking()
+	if b.Outcome == uint32(orrery.OutcomeSucceeded) || !bookings.IsWaiting(request) {
+		return b
+	}
+	if b.DueNs == 0 {
+		b.DueNs = request.AtNs
+		b.Values = request.Values
+		b.Scope = accepted.Scope
+	}
+	b.Body = request.Body
+	return b
 }
 
 // adoptBooking stores b, a witness's record of a booking that no longer waits, if the restored state lacks the booking
@@ -88,6 +105,8 @@ func adoptBooking(tx *txn.Tx, notes *bookingNotes, j *txn.Job, key string, b *or
 	former := load.Booking(tx.KV, j.Uid, key)
 	switch {
 	case former == nil && !starts.MakeSpaceForBooking(tx):
+		return
+	case b.Execution != 0 && b.Outcome != uint32(orrery.OutcomeSucceeded) && isRetryOf(tx, former, b):
 		return
 	case former == nil, bookings.IsWaiting(former):
 		notes.addEnded(j.Uid, key, pick.If(b.Execution != 0, restore.HasRun, restore.Cancelled))
@@ -108,7 +127,17 @@ func adoptBooking(tx *txn.Tx, notes *bookingNotes, j *txn.Job, key string, b *or
 		b.Values = former.Values
 		b.Scope = j.Scope
 	}
+	if former.GetHeld() {
+		withdrawDoubtOfBooking(tx, j, key, former)
+	}
 	bookings.Set(tx, j, key, b)
+}
+
+// isRetryOf reports whether the booking former waits again because of a retry that came after the run of b. former may be
+// nil.
+func isRetryOf(tx *txn.Tx, former, b *orrerypb.Booking) bool {
+	retry := tx.Execution(former.GetContinues())
+	return bookings.IsWaiting(former) && retry != nil && retry.Repairs != 0 && retry.Id > b.Execution
 }
 
 // learnFromAudit notes which bookings users have booked again, cancelled or discarded since the backup. The last action
@@ -121,7 +150,7 @@ func (r *restorer) learnFromAudit(tx *txn.Tx) {
 	last, order := map[name]bookingFate{}, []name(nil)
 	for _, row := range restore.AuditIn(r.witnesses.evidence) {
 		fate := effects[row.Action]
-		if fate == unknown || strings.HasPrefix(row.About, starts.AboutAllHeld) {
+		if fate == unknown {
 			continue
 		}
 		if _, seen := last[name{row.Job, row.About}]; !seen {
@@ -132,6 +161,8 @@ func (r *restorer) learnFromAudit(tx *txn.Tx) {
 	for _, n := range order {
 		switch j := tx.JobNamed(n.job); {
 		case j == nil:
+		case !r.witnesses.sawAll && restore.AcceptedBooking(r.witnesses.evidence, j.Uid, n.key) != nil:
+		case load.Booking(tx.KV, j.Uid, n.key) == nil && last[n] == discarded: // the row names no key, or an unknown one
 		case load.Booking(tx.KV, j.Uid, n.key) == nil && last[n] == rebooked:
 			r.report.addBooking(restore.Drop, j.Name, n.key, restore.Since)
 		case last[n] == discarded:
@@ -167,11 +198,38 @@ func (r *restorer) learnFromRetries(tx *txn.Tx) {
 			r.report.addExecution(restore.Drop, x.ExecutionRecord, restore.Retried)
 			life.Close(tx, chains.NewRepair(tx, x), orrery.OutcomeLost, orrery.ReasonRestored)
 		case b != nil:
-			repair := chains.NewRepair(tx, x)
-			_, b = bookings.OfRun(tx, repair)
-			life.StopAttempts(tx, repair, orrery.ReasonRestored)
-			resetBooking(tx, tx.Job(x.Uid), key, b, repair.ExecutionRecord)
-			r.notes.fates[bookingID{x.Uid, key}] = retried
+			r.doubtRetry(tx, chains.NewRepair(tx, x))
 		}
 	}
+}
+
+// attachBooking makes x the latest run of its booking, if x is the retry of a booking that only the archive knows to have
+// failed. seen is the archive's record of x.
+func (r *restorer) attachBooking(tx *txn.Tx, x *txn.Execution, seen *orrerypb.ExecutionRecord) {
+	key, known := seen.RepairsBooking, restore.JobsIn(r.witnesses.evidence)[seen.Uid]
+	if known == nil || known.Bookings[key] == nil || known.Bookings[key].Execution > seen.Id {
+		return
+	}
+	former := load.Booking(tx.KV, x.Uid, key)
+	if bookings.IsWaiting(former) || (former == nil && starts.MakeSpaceForBooking(tx)) {
+		b := withRequest(known.Bookings[key], restore.AcceptedBooking(r.witnesses.evidence, seen.Uid, key))
+		x.RepairsBooking = key
+		bookings.Reopen(tx, key, b, x)
+	}
+}
+
+// doubtRetry cancels the retry of a booking whose end no witness knows, and lets the booking wait again.
+func (r *restorer) doubtRetry(tx *txn.Tx, repair *txn.Execution) {
+	key, b := bookings.OfRun(tx, repair)
+	id := bookingID{repair.Uid, key}
+	life.StopAttempts(tx, repair, orrery.ReasonRestored)
+	resetBooking(tx, tx.Job(id.uid), key, b, repair.ExecutionRecord)
+	r.notes.fates[id] = retried
+	r.notes.retried = append(r.notes.retried, id)
+}
+
+// comesBack reports whether the backup or the archive has a waiting booking of a job with that key.
+func (r *restorer) comesBack(tx *txn.Tx, j *txn.Job, key string) bool {
+	accepted := restore.AcceptedBooking(r.witnesses.evidence, j.Uid, key)
+	return bookings.IsWaiting(load.Booking(tx.KV, j.Uid, key)) || bookings.IsWaiting(accepted.GetBooking())
 }

@@ -12,7 +12,9 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/field"
+	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -34,19 +36,22 @@ type bookingID struct {
 type bookingFate int
 
 const (
-	unknown     bookingFate = iota // no witness knows; the booking may have run if its time has passed
-	stillWaits                     // the booking has not started in the replaced state either
-	interrupted                    // the restore has cancelled the execution that the booking had in the backup
-	retried                        // the booking had failed and was retried, with an unknown outcome
-	rebooked                       // the key was booked again, and the new time and values are lost
-	cancelled                      // a user has cancelled the booking
-	discarded                      // an earlier restore held the booking, and a user has discarded it
+	unknown      bookingFate = iota // no witness knows; the booking may have run if its time has passed
+	stillWaits                      // the booking has not started in the replaced state either
+	interrupted                     // the restore has cancelled the execution that the booking had in the backup
+	retried                         // the booking had failed and was retried, with an unknown outcome
+	rebooked                        // the key was booked again, and the new time and values are lost
+	cancelled                       // a user has cancelled the booking
+	discarded                       // an earlier restore held the booking, and a user has discarded it
+	decidedSince                    // a user has booked, cancelled or released the key since the restore
 )
 
 // bookingNotes collects what the steps of a restore learn about bookings, until settleBookings acts on it.
 type bookingNotes struct {
-	fates map[bookingID]bookingFate // for the bookings that wait; a missing entry means unknown
-	ended []endedBooking            // may list a booking more than once
+	fates   map[bookingID]bookingFate // for the bookings that wait; a missing entry means unknown
+	ended   []endedBooking            // may list a booking more than once
+	changed map[string]bool           // what was changed since the backup, as in Restored.changed
+	retried []bookingID               // the bookings that wait again because of a retry whose end is unknown
 }
 
 // endedBooking is a booking that a witness has seen start, end or be cancelled since the backup.
@@ -73,8 +78,10 @@ func (r *restorer) settleBookings(tx *txn.Tx) {
 		}
 	}
 	r.learnFromEnds(tx)
+	r.learnFromAccepted(tx)
 	r.learnFromAudit(tx)
 	r.learnFromRetries(tx)
+	r.reviewChanges(tx)
 	reportEndedBookings(tx, r.report, r.notes.ended)
 	// Collect the keys first, because settling a booking changes the indices that are scanned.
 	var waiting []bookingID
@@ -94,31 +101,70 @@ func (r *restorer) settleBookings(tx *txn.Tx) {
 
 // settleBooking settles a waiting booking that no witness has seen run. A booking that was cancelled since the backup
 // is withdrawn, and a booking that cannot have run keeps waiting. Any other booking is in doubt, and is held if the
-// restore holds such work.
+// restore holds such work. So is a booking whose job was changed since.
 func (r *restorer) settleBooking(tx *txn.Tx, j *txn.Job, key string) {
 	b, fate := load.Booking(tx.KV, j.Uid, key), r.notes.fates[bookingID{j.Uid, key}]
+	if !bookings.IsWaiting(b) {
+		return
+	}
+	wasAwaiting := b.PredatesRestore && r.witnesses.sawAll
+	if b.PredatesRestore { // it was only held for an archive, and is settled afresh
+		b.Held = false
+		b.PredatesRestore = false
+	}
+	b.AwaitsArchive = b.AwaitsArchive && b.Held && r.witnesses.sawAll // or else it may have been released since
+	linkToDoubt(tx, j, key, b)
+	isDue := b.AtNs <= r.as.Floor.UnixNano()
 	reason := map[bookingFate]restore.Reason{rebooked: restore.Rebooked, retried: restore.Retried}[fate]
 	if fate != cancelled && !canDecrypt(r.as.With, b.Values) {
 		r.report.addBooking(restore.Unreadable, j.Name, key, "")
 	}
+	isOutdated := r.isOutdated(tx, j) && !isDue && r.holdsDoubtful(tx)
+	if isOutdated {
+		reason = restore.Changed
+	}
+	awaitsArchive := !r.isLate() && tx.Meta.Restored.GetUnread().GetHoldsKeys() && r.holdsDoubtful(tx)
 	switch {
 	case fate == cancelled:
 		starts.WithdrawBooking(tx, j, key, b)
 		r.report.addBooking(restore.Skip, j.Name, key, restore.Cancelled)
-	case fate == stillWaits && !b.Held && (r.witnesses.sawAll || b.AtNs > tx.At):
+	case awaitsArchive && !b.Held && ((fate == unknown && !isDue && !isOutdated) || wasAwaiting):
+		b.Held = true
+		b.AwaitsArchive = true
+		b.PredatesRestore = true
+		bookings.Set(tx, j, key, b)
+		r.report.addBooking(restore.Hold, j.Name, key, restore.Unread)
+	case fate == stillWaits && !b.Held && (r.witnesses.sawAll || !isDue):
 		r.report.addBooking(restore.Run, j.Name, key, restore.StillWaits)
-	case fate == unknown && !b.Held && b.AtNs > tx.At:
+	case fate == unknown && !b.Held && !isDue && !isOutdated:
 		r.report.addBooking(restore.Run, j.Name, key, restore.NotDue)
 	case r.holdsDoubtful(tx):
-		b.Held = true
-		bookings.Set(tx, j, key, pick.If(tx.Knob("restore-drops-held"), nil, b))
+		life.HoldBooking(tx, j, key, b)
+		if tx.Knob("restore-drops-held") {
+			bookings.Set(tx, j, key, nil)
+		}
 		r.report.addBooking(restore.Hold, j.Name, key, reason)
 	default:
 		if b.Held {
-			starts.ReleaseBooking(tx, j, key, b, tx.At)
+			bookings.Release(tx, j, key, b, tx.At)
 		}
 		r.report.addBooking(restore.Run, j.Name, key, reason)
 	}
+}
+
+// linkToDoubt lets the waiting booking b continue the execution that the job lists as undone for it. Retrying that
+// execution and running the booking then do the work only once. The booking may have come from a witness, whose
+// execution the restored state lacks or has seen repaired.
+func linkToDoubt(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
+	if !tx.Has(feature.RestoredWork) {
+		return
+	}
+	if x := tx.Execution(owed.DoubtOfBooking(tx, j, key, b).GetExecution()); x != nil {
+		b.Continues = x.Id
+	} else if x := tx.Execution(b.Continues); x == nil || x.RepairedBy != 0 {
+		b.Continues = 0
+	}
+	bookings.Set(tx, j, key, b)
 }
 
 // reportEndedBookings adds each booking to the plan, once, that was noted as ended and does not wait again.
@@ -198,14 +244,21 @@ func supersedeRuns(tx *txn.Tx, last uint64) {
 		return true
 	})
 	for _, id := range unsuccessful {
-		x := tx.Execution(id)
-		key := facts.BookingKeyOf(x.ExecutionRecord)
-		if key == "" || x.RepairedBy != 0 || facts.IsWithdrawn(x.ExecutionRecord) {
-			continue
-		}
-		b := load.Booking(tx.KV, x.Uid, key)
-		if latest := max(b.GetExecution(), b.GetContinues()); latest > max(id, last) {
-			bookings.Supersede(tx, x, latest)
-		}
+		supersedeRun(tx, tx.Execution(id), last)
+	}
+}
+
+// supersedeRun is [supersedeRuns] for one execution. One that a restore has ended also gives way to an older one.
+func supersedeRun(tx *txn.Tx, x *txn.Execution, last uint64) {
+	key := facts.BookingKeyOf(x.ExecutionRecord)
+	if key == "" || x.RepairedBy != 0 || facts.IsWithdrawn(x.ExecutionRecord) {
+		return
+	}
+	b := load.Booking(tx.KV, x.Uid, key)
+	latest := cmp.Or(b.GetExecution(), b.GetContinues())
+	isGuess := x.Reason == string(orrery.ReasonRestored) && tx.Has(feature.RestoredWork)
+	if latest > max(x.Id, last) || (isGuess && latest != 0 && latest != x.Id) {
+		bookings.Supersede(tx, x, latest)
+		owed.RemoveUndoneOf(tx, tx.Job(x.Uid), x)
 	}
 }

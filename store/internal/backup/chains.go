@@ -1,47 +1,131 @@
 package backup
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// replayChains recreates the unfinished chains that began after the backup, and replays their outcomes. A single
+// replayChains recreates the chains that began after the backup and still matter, and replays their outcomes. A single
 // execution counts as a chain here.
 //
 // Executions from after the backup normally vanish from the history. These are kept because work still depends on them:
-// the repair of a failed booking must know which items have succeeded, and a chain can only continue if it knows which
-// jobs have run.
+// a failure must stay listed, its repair must know which items have succeeded, and a chain can only continue if it knows
+// which jobs have run.
 func (r *restorer) replayChains(tx *txn.Tx) {
 	for _, ends := range restore.ChainsIn(r.witnesses.evidence) {
-		root := ends[0]
-		j := tx.Job(root.Uid)
-		if j == nil || j.Deleted || !isFreeID(tx, root.Id) || slices.ContainsFunc(ends, restore.LacksValues) {
-			continue
-		}
-		if !r.witnesses.isUnfinished(tx, ends) {
-			continue
-		}
-		create := func() *txn.Execution { return tx.NewExecution(j, orrery.CauseKind(root.Cause)) }
-		x := createWithID(tx, root.Id, create)
-		x.CreatedNs = root.CreatedNs
-		x.FirstCreatedNs = root.FirstCreatedNs
-		for _, seen := range ends {
-			if j := tx.Job(seen.Uid); j != nil {
-				// Successful chains in between are not replayed, so these failures must not count as consecutive.
-				j.Failures = 0
-			}
-			r.replayEnd(tx, seen)
+		if r.withdrawGuess(tx, ends[0]) && r.matters(tx, ends) {
+			r.replayChain(tx, ends)
 		}
 	}
+}
+
+// withdrawGuess removes the guess that stands for the first execution of a chain, if there is one. It reports false if a
+// person has settled that guess, so that the chain must be left out.
+func (r *restorer) withdrawGuess(tx *txn.Tx, first *orrerypb.ExecutionRecord) bool {
+	guess := r.guessFor(tx, first)
+	switch {
+	case guess == nil, first.Id != first.Root:
+		return true
+	case isSettled(guess), restore.IsInDoubt(first), guess.Outcome != uint32(orrery.OutcomeSkipped):
+		return false
+	}
+	withdraw(tx, guess)
+	return true
+}
+
+// matters reports whether a chain is replayed. That is so if it is unfinished, or if its successes end undone work or a
+// wait for a date.
+func (r *restorer) matters(tx *txn.Tx, ends []*orrerypb.ExecutionRecord) bool {
+	first := ends[0]
+	j := tx.Job(first.Uid)
+	switch {
+	case j == nil || j.Deleted:
+		return false
+	case first.Booking != "" && slices.ContainsFunc(ends, restore.LacksValues): // the booking keeps the backup's values
+		return false
+	case r.witnesses.ownBackup, !tx.Has(feature.RestoredWork):
+		// The replaced state has the job's undone work, and says which chains that needs.
+		isWanted := first.Booking != "" || restore.IsFollowed(r.witnesses.evidence, first.Root)
+		return isWanted && first.Id == first.Root && r.witnesses.isUnfinished(tx, ends)
+	case tx.Knob("restore-forgets-failures"):
+		return false
+	}
+	settles := func(x *orrerypb.ExecutionRecord) bool {
+		j := tx.Job(x.Uid)
+		return j != nil && first.Booking == "" && (j.Undone > 0 || (x.Subject == 0 && owed.IsDated(tx, j)))
+	}
+	return slices.ContainsFunc(ends, settles) || r.witnesses.isUnfinished(tx, ends)
+}
+
+// replayChain replays the executions of one chain. An execution whose parent is unknown begins a chain of its own, so that
+// its work is listed all the same.
+func (r *restorer) replayChain(tx *txn.Tx, ends []*orrerypb.ExecutionRecord) {
+	roots := map[uint64]uint64{} // by id, the root that each replayed execution has got
+	for _, seen := range ends {
+		j := tx.Job(seen.Uid)
+		if j == nil || j.Deleted || r.isNoNews(tx, seen) {
+			continue
+		}
+		if !hasRunSince(j, seen) {
+			j.Failures = 0 // successful chains in between are not replayed, so failures must not count as consecutive
+		}
+		seen = withRoot(seen, cmp.Or(roots[seen.Repairs], roots[seen.Parent], seen.Root))
+		if r.replayEnd(tx, seen) {
+			roots[seen.Id] = seen.Root
+			continue
+		}
+		if r.mayBeginChain(tx, j, seen) {
+			x := createWithID(tx, seen.Id, func() *txn.Execution { return tx.NewExecution(j, orrery.CauseKind(seen.Cause)) })
+			x.CreatedNs = seen.CreatedNs
+			x.FirstCreatedNs = seen.FirstCreatedNs
+			seen = withRoot(seen, seen.Id)
+			r.replayEnd(tx, seen)
+			roots[seen.Id] = seen.Id
+		}
+	}
+}
+
+// mayBeginChain reports whether an execution that has no place in a chain of the restored state is replayed as the first
+// of a chain.
+func (r *restorer) mayBeginChain(tx *txn.Tx, j *txn.Job, seen *orrerypb.ExecutionRecord) bool {
+	switch {
+	case !isFreeID(tx, seen.Id), seen.SkippedToNs != 0, r.guessFor(tx, seen) != nil:
+		return false
+	case r.witnesses.ownBackup, !tx.Has(feature.RestoredWork):
+		return seen.Id == seen.Root && seen.Outcome != 0
+	case seen.Booking != "": // the key may have run again, or have been discarded, since the restore
+		b := load.Booking(tx.KV, j.Uid, seen.Booking)
+		return !r.isLate() || b == nil || bookings.IsWaiting(b)
+	}
+	return seen.Owed || !hasRunSince(j, seen)
+}
+
+// withRoot returns seen as a member of the chain of root. The first of a chain repairs nothing.
+func withRoot(seen *orrerypb.ExecutionRecord, root uint64) *orrerypb.ExecutionRecord {
+	if seen.Root == root {
+		return seen
+	}
+	seen = proto.CloneOf(seen)
+	seen.Root = root
+	if seen.Id == root {
+		seen.Repairs = 0
+	}
+	return seen
 }
 
 // isUnfinished reports whether a chain has an execution to repair, or a job that has yet to end. ends are the chain's
@@ -97,18 +181,30 @@ func (r *restorer) settleChainOutbox(tx *txn.Tx, backupRows map[string]*orrerypb
 			mayRun[key] = !r.as.SkipMissed
 		}
 	}
-	// Skipping a job can add rows for its own dependents, so repeat until only the rows that may run are left.
+	r.skipUnknownChildren(tx, func(key string) bool { return mayRun[key] })
+}
+
+// skipUnknownChildren skips the jobs in the chain outbox, which may have run unseen, except the rows that may run. Their
+// work is listed as undone, unless it is not owed and the job has run since.
+func (r *restorer) skipUnknownChildren(tx *txn.Tx, mayRun func(key string) bool) {
+	// Skipping a job can add rows for joins, so repeat until only the rows that may run are left.
 	for {
 		rows := loadChainOutbox(tx)
-		maps.DeleteFunc(rows, func(key string, _ *orrerypb.OutboxRow) bool { return mayRun[key] })
+		maps.DeleteFunc(rows, func(key string, _ *orrerypb.OutboxRow) bool { return mayRun(key) })
 		if len(rows) == 0 {
 			return
 		}
 		for _, key := range slices.Sorted(maps.Keys(rows)) {
-			_, x := chains.TakeFromOutbox(tx, rows[key].Key)
+			j, x := chains.TakeFromOutbox(tx, rows[key].Key)
 			entry := &orrerypb.ExecutionRecord{Id: x.Parent, JobName: x.JobName}
 			r.report.addExecution(restore.Drop, entry, restore.Follows)
-			life.Skip(tx, x, orrery.ReasonRestored, 0)
+			seen := restore.JobsIn(r.witnesses.evidence)[j.Uid]
+			isMadeUp := (seen != nil && seen.LastID > x.Parent) || max(j.LastSuccessNs, j.LastErrorNs) > rows[key].CreatedNs
+			if x.Owed || !isMadeUp {
+				life.SkipInDoubt(tx, j, x)
+			} else {
+				life.Skip(tx, x, orrery.ReasonRestored, 0)
+			}
 		}
 	}
 }

@@ -111,8 +111,12 @@ func recordRestore(tx *txn.Tx, w *witnesses, opts restore.Options) {
 		VersionFloor: VersionGap * max(used/VersionGap+1, facts.RestoresBefore(tx.Meta.LastExecution)),
 		Clusters:     clusters,
 		TakenOverNs:  max(tx.Meta.Restored.GetTakenOverNs(), replaced.GetRestored().GetTakenOverNs()),
+		Unread:       tx.Meta.Restored.GetUnread(), // the backup still lacks what that archive knows
 	}
-	if tx.State.BackupOf != "" && !isBackupOf(tx.State, opts.Cluster) {
+	switch {
+	case opts.Drill: // it takes nothing over, so a later restore of the same backup still goes by the archive
+		beginDrill(tx)
+	case tx.State.BackupOf != "" && !isBackupOf(tx.State, opts.Cluster):
 		tx.Meta.Restored.TakenOverNs = tx.Meta.Restored.AtNs
 	}
 }

@@ -12,8 +12,8 @@
 //
 // The witnesses are the two sources that can tell what has happened since the backup: the replaced state and the
 // archive. Work that a witness has seen run does not run again. Work that may have run is in doubt, and
-// [Raised.SkipMissed] decides whether it runs. To settle pending work is to decide whether it runs, is skipped, or is
-// held until a person releases or discards it.
+// [Raised.SkipMissed] decides whether it runs. To settle pending work is to decide whether it runs, is left out, or
+// is listed as undone work in doubt, which a person retries, marks as done or dismisses.
 //
 // The plan lists all effects of the restore for the operator. A preview runs the same code as a restore, so the two
 // cannot disagree.
@@ -24,14 +24,14 @@
 // of many other packages; package records declares for each space what a restore does to it. It copies whole execution
 // records from the witnesses and marks them as carried over, and it closes executions through package life.
 //
-// The package applies no log entry, and reads neither files nor the archive: the caller provides both states and the
-// archive's evidence.
+// The package reads neither files nor the archive: the caller provides both states and the archive's evidence. Evidence
+// that comes after the restore arrives in the package's only command, [LearnCommand].
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	ArchiveRow Aside Author Backfill ByIndex ByMember Carried CarriedOver Chosen
-//	Completes CreatedNs Date DueNs FirstCreatedNs FollowUp Forced FormerOutcome Given
-//	Inherited JobName JobVersion Members OfMembers Others Parallel Parents RepairedBy
-//	RepairsBooking Rerun Root SharedGiven Total Uid UnderQuota Undone Values
-//	Waiver
+//	ArchiveRow Aside Author Backfill ByIndex ByMember Cancelling Carried CarriedOver
+//	Chosen ClosedNs Completes CreatedNs Date DueNs FirstCreatedNs FollowUp Forced
+//	FormerOutcome Given Inherited JobName JobVersion Members Missed OfMembers Others
+//	Outcome Parallel Parents Reason RepairedBy Repairs RepairsBooking Rerun Root
+//	SharedGiven Total Uid UnderQuota Undone Values Waiver
 package backup

@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/restore"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -60,8 +61,18 @@ func (r *restorer) settleOpenInBackup(tx *txn.Tx, runs []carriedRun) {
 			r.report.addExecution(restore.Run, x.ExecutionRecord, restore.WasOpen)
 			continue
 		}
+		x.Missed = x.Missed || (!overtaken && mattersUnowed(tx, x))
 		r.interrupt(tx, x)
 	}
+}
+
+// mattersUnowed reports whether the work of an interrupted execution is listed as undone even if it is not owed.
+func mattersUnowed(tx *txn.Tx, x *txn.Execution) bool {
+	j := tx.Job(x.Uid)
+	if x.Owed || x.Elsewhere || j.Deleted || !tx.Has(feature.RestoredWork) {
+		return false
+	}
+	return !polls(tx.State.WithSchedule(tx.KV, j.Uid, j.Version).Schedule, wire.Time(cmp.Or(x.DueNs, x.CreatedNs)))
 }
 
 // interrupt cancels an open execution of the backup. Attempts that were running are recorded as lost at once, since no
@@ -157,6 +168,7 @@ func recordStopped(tx *txn.Tx, rep *report, run openRun, j *txn.Job) {
 	x.Parents = chains.ParentsFor(tx, j, run.Parents)
 	x.Author = run.Author
 	copyItemSelection(tx, run, x)
+	x.Missed = mattersUnowed(tx, x)
 	life.StopAttempts(tx, x, orrery.ReasonRestored)
 }
 

@@ -45,6 +45,7 @@ type Work struct {
 	early      map[string]fired.Spans   // the due times that ran early because the clock was ahead, by job name
 	boots      []load.Record            // the boots of machines for which @reboot jobs have been started
 	notices    []load.Record            // the notifications that wait to be sent
+	told       []load.Record            // the open incidents of receivers
 	catalog    *defs.Catalog            // the named definitions, of which pauses and scopes may be kept
 	access     access.Kept              // the tokens, logins and remote workers
 	secrets    []*orrerypb.SecretRecord
@@ -63,6 +64,7 @@ type replacedJob struct {
 	created    int64    // Unix nanoseconds; tells apart jobs that got the same uid in different states
 	deleted    bool
 	disabled   bool
+	decided    int64            // the latest due time that was fired or skipped
 	doubtUntil int64            // files and messages from before this time may have run before an earlier restore
 	bookings   []load.Record    // the job's encoded bookings; Key is the booking's key, not the storage key
 	undone     *undoneWork      // nil if the state does not track the job's undone work yet
@@ -115,6 +117,7 @@ func WorkOf(s *txn.State) Work {
 		w.readJobs(s, t)
 		w.readTrees(t)
 		w.boots = load.Records(t, records.Boots.Prefix)
+		w.told = load.Records(t, records.Told.Prefix)
 		w.notices = load.Records(t, records.Notifications.Prefix)
 		w.access = access.Keep(t, s.Meta)
 		w.secrets = secrets.All(t)
@@ -182,7 +185,7 @@ func (w *Work) readJobs(s *txn.State, t *kv.Tx) {
 		records.Decode(value, j)
 		job := &replacedJob{
 			uid: j.Uid, names: []string{j.Name}, created: createdOf(t, j), deleted: j.Deleted,
-			disabled: j.Disabled, doubtUntil: j.DoubtUntilNs, undone: undoneWorkOf(t, j),
+			disabled: j.Disabled, decided: j.LastDecidedNs, doubtUntil: j.DoubtUntilNs, undone: undoneWorkOf(t, j),
 		}
 		w.jobs[j.Uid] = job
 		if j.Deleted {

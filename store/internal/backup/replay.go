@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -28,7 +29,8 @@ import (
 // with that outcome. Chains, backfills and the list of problems are then updated as usual, and nobody is asked to do
 // the work again.
 //
-// In this file, the parameter named seen is always a witness's record of a closed execution.
+// In this file, the parameter named seen is always a witness's record of an execution. It is closed, unless
+// the archive only knows that it was accepted.
 
 // replayEnds replays the known outcomes of the backup's executions, of their repairs and of the jobs downstream. It
 // then replays the unfinished chains that began after the backup.
@@ -37,23 +39,61 @@ func (r *restorer) replayEnds(tx *txn.Tx) {
 		return
 	}
 	for _, seen := range restore.EndsIn(r.witnesses.evidence) {
-		r.replayEnd(tx, seen)
+		if !r.isNoNews(tx, seen) {
+			r.replayEnd(tx, seen)
+		}
 	}
 	r.replayChains(tx)
 }
 
+// isNoNews reports whether late evidence knows no end of an execution that the state has. That may be running.
+func (r *restorer) isNoNews(tx *txn.Tx, seen *orrerypb.ExecutionRecord) bool {
+	return r.isLate() && restore.IsInDoubt(seen) && tx.Execution(seen.Id) != nil
+}
+
 // replayEnd closes the restored execution that corresponds to the record seen, with the outcome in that record, and
-// adds the execution to the restore's report. It does nothing if standIn can neither find nor create such an execution.
-func (r *restorer) replayEnd(tx *txn.Tx, seen *orrerypb.ExecutionRecord) {
+// adds the execution to the restore's report. It reports false, and does nothing, if standIn can neither find nor create
+// such an execution.
+func (r *restorer) replayEnd(tx *txn.Tx, seen *orrerypb.ExecutionRecord) bool {
+	if seen.Outcome == 0 && (r.witnesses.ownBackup || !tx.Has(feature.RestoredWork)) {
+		return false // the replaced state has the execution, or its end
+	}
 	x := r.standIn(tx, seen)
 	if x == nil {
-		return
+		return false
+	}
+	if restore.IsInDoubt(seen) {
+		r.replayDoubt(tx, x, seen)
+		return true
 	}
 	hasRun := facts.HasSlots(seen) || seen.Marked || seen.Progress.GetSettled() > 0
 	reason := pick.If(hasRun, restore.HasRun, restore.Cancelled)
 	r.report.addExecution(restore.Skip, seen, reason)
 	if key, b := bookings.OfRun(tx, x); b != nil {
 		r.notes.addEnded(x.Uid, key, reason)
+	}
+	closeAsSeen(tx, x, seen)
+	return true
+}
+
+// replayDoubt closes x, whose work was accepted or was in doubt after an earlier restore, as being in doubt.
+func (r *restorer) replayDoubt(tx *txn.Tx, x *txn.Execution, seen *orrerypb.ExecutionRecord) {
+	r.attachBooking(tx, x, seen)
+	if _, b := bookings.OfRun(tx, x); b != nil {
+		x.Given = cmp.Or(chains.ValuesFromScope(tx.State, tx.Job(x.Uid), seen.Given, seen.Scope), x.Given)
+		r.doubtRetry(tx, x)
+		return
+	}
+	if facts.BookingKeyOf(seen) == "" {
+		r.report.addExecution(restore.Hold, seen, pick.If(seen.Repairs != 0, restore.Retried, restore.Since))
+	}
+	if seen.Outcome == 0 {
+		seen = proto.CloneOf(seen)
+		seen.Outcome = uint32(orrery.OutcomeSkipped)
+		seen.Reason = string(orrery.ReasonRestored)
+		seen.Cancelling = seen.Reason // see [history.IsEndedByRestore]
+		seen.ClosedNs = tx.At
+		seen.Missed = true
 	}
 	closeAsSeen(tx, x, seen)
 }
@@ -69,13 +109,19 @@ func (r *restorer) standIn(tx *txn.Tx, seen *orrerypb.ExecutionRecord) *txn.Exec
 		if !restore.IsSameRun(x.ExecutionRecord, seen) || x.Uid != seen.Uid {
 			return nil
 		}
-		if wasResumedSince(tx, x, seen) {
+		if wasResumedSince(tx, x, seen) || (r.isLate() && wasCancelledBlindly(x) && !restore.IsInDoubt(seen)) {
 			runs.Reopen(tx, x)
 		}
 		return pick.If(x.Closed(), nil, x)
 	}
 	if j := tx.Job(seen.Uid); j == nil || j.Deleted || !tx.Has(feature.Restores) {
 		return nil
+	}
+	if guess := r.guessFor(tx, seen); guess != nil {
+		if isSettled(guess) || restore.IsInDoubt(seen) || guess.Root != seen.Root {
+			return nil
+		}
+		return replaceGuess(tx, guess, seen)
 	}
 	if old := originalOf(tx, seen); old != nil {
 		if !old.Closed() { // only closed executions are repaired, so the original has ended since the backup
@@ -139,20 +185,51 @@ func closeAsSeen(tx *txn.Tx, x *txn.Execution, seen *orrerypb.ExecutionRecord) {
 	ended.Parallel = own.Parallel
 	ended.FormerOutcome = own.FormerOutcome
 	if restore.LacksValues(seen) {
-		ended.Given = own.Given
+		ended.Given = cmp.Or(own.Given, ended.Given)
 	}
 	ended.Inherited = own.Inherited
 	ended.Values = nil
 	ended.RepairedBy = 0
 	ended.Aside = false
+	ended.UnderQuota = own.UnderQuota
 	ended.Undone = own.Undone
 	ended.CarriedOver = true
 	x.ExecutionRecord = ended
+	if restore.IsInDoubt(seen) {
+		life.ListItemsInDoubt(tx, x)
+	}
 
-	now := tx.At
+	j, now := tx.Job(x.Uid), tx.At
+	defer keepNewerVerdict(tx, j, seen)()
+	j.LastSkip = 0 // a skip must keep its own record, to which its undone work refers
 	tx.At = seen.ClosedNs
 	life.Close(tx, x, orrery.Outcome(seen.Outcome), orrery.Reason(seen.Reason))
 	tx.At = now
+	j.LastSkip = 0 // nor may the next skip join it: newer executions may be open
+	tx.SaveJob(j)
+}
+
+// keepNewerVerdict returns a function that gives a job its latest outcome back, if that is from after the end of seen.
+func keepNewerVerdict(tx *txn.Tx, j *txn.Job, seen *orrerypb.ExecutionRecord) func() {
+	if !hasRunSince(j, seen) {
+		return func() {}
+	}
+	newer := proto.CloneOf(j.JobState)
+	return func() {
+		j.LastOutcome, j.Partly = newer.LastOutcome, newer.Partly
+		j.LastSuccessNs = max(j.LastSuccessNs, newer.LastSuccessNs)
+		j.LastErrorNs = max(j.LastErrorNs, newer.LastErrorNs)
+		j.Failures = newer.Failures
+		if tx.Execution(newer.LastFailure) != nil && newer.LastErrorNs > seen.ClosedNs {
+			j.LastFailure = newer.LastFailure
+		}
+		tx.SaveJob(j)
+	}
+}
+
+// hasRunSince reports whether an execution of a job has succeeded or failed after the end of seen.
+func hasRunSince(j *txn.Job, seen *orrerypb.ExecutionRecord) bool {
+	return seen.Outcome != 0 && max(j.LastSuccessNs, j.LastErrorNs) > seen.ClosedNs
 }
 
 // dropSlots deletes the separate records and the timers of an execution's slots, before the execution's record is

@@ -43,6 +43,10 @@ type report struct {
 	explained map[subject]bool   // the subjects that a step has added to the plan, which the comparison leaves out
 }
 
+func newReport(plan restore.Plan) *report {
+	return &report{plan: plan, missed: map[string]*Missed{}, explained: map[subject]bool{}}
+}
+
 // addSubject adds an effect on a subject to the plan. The entry replaces the one that comparing the states would yield,
 // which could not give the reason.
 func (rep *report) addSubject(effect restore.Effect, s subject, reason restore.Reason) {
@@ -150,10 +154,37 @@ func changeOf(backup, replaced, restored uint64) restore.Change {
 func reportReenabledJobs(tx *txn.Tx, w *witnesses, rep *report) {
 	for _, uid := range slices.Sorted(maps.Keys(w.replaced.jobs)) {
 		if replaced := w.replaced.jobs[uid]; replaced.disabled && !replaced.deleted {
-			if j := tx.JobNamed(replaced.names[0]); j != nil && !j.Disabled {
+			if j := w.counterpart(tx, replaced); j != nil && !j.Disabled {
 				rep.addSubject(restore.Revert, subject{restore.KindJob, j.Name}, restore.Enabled)
 			}
 		}
+	}
+}
+
+// reportRenamedJobs adds the jobs to the plan that have another name in the backup. Comparing the states goes by name,
+// and would show each as one job that is dropped and one that is revived. So another job that has one of the two names
+// is added here too.
+func reportRenamedJobs(tx *txn.Tx, w *witnesses, rep *report) {
+	restoredNames, isRestoredName := map[string]string{}, map[string]bool{} // the former by the present name
+	for _, uid := range slices.Sorted(maps.Keys(w.replaced.jobs)) {
+		replaced := w.replaced.jobs[uid]
+		if j := w.counterpart(tx, replaced); j != nil && !replaced.deleted && j.Name != replaced.names[0] {
+			restoredNames[replaced.names[0]] = j.Name
+			isRestoredName[j.Name] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(restoredNames)) {
+		present, restored := subject{restore.KindJob, name}, subject{restore.KindJob, restoredNames[name]}
+		rename := restore.Change{Effect: restore.Revert, Kind: restore.KindJob, Job: name, Reason: restore.Renamed}
+		rep.plan.Add(rename, restored.name)
+		if w.replaced.subjects[restored] != 0 && restoredNames[restored.name] == "" {
+			rep.addSubject(restore.Drop, restored, "")
+		}
+		if tx.JobNamed(name) != nil && !isRestoredName[name] {
+			rep.addSubject(restore.Revive, present, "")
+		}
+		rep.explained[present] = true
+		rep.explained[restored] = true
 	}
 }
 

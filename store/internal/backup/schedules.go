@@ -13,73 +13,11 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/cache"
 	"github.com/orrery-scheduler/orrery/store/internal/catalog"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
-	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
-	"github.com/orrery-scheduler/orrery/store/internal/starts"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
-
-// SettleBatch is how many overdue jobs one transaction settles. It bounds memory: a transaction keeps each job decoded,
-// at a few kilobytes, and in yesterday's backup nearly every job is overdue.
-const SettleBatch = 1000
-
-// overdueJobs returns the uids of the jobs whose next due time is not after now, earliest first.
-func overdueJobs(s *txn.State, now time.Time) (uids []uint64) {
-	s.KV.View(func(t *kv.Tx) {
-		t.Scan(records.Due.Prefix, "", func(key, _ string) bool {
-			if records.Due.Time(key) > now.UnixNano() {
-				return false
-			}
-			uids = append(uids, records.LastNumber(key))
-			return true
-		})
-	})
-	return uids
-}
-
-// settleDueTimes skips the past due times of a job up to the latest one that is known to have run or, with SkipMissed,
-// all past due times. The Scheduler later decides the rest by the job's misfire policy.
-func (r *restorer) settleDueTimes(tx *txn.Tx, uid uint64) {
-	j, now := tx.Job(uid), r.as.Floor
-	if j == nil || facts.NextDue(j.JobState) == 0 {
-		return
-	}
-	def := tx.State.WithSchedule(tx.KV, uid, j.Version)
-	schedule, head := tx.State.Catalog.Timeline(def, j.JobState)
-	if schedule == nil || head.IsZero() || head.After(now) {
-		return
-	}
-	policy := def.Job.MisfirePolicy(tx.State.Config())
-	all := orrery.Settle(schedule, head, now, orrery.ReasonRestored)
-	ran := orrery.Settle(schedule, head, wire.Time(min(r.witnesses.lastDueRun(j), tx.At)), orrery.ReasonRestored)
-	if OnlyDue(schedule).Equal(head) && now.Sub(head) >= schedule.Misfire(policy).After {
-		// The job has a single due time, as with @at. It may have run unseen, and must never run twice.
-		ran = all
-		if !r.as.SkipMissed {
-			ran.Skipped.Reason = orrery.ReasonMisfire
-		}
-	}
-	m := r.report.missedOf(j.Name)
-	m.From = all.Skipped.From
-	m.To = all.Skipped.To
-	m.Runs += len(orrery.Decide(schedule, policy, ran.Next, now).Fires)
-	if r.as.SkipMissed {
-		ran = all
-	}
-	starts.Settle(tx, j, wire.FromDecision(ran))
-}
-
-// OnlyDue returns the due time of a schedule that has exactly one, such as @at. For any other schedule it returns the
-// zero time.
-func OnlyDue(s *orrery.Schedule) time.Time {
-	due := s.Next(time.Time{})
-	if !s.Next(due).IsZero() {
-		return time.Time{}
-	}
-	return due
-}
 
 // keepMonthRules makes each job that counts working days finish the current month under the rules that it had just
 // before the restore.

@@ -22,7 +22,7 @@ import (
 // undoneWork is what a job of the replaced state has left undone.
 type undoneWork struct {
 	records   []*orrerypb.Undone
-	roots     []uint64 // the root executions of the chains in which owed work can still be repaired
+	roots     []uint64 // the root executions of the chains in which that work can still be repaired
 	dropped   uint64   // how many records of undone work the job has dropped for lack of room
 	droppedAt int64    // when the job last dropped such a record, in Unix nanoseconds
 	late      bool     // the job has a forecast of a missed finish_by deadline
@@ -41,14 +41,14 @@ func undoneWorkOf(t *kv.Tx, j *orrerypb.JobState) *undoneWork {
 		late: j.Late != nil, trouble: j.Trouble, ends: j.Ends, doneDate: j.DoneDate,
 	}
 	for _, u := range w.records {
-		if x := load.Execution(t, u.Execution); x != nil && u.Owed && x.SkippedToNs == 0 {
+		if x := load.Execution(t, u.Execution); x != nil && x.SkippedToNs == 0 {
 			w.roots = append(w.roots, x.Root)
 		}
 	}
 	return w
 }
 
-// unfinishedRoots returns the ids of the root executions of the chains that are under way or have left owed work
+// unfinishedRoots returns the ids of the root executions of the chains that are under way or have left work
 // undone. The ids are in no particular order, and may repeat.
 func (w Work) unfinishedRoots() (roots []uint64) {
 	for root, tree := range w.trees {
@@ -64,28 +64,27 @@ func (w Work) unfinishedRoots() (roots []uint64) {
 	return roots
 }
 
-// keepUndone gives each job its records of undone work from the replaced state, if the backup is the cluster's own.
-func keepUndone(tx *txn.Tx, w *witnesses) {
+// eachTrackedJob calls keep for each job of the backup with what the replaced state knows of the job's work, if the
+// backup is the cluster's own.
+func (w *witnesses) eachTrackedJob(tx *txn.Tx, keep func(tx *txn.Tx, state *orrerypb.JobState, known *undoneWork)) {
 	if !w.ownBackup || !tx.Has(feature.Owed) {
 		return
 	}
-	tx.Flush() // brings JobIndex.Troubled up to date with the outcomes that were just replayed
+	tx.Flush() // the stored jobs are read, because a transaction that loaded them all would need too much memory
 	for _, uid := range slices.Sorted(maps.Keys(w.replaced.jobs)) {
-		known := w.replaced.jobs[uid].undone
-		if known == nil {
-			continue
-		}
-		if len(known.records) == 0 && known.dropped == 0 && !tx.State.JobIndex.Troubled.Contains(uid) {
-			continue // the job has nothing undone in either state
-		}
-		if j := tx.Job(uid); j != nil && w.replaced.hasJob(tx.KV, j.JobState) {
-			replaceUndone(tx, j, known)
+		known, state := w.replaced.jobs[uid].undone, load.Job(tx.KV, uid)
+		if known != nil && state != nil && w.replaced.hasJob(tx.KV, state) {
+			keep(tx, state, known)
 		}
 	}
 }
 
-// replaceUndone discards a job's records of undone work, and stores the replaced state's records instead.
-func replaceUndone(tx *txn.Tx, j *txn.Job, known *undoneWork) {
+// keepUndone discards a job's records of undone work, and stores the replaced state's records instead.
+func keepUndone(tx *txn.Tx, state *orrerypb.JobState, known *undoneWork) {
+	if len(known.records) == 0 && known.dropped == 0 && !tx.State.JobIndex.Troubled.Contains(state.Uid) {
+		return // the job has nothing undone in either state
+	}
+	j := tx.Job(state.Uid)
 	owed.ClearUndone(tx, j)
 	j.UndoneKnown = true
 	j.UndoneDropped = known.dropped
@@ -102,41 +101,34 @@ func replaceUndone(tx *txn.Tx, j *txn.Job, known *undoneWork) {
 	tx.SaveJob(j)
 }
 
-// keepDateOutcomes copies the outcomes of recent dates from the replaced state, for each job that others list in
-// wait_for, if the backup is the cluster's own. Otherwise a report could wait for today's import, which succeeded after
-// the backup, and an operator would run the import again to unblock the report.
-func keepDateOutcomes(tx *txn.Tx, w *witnesses) {
-	if !w.ownBackup || !tx.Has(feature.Owed) {
+// keepDateOutcomes copies the outcomes of recent dates from the replaced state, if others list the job in wait_for.
+// Otherwise a report could wait for today's import, which succeeded after the backup, and an operator would run the
+// import again to unblock the report.
+func keepDateOutcomes(tx *txn.Tx, state *orrerypb.JobState, known *undoneWork) {
+	if len(known.ends) == 0 || len(load.LinkedIDs(tx.KV, state.Name, load.EdgeWaits)) == 0 {
 		return
 	}
-	for _, uid := range slices.Sorted(maps.Keys(w.replaced.jobs)) {
-		known := w.replaced.jobs[uid].undone
-		if known == nil || len(known.ends) == 0 {
-			continue
-		}
-		state := load.Job(tx.KV, uid)
-		if state == nil || !w.replaced.hasJob(tx.KV, state) ||
-			len(load.LinkedIDs(tx.KV, state.Name, load.EdgeWaits)) == 0 {
-			continue
-		}
-		j := tx.Job(uid)
-		j.Ends = slices.Clone(known.ends)
-		j.DoneDate = known.doneDate
-		tx.SaveJob(j)
-		life.ReviewWaitersOf(tx, j, 0)
-	}
+	j := tx.Job(state.Uid)
+	j.Ends = slices.Clone(known.ends)
+	j.DoneDate = known.doneDate
+	tx.SaveJob(j)
+	life.ReviewWaitersOf(tx, j, 0)
 }
 
-// clearSucceededBookings removes the records of undone work for the bookings that have succeeded since the backup.
-func clearSucceededBookings(tx *txn.Tx) {
+// clearSettledBookings removes the records of undone work for the bookings that have succeeded since the backup, and for
+// the interrupted bookings that are not held.
+func clearSettledBookings(tx *txn.Tx) {
 	for _, r := range load.Records(tx.KV, records.Undone.Prefix) {
 		uid, work := records.Undone.Split(r.Key)
 		u := load.Undone(tx.KV, uid, work)
 		if u.Booking == "" || u.Chained {
 			continue
 		}
-		if b := load.Booking(tx.KV, uid, u.Booking); b.GetOutcome() == uint32(orrery.OutcomeSucceeded) {
+		b := load.Booking(tx.KV, uid, u.Booking)
+		isInDoubt := b.GetExecution() == u.Execution || owed.IsHeldBooking(tx.KV, uid, u)
+		if b.GetOutcome() == uint32(orrery.OutcomeSucceeded) || (u.Reason == string(orrery.ReasonRestored) && !isInDoubt) {
 			owed.RemoveUndone(tx, tx.Job(uid), work)
+			history.Trim(tx, tx.Job(uid))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"math"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -117,6 +118,20 @@ func (w *witnesses) lastDueRun(j *txn.Job) int64 {
 	return last
 }
 
+// lastDecided returns up to when the replaced state has decided the due times of a job, in Unix nanoseconds. Its records
+// of undone work then cover these due times. A job that was disabled or deleted there has wanted none. The result is 0
+// unless the backup is the cluster's own.
+func (w *witnesses) lastDecided(tx *txn.Tx, j *txn.Job) int64 {
+	replaced := w.replaced.jobs[j.Uid]
+	switch {
+	case !w.ownBackup:
+		return 0
+	case !w.replaced.hasJob(tx.KV, j.JobState), replaced.disabled:
+		return math.MaxInt64
+	}
+	return replaced.decided
+}
+
 // isAtSamePoint reports whether an open execution of the backup has made no progress in the replaced state. Such an
 // execution can simply continue, without repeating an attempt.
 func (w *witnesses) isAtSamePoint(tx *txn.Tx, x *txn.Execution) bool {
@@ -148,10 +163,10 @@ func (w *witnesses) counterpart(tx *txn.Tx, replaced *replacedJob) *txn.Job {
 }
 
 // witnessedJob returns the job of the backup that some evidence is about: the job with that uid or, if that is missing
-// or deleted, the job with the same name. It returns nil if there is neither.
-func witnessedJob(tx *txn.Tx, uid uint64, seen *restore.JobEvidence) *txn.Job {
+// or deleted, the job with that name. It returns nil if there is neither.
+func witnessedJob(tx *txn.Tx, uid uint64, name string) *txn.Job {
 	if j := tx.Job(uid); j != nil && !j.Deleted {
 		return j
 	}
-	return tx.JobNamed(seen.Name)
+	return tx.JobNamed(name)
 }

@@ -16,5 +16,6 @@
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	Backfill Members Parallel Prefers Rank RepairedBy RepairsBooking SeenBy Source
+//	Backfill Dismissed Members Parallel Prefers Rank RepairedBy RepairsBooking SeenBy
+//	Source
 package bookings

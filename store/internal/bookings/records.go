@@ -118,10 +118,14 @@ func MigrateFailedBookings(tx *txn.Tx) {
 	}
 }
 
-// Dismiss takes the failed booking with the given key off the list of undone work. The booking must exist. The caller
-// saves the job.
+// Dismiss takes the failed or held booking with the given key off the list of undone work. The booking must exist. The
+// caller saves the job.
 func Dismiss(tx *txn.Tx, j *txn.Job, key string) {
 	b := load.Booking(tx.KV, j.Uid, key)
+	if b.Held {
+		Discard(tx, j, key, b)
+		return
+	}
 	b.Dismissed = true
 	Set(tx, j, key, b)
 }

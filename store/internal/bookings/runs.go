@@ -84,7 +84,7 @@ func FollowRepair(tx *txn.Tx, old, repair *txn.Execution) {
 	if b != nil {
 		repair.Source = b.Source
 		Reopen(tx, key, b, repair)
-		UnacknowledgeHeld(tx.Job(old.Uid))
+		unacknowledgeHeld(tx.Job(old.Uid))
 	}
 }
 
@@ -110,13 +110,15 @@ func takeInterrupted(tx *txn.Tx, x *txn.Execution, key string) *orrerypb.Booking
 		return nil
 	}
 	b.Held = false
+	b.AwaitsArchive = false
+	b.PredatesRestore = false
 	b.Continues = 0
 	return b
 }
 
-// UnacknowledgeHeld withdraws the acknowledgement of a job's held bookings once no booking is held, so that the next
+// unacknowledgeHeld withdraws the acknowledgement of a job's held bookings once no booking is held, so that the next
 // held booking is noticed. The caller saves the job.
-func UnacknowledgeHeld(j *txn.Job) {
+func unacknowledgeHeld(j *txn.Job) {
 	alerts.Unacknowledge(j, func(kind attention.Kind) bool { return kind == attention.Held && j.BookingsHeld == 0 })
 }
 

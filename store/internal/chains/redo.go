@@ -99,16 +99,7 @@ func isNewerEnd(x *txn.Execution, end *orrerypb.Parent) bool {
 // latestRedoBefore returns the id of the latest redo that has run in the chain of root, among the jobs that j needs,
 // directly or not. It returns 0 if the history has none.
 func latestRedoBefore(tx *txn.Tx, j *txn.Job, root uint64) (id uint64) {
-	jobs := []*txn.Job{j}
-	for i := 0; i < len(jobs); i++ {
-		for _, need := range jobs[i].Def.Job.Needs {
-			parent := tx.JobNamed(need.Job)
-			if parent != nil && !slices.ContainsFunc(jobs, func(known *txn.Job) bool { return known.Uid == parent.Uid }) {
-				jobs = append(jobs, parent)
-			}
-		}
-	}
-	for _, before := range jobs[1:] {
+	for _, before := range txn.Upstream(j.Def.Job.Needs, tx.NeededJob) {
 		for x := history.LatestInChain(tx, before.Uid, root); x != nil && x.Id > id; x = tx.Execution(x.Repairs) {
 			if x.Redoes {
 				id = x.Id

@@ -49,7 +49,7 @@ func keepLatestResults(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord) 
 //
 // Results that do not fit are dropped entirely, and slot.ResultsCut is set. Trimming does not affect the members'
 // spools, which keep the output of each attempt.
-func trimSlot(p *orrerypb.Progress, slot *orrerypb.SlotRecord, final bool) {
+func trimSlot(tx *txn.Tx, p *orrerypb.Progress, slot *orrerypb.SlotRecord, final bool) {
 	last := facts.LastAttempt(slot)
 	results := proto.Size(&orrerypb.Values{Plain: last.Result.GetResults(), Sealed: slot.Handed.GetSealed()})
 	fits := p.ResultBytes+uint64(results) <= values.MaxResultBytes
@@ -63,9 +63,14 @@ func trimSlot(p *orrerypb.Progress, slot *orrerypb.SlotRecord, final bool) {
 		slot.ResultsCut = true
 		results = 0
 	}
-	// While the slot is too large, give up the least useful data first: earlier attempts, then the output for children,
-	// then the beginning of the last attempt's output.
+	// While the slot is too large, give up the least useful data first: excerpts, earlier attempts, the output for
+	// children, and then the beginning of the last attempt's output.
 	surplus := func() int { return proto.Size(slot) - proto.Size(slot.Item) - results - txn.MaxSlotsBytes/int(p.Slots) }
+	for _, a := range slot.Attempts {
+		if len(a.Result.GetExcerpt()) > 0 && tx.Has(feature.Excerpts) && surplus() > 0 {
+			a.Result = withoutExcerpt(a.Result)
+		}
+	}
 	for len(slot.Attempts) > 1 && surplus() > 0 {
 		slot.Attempts = slot.Attempts[1:]
 	}
@@ -79,6 +84,13 @@ func trimSlot(p *orrerypb.Progress, slot *orrerypb.SlotRecord, final bool) {
 		last.Result.Output = last.Result.Output[cut:]
 		last.Result.Truncated = true
 	}
+}
+
+// withoutExcerpt returns a copy, since the log entry shares the result.
+func withoutExcerpt(r *orrerypb.Result) *orrerypb.Result {
+	r = proto.CloneOf(r)
+	r.Excerpt = nil
+	return r
 }
 
 // SealedResults returns the encrypted values of the secret results of x, keyed by their paths in the results that
@@ -185,7 +197,7 @@ func (s *nameSet) sorted() []string { return slices.Sorted(maps.Keys(s.names)) }
 // the names of any results that were dropped for that. final means that no retry follows.
 func FitSlot(tx *txn.Tx, x *txn.Execution, slot *orrerypb.SlotRecord, final bool) {
 	results := facts.LastAttempt(slot).Result.GetResults() // trimSlot may drop them
-	trimSlot(x.Progress, slot, final)
+	trimSlot(tx, x.Progress, slot, final)
 	if slot.ResultsCut {
 		noteCutResults(tx, x, results)
 	}

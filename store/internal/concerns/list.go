@@ -28,7 +28,8 @@ type inspection struct {
 	txn.Query
 	standings owed.Standings
 	now       time.Time
-	perJob    int // how many records of undone work, and how many pending approvals, are listed for one job
+	perJob    int              // how many records of undone work, and how many pending approvals, are listed for one job
+	slots     map[string]int64 // how many each member has, as far as the request says
 	found     []*orrerypb.Concern
 }
 
@@ -40,6 +41,7 @@ type inspection struct {
 func List(q txn.Query, req *orrerypb.AttentionRequest, r *orrerypb.Response) error {
 	in, index := &inspection{Query: q, standings: owed.NewStandings(q), now: wire.Time(req.NowNs)}, &q.State.JobIndex
 	in.perJob = pick.If(req.Job == "", attention.FewUndone, attention.MaxUndone)
+	in.slots = req.Slots
 	related, err := relatedTo(q, req.Job)
 	if err != nil {
 		return err
@@ -61,6 +63,11 @@ func List(q txn.Query, req *orrerypb.AttentionRequest, r *orrerypb.Response) err
 			inspect(uid)
 			return true
 		})
+	}
+	if req.Slow {
+		each(&index.Troubled, in.checkSlow)
+		r.Concerns = in.found
+		return nil
 	}
 	each(&index.Troubled, in.checkTrouble)
 	each(&index.HasHeldBookings, in.checkHeldBookings)

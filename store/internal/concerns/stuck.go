@@ -9,6 +9,8 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
@@ -91,6 +93,12 @@ func (in *inspection) whyHanging(j *orrerypb.JobState, x *orrerypb.ExecutionReco
 		}
 		why.Queue = run.Blocked > 0
 	}
+	if in.State.Has(feature.Piles) {
+		why.Beside, why.Fills = in.pileBeside(x)
+	}
+	run.Beside = why.Beside
+	run.FillsSlots = why.Fills != ""
+	run.MayLast = def.Job.Timeout > 0 || def.Job.Deadline > 0 || orrery.CauseKind(x.Cause) == orrery.CauseBoot
 	resource, wanted := in.blockedResource(x)
 	why.Resource = resource
 	run.Blocked = min(max(run.Blocked, wanted), run.Ran)
@@ -98,6 +106,38 @@ func (in *inspection) whyHanging(j *orrerypb.JobState, x *orrerypb.ExecutionReco
 		return nil
 	}
 	return why
+}
+
+// pileBeside counts the other scheduled executions of x's job that are running, as they do if each of them hangs. filled
+// names a member on which they and x together hold at least three quarters of the slots, or is "".
+func (in *inspection) pileBeside(x *orrerypb.ExecutionRecord) (n uint64, filled string) {
+	held := map[string]int64{} // by member
+	left := attention.ManySkips + 1
+	in.KV.Scan(records.Open.Of(x.Uid), "", func(key, _ string) bool {
+		left--
+		other := load.Execution(in.KV, records.LastNumber(key))
+		isBeside := other.Id != x.Id && orrery.CauseKind(other.Cause) == orrery.CauseScheduled
+		if !facts.IsRunning(other) || other.Elsewhere || (other.Id != x.Id && !isBeside) {
+			return left > 0
+		}
+		if isBeside {
+			n++
+		}
+		cost := int64(jobs.Cost(&in.State.Definition(in.KV, other.Uid, other.JobVersion).Job))
+		for _, slot := range other.Slots { // a fan-out has none here, and its own limits
+			if slot.State == uint32(orrery.StateRunning) {
+				held[slot.Member] += cost
+			}
+		}
+		return left > 0
+	})
+	for _, member := range slices.Sorted(maps.Keys(held)) {
+		slots := in.slots[member]
+		if n > 0 && slots > 0 && held[member]/jobs.ProcessCost >= max(2, slots-queue.Headroom(slots)) {
+			return n, member
+		}
+	}
+	return n, ""
 }
 
 // runningSince returns when the oldest running attempt of an execution was assigned.

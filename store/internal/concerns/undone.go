@@ -27,7 +27,9 @@ func (in *inspection) addUndoneWork(j *orrerypb.JobState) {
 	} else if j.BookingsFailed > 0 {
 		in.addFailedBookings(j, nil)
 	}
-	all = slices.DeleteFunc(all, isBooking)
+	all = slices.DeleteFunc(all, func(u *orrerypb.Undone) bool { // checkHeldBookings reports the held ones together
+		return isBooking(u) || (j.BookingsHeld > 0 && owed.IsHeldBooking(in.KV, j.Uid, u))
+	})
 	all = slices.DeleteFunc(all, in.needsNobody(j, all))
 	listed := min(len(all), in.perJob)
 	for i, u := range all[:listed] {

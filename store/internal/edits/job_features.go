@@ -1,6 +1,7 @@
 package edits
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -39,6 +40,17 @@ func featureOfFields(put *orrerypb.PutJob) feature.Feature {
 // log without understanding them. These fields include the number of the job's rules.
 func featureOfPassedOn(put *orrerypb.PutJob) feature.Feature {
 	j := put.GetJob()
+	if j.GetNotify().GetOutput() {
+		return feature.OutputMail
+	}
+	for _, need := range slices.Concat(j.GetNeeds(), j.GetWaitFor()) {
+		if need.GetOn() == uint32(orrery.NeedFailureOrLoss) {
+			return feature.FailureOrLoss
+		}
+	}
+	if j.GetNotify().GetAlertAfterFailures() != 0 || j.GetNotify().GetAlertAfterNs() != 0 {
+		return feature.DelayedAlerts
+	}
 	if j.GetLatestOnly() {
 		return feature.Work
 	}

@@ -32,6 +32,8 @@ var writeNamedCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.WriteName
 	Since: feature.Named,
 	Fields: func(command *orrerypb.WriteNamed) feature.Feature {
 		switch named := command.GetNamed(); {
+		case slices.ContainsFunc(named.GetTeam().GetNotify(), receiver.IsNew):
+			return feature.Incidents
 		case slices.ContainsFunc(named.GetTeam().GetNotify(), receiver.IsWebhook):
 			return feature.Receivers
 		case access.AdmitsPrograms(named.GetTeam()):

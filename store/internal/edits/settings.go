@@ -1,8 +1,11 @@
 package edits
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/action"
@@ -15,6 +18,9 @@ import (
 var setClusterConfigCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetClusterConfig]{
 	Since: feature.Basics,
 	Fields: func(command *orrerypb.SetClusterConfig) feature.Feature {
+		if len(command.GetConfigured()) > 0 {
+			return feature.ServerSettings
+		}
 		if command.GetReplaces() != nil {
 			return feature.SettingsMatch
 		}
@@ -25,9 +31,7 @@ var setClusterConfigCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Set
 	},
 	AdminOnly: true,
 	Apply:     setClusterConfig,
-	Audit: func(*txn.Tx, *orrerypb.SetClusterConfig, *orrerypb.Answer) *orrerypb.AuditRecord {
-		return &orrerypb.AuditRecord{Action: action.SetConfig}
-	},
+	NoAudit:   apply.WritesOwnRows, // the row needs the former values
 })
 
 // setClusterConfig replaces the cluster's settings. If command.Replaces is set, it is a compare-and-swap: the command
@@ -37,6 +41,36 @@ func setClusterConfig(tx *txn.Tx, command *orrerypb.SetClusterConfig) *orrerypb.
 	if command.Replaces != nil && wire.ToConfig(command.Replaces).WithDefaults() != current {
 		return apply.Refuse(orrery.Conflict, "the settings have changed meanwhile: read them again")
 	}
+	wanted := wire.ToConfig(command.Config).WithDefaults()
+	rememberConfigured(tx, command.Configured)
+	if len(command.Configured) == 0 || wanted != current { // a mere report must not have all due times examined
+		replaceSettings(tx, command.Config)
+	}
+	tx.Emit(&orrerypb.Event{Kind: event.ConfigSet})
+	row := &orrerypb.AuditRecord{Action: action.SetConfig, Scope: tx.Scope}
+	if tx.Has(feature.AuditSettings) {
+		row.About = jobs.DescribeSettingChanges(current, wanted)
+	}
+	tx.Audit(row)
+	return apply.Changed()
+}
+
+// maxConfigured bounds the records of servers' configurations. A cluster has at most a handful of servers; the rest is
+// room for those that were replaced, whose records are the oldest.
+const maxConfigured = 32
+
+// rememberConfigured stores what servers have reported of their configurations.
+func rememberConfigured(tx *txn.Tx, reports []*orrerypb.ConfiguredSettings) {
+	for _, report := range reports {
+		all := slices.DeleteFunc(slices.Clone(tx.Meta.Configured), func(former *orrerypb.ConfiguredSettings) bool {
+			return former.Server == report.Server
+		})
+		all = append(all, report)
+		tx.Meta.Configured = all[max(0, len(all)-maxConfigured):]
+	}
+}
+
+func replaceSettings(tx *txn.Tx, config *orrerypb.ClusterConfig) {
 	// Members may still hold leases that were granted under the old lost_after. Remember the longest such value until
 	// those leases have run out, so that a shorter setting declares no attempt lost too early.
 	former, until := int64(tx.State.Config().LostAfter), tx.Meta.FormerUntilNs
@@ -45,12 +79,12 @@ func setClusterConfig(tx *txn.Tx, command *orrerypb.SetClusterConfig) *orrerypb.
 	}
 	tx.Meta.FormerLostAfterNs = former
 	tx.Meta.FormerUntilNs = max(until, tx.At+former)
-	rulesChange := tx.Meta.Config.GetCompat() != command.Config.GetCompat()
+	rulesChange := tx.Meta.Config.GetCompat() != config.GetCompat()
 	if rulesChange {
 		tx.State.Versions.Clear()
 	}
-	dueTimesChange := rulesChange || tx.Meta.Config.GetZone() != command.Config.GetZone()
-	tx.Meta.Config = command.Config
+	dueTimesChange := rulesChange || tx.Meta.Config.GetZone() != config.GetZone()
+	tx.Meta.Config = config
 	if dueTimesChange {
 		tx.Meta.Zones = "" // makes the leader examine the next due times of all jobs again
 		if tx.Has(feature.MoveDue) {
@@ -58,8 +92,6 @@ func setClusterConfig(tx *txn.Tx, command *orrerypb.SetClusterConfig) *orrerypb.
 		}
 		reloadCatalog(tx)
 	}
-	tx.Emit(&orrerypb.Event{Kind: event.ConfigSet})
-	return apply.Changed()
 }
 
 var setPausedCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SetPaused]{

@@ -19,9 +19,12 @@ import (
 func Archive(tx *txn.Tx, x *txn.Execution) {
 	outbox := tx.ArchiveOutbox()
 	switch {
-	case tx.Meta.Archive == nil || !x.Closed():
+	case tx.Meta.Archive == nil || !x.Closed() || mayBeWithdrawn(tx, x):
 	case outbox.IsOn() && !hasNoHistory(tx, x):
 		x.ArchiveRow = outbox.AddExecution(ArchivedOf(x))
+		if endsAcceptedWork(x) && tx.Has(feature.RestoredWork) {
+			tx.Meta.Archive.Prompt = max(tx.Meta.Archive.Prompt, x.ArchiveRow)
+		}
 	case !tx.Has(feature.ArchiveGaps):
 	case outbox.IsOn():
 		x.ArchiveRow = outbox.AddGap(gap.OfExecution(gap.NoHistory, x.ExecutionRecord))

@@ -114,10 +114,9 @@ func successIn(tree *orrerypb.TreeRecord, id uint64) *orrerypb.Parent {
 // LatestInChain returns the closed execution of the job uid whose end counts in the tree of root, or nil if the history
 // has none.
 func LatestInChain(tx *txn.Tx, uid, root uint64) *txn.Execution {
-	for _, id := range slices.Backward(slices.Sorted(slices.Values(load.AllClosedIDs(tx.KV, uid)))) {
-		if id < root {
-			break
-		}
+	sinceRoot := slices.DeleteFunc(load.AllClosedIDs(tx.KV, uid), func(id uint64) bool { return id < root })
+	slices.Sort(sinceRoot)
+	for _, id := range slices.Backward(sinceRoot) {
 		if x := tx.Execution(id); x.Root == root && facts.CountsInChain(x.ExecutionRecord) {
 			return x
 		}

@@ -22,6 +22,6 @@
 //
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
-//	ArchiveRow Aside ClosedIndex ClosedNs JobName Outputs SealedResults SkippedToNs Skips
-//	Values
+//	ArchiveRow Aside ClosedIndex ClosedNs Given JobName Outputs SealedResults SkippedToNs
+//	Skips Values
 package history

@@ -20,6 +20,18 @@ func Drop(tx *txn.Tx, x *txn.Execution) {
 	advanceCuts(tx, j, x)
 	addGapIfUnarchived(tx, x)
 	rememberDroppedRun(tx, j, x)
+	remove(tx, j, x)
+}
+
+// Withdraw removes a skip that has turned out to be wrong. Unlike [Drop], it leaves no sign that history is missing.
+func Withdraw(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+	j.SkipCount -= min(j.SkipCount, x.Skips)
+	tx.SaveJob(j)
+	remove(tx, j, x)
+}
+
+// remove deletes a closed execution with its index keys, and all references to it.
+func remove(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 	if j.LastFailure == x.Id {
 		j.LastFailure = 0
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -22,7 +23,7 @@ const (
 // Trim enforces the limits of a job's history, oldest execution first. An execution beyond a limit is dropped, with
 // two exceptions that are set aside instead:
 //
-//   - failures, misses and repairs, if the job sets no limit of its own (from version 7);
+//   - failures, misses and repairs, as far as [AsideLimit] allows;
 //   - owed runs whose work is still undone (from version 8; see package owed).
 //
 // Executions that are set aside have their own indices, so they do not slow down work on the latest runs. The history
@@ -52,9 +53,12 @@ func RunsKept(s *txn.State, def *defs.Definition) uint64 {
 }
 
 // AsideLimit returns how many failures, misses and repairs a job may keep beyond [RunsKept]. The limit applies to runs
-// and to skips separately. It is 0 if the job sets a history limit of its own, and before version 7.
+// and to skips separately. It is 0 if the job asks for a shorter history than the default, and before version 7. Before
+// version 9, it is 0 with any history limit of the job's own.
 func AsideLimit(s *txn.State, def *defs.Definition) uint64 {
-	if def.Record.Job.GetHistory() != 0 || !s.Has(feature.KeptByAge) {
+	own := def.Record.Job.GetHistory()
+	isLong := own >= jobs.DefaultHistory && s.Has(feature.LongHistories)
+	if (own != 0 && !isLong) || !s.Has(feature.KeptByAge) {
 		return 0
 	}
 	return asideKept

@@ -143,8 +143,10 @@ func (c *checker) checkSlot(x *orrerypb.ExecutionRecord, def *defs.Definition, i
 		c.must(x.Cancelling == "", "%s waits for another attempt although it is being cancelled", name)
 		// A slot waits without a back-off if its next attempt was withdrawn before it started.
 		withdrawn := slot.BackoffForNs == 0 && c.state.Has(feature.Withdrawals)
-		c.must(withdrawn || slot.BackoffForNs == attempts.BackoffFor(def, x.Id, i, slot.N),
-			"%s waits for %d ns", name, slot.BackoffForNs)
+		usual := attempts.BackoffFor(def, x.Id, i, slot.N)
+		prolonged := slot.BackoffForNs > usual && slot.BackoffForNs <= attempts.LongestAsked(def) &&
+			facts.LastAttempt(slot).GetResult().GetRetryAfterNs() >= slot.BackoffForNs
+		c.must(withdrawn || prolonged || slot.BackoffForNs == usual, "%s waits for %d ns", name, slot.BackoffForNs)
 		c.must(int(slot.N) <= def.Job.Retry.Max, "%s waits for an attempt it may not have", name)
 	}
 }

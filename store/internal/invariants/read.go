@@ -2,6 +2,7 @@ package invariants
 
 import (
 	"cmp"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/access"
 	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/notices"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -124,6 +126,11 @@ func (c *checker) readAll() {
 			})
 			c.must(p.Acknowledgement != nil && c.state.Has(feature.Problems),
 				"%s is empty, or exists in a state of version %d", key, c.state.Meta.Version)
+		case records.Told.Space:
+			receiver, _, _ := strings.Cut(records.Told.Name(key), " ")
+			readRecord(c, key, value, new(orrerypb.Told), func(t *orrerypb.Told) string {
+				return notices.ToldKey(receiver, t.Incident)
+			})
 		case records.InForce.Space:
 			c.must(value != "" && c.state.Has(feature.Holds),
 				"the pauses in force are empty, or exist in a state of version %d", c.state.Meta.Version)

@@ -71,6 +71,9 @@ func (je JobExecution) StrandedUntil() (until time.Time, recorded bool) {
 // Waiting returns up to limit executions that may start and wait for members, in the order in which they should be
 // placed. It begins behind the turn after; 0 begins with the first execution.
 func Waiting(s *txn.State, after index.Turn, limit int) []JobExecution {
+	if s.Meta.Restored.GetDrill() {
+		return nil
+	}
 	return executionsInIndex(s, records.Ready.Prefix, uint64(after), limit)
 }
 
@@ -90,6 +93,9 @@ func Ready(s *txn.State, after orrery.ExecutionID, limit int) []JobExecution {
 // They are ordered by id, and have ids greater than after. [Waiting] omits these executions, so that they do not delay
 // executions that need no resources.
 func Lined(s *txn.State, after orrery.ExecutionID, limit int) []JobExecution {
+	if s.Meta.Restored.GetDrill() {
+		return nil
+	}
 	return executionsInIndex(s, records.InLine.Prefix, uint64(after), limit)
 }
 

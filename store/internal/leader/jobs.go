@@ -47,15 +47,21 @@ func NameOfUUID(s *txn.State, hash string) (name string) {
 	return name
 }
 
+// NameOfUID returns the current name of a job, or "" if it is deleted.
+func NameOfUID(s *txn.State, uid uint64) (name string) {
+	s.KV.View(func(t *kv.Tx) { name = records.Load[orrerypb.JobState](t, records.Jobs.Key(uid)).GetName() })
+	return name
+}
+
 // NewStarts finds the members whose machines have booted since the state last recorded a boot. Its argument maps the
 // names of members to their current boot ids.
 //
 // news contains the members whose boot id is not recorded yet. jobs lists the enabled @reboot jobs, but only if there
 // is a new boot and the schedule is not paused, because loading the jobs is expensive. noted lists all members with a
-// recorded boot. All three results are empty if the state's version predates @reboot.
+// recorded boot. All three results are empty if the state's version predates @reboot, and in a drill.
 func NewStarts(s *txn.State, boots map[string]string) (news map[string]bool, jobs []*defs.Definition, noted []string) {
 	news = make(map[string]bool)
-	if !s.Has(feature.Boot) {
+	if !s.Has(feature.Boot) || s.Meta.Restored.GetDrill() {
 		return news, nil, nil
 	}
 	s.KV.View(func(t *kv.Tx) {

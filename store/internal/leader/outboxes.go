@@ -15,6 +15,9 @@ import (
 // Outbox returns up to limit pending chain decisions, ordered by parent execution. Each row says that a child job is to
 // be triggered because its parent has ended.
 func Outbox(s *txn.State, limit int) (rows []*orrerypb.OutboxRow) {
+	if s.Meta.Restored.GetDrill() {
+		return nil
+	}
 	scanFirst(s, records.ChainOutbox.Prefix, "", limit, func(value string) {
 		row := new(orrerypb.OutboxRow)
 		records.Decode(value, row)
@@ -56,6 +59,7 @@ type ArchiveWork struct {
 	Copy    bool      // the command CopyHistory should add more of the existing history to the outbox
 	Sealed  string    // the name of the file whose rows are fixed and which is to be written; "" if none
 	Flush   uint64    // not 0 while rows wait that a user wants written at once; grows with each such request
+	Prompt  bool      // rows about accepted work wait, which are written within seconds
 	Full    bool      // the outbox has enough rows to fill a file
 	Waiting time.Time // when the oldest row entered the outbox; zero if the outbox is empty
 
@@ -63,6 +67,8 @@ type ArchiveWork struct {
 	// write to it; ID is "" for an archive without an identity.
 	Addressing, ID, Writer string
 	Term                   uint64
+
+	SSE, SSEKMSKeyID string // the server-side encryption that writes ask for, and its key; "" if none
 }
 
 // NextArchiveWork returns what the leader currently has to do for the archive.
@@ -83,6 +89,9 @@ func NextArchiveWork(s *txn.State) ArchiveWork {
 		ID:         a.Location.Identity.GetId(),
 		Writer:     a.Location.Identity.GetWriter(),
 		Term:       a.Location.Identity.GetTerm(),
+
+		SSE:         a.Location.Sse,
+		SSEKMSKeyID: a.Location.SseKmsKeyId,
 	}
 	s.KV.View(func(t *kv.Tx) {
 		oldest, added := archive.Oldest(t)
@@ -90,6 +99,7 @@ func NextArchiveWork(s *txn.State) ArchiveWork {
 		if oldest != 0 && oldest <= a.Flush {
 			w.Flush = a.Flush
 		}
+		w.Prompt = oldest != 0 && oldest <= a.Prompt
 	})
 	return w
 }

@@ -27,8 +27,11 @@ type Watched struct {
 }
 
 // Watches returns all triggers on files and message brokers, with their sealed secrets, ordered by the uid of their
-// job.
+// job. A drill has none, since they are those of production.
 func Watches(s *txn.State) (all []Watched) {
+	if s.Meta.Restored.GetDrill() {
+		return nil
+	}
 	s.KV.View(func(t *kv.Tx) {
 		t.Scan(records.Watches.Prefix, "", func(key, _ string) bool {
 			j, i := load.Job(t, records.Watches.Owner(key)), records.LastNumber(key)

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/alerts"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
+	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/owed"
@@ -25,6 +26,7 @@ import (
 // on them.
 func Admit(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.Place) bool {
 	tx.EmitCreated(x)
+	history.ArchiveAccepted(tx, j, x)
 	defer KeepDatesOpen(tx, j)()
 	hasStarted := admitNew(tx, j, x, members)
 	if !x.Closed() {

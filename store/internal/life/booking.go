@@ -3,6 +3,7 @@ package life
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/chains"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -23,15 +24,8 @@ func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (started bool) {
 			break
 		}
 		_, key := load.FirstBooking(tx.KV, records.WaitingBookings, j.Uid)
-		b, x := load.Booking(tx.KV, j.Uid, key), tx.NewExecution(j, orrery.CauseBooking)
-		x.Booking = key
-		x.DueNs = b.AtNs
-		x.Date = b.Date
-		x.Given = b.Values
-		x.Source = b.Source
-		x.Author = b.Author
-		owed.Mark(tx, j, x)
-		bookings.PlaceRun(tx, j, x, b)
+		b := load.Booking(tx.KV, j.Uid, key)
+		x := newBookedRun(tx, j, key, b)
 		chains.ContinueInterrupted(tx, x, b)
 		b.Execution = x.Id
 		b.Values = nil
@@ -49,6 +43,20 @@ func StartBookings(tx *txn.Tx, j *txn.Job, limit uint32) (started bool) {
 		}
 	}
 	return started
+}
+
+// newBookedRun returns a new execution for the waiting booking b. The caller must admit or close it.
+func newBookedRun(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) *txn.Execution {
+	x := tx.NewExecution(j, orrery.CauseBooking)
+	x.Booking = key
+	x.DueNs = b.AtNs
+	x.Date = b.Date
+	x.Given = b.Values
+	x.Source = b.Source
+	x.Author = b.Author
+	owed.Mark(tx, j, x)
+	bookings.PlaceRun(tx, j, x, b)
+	return x
 }
 
 // startBookingFirst starts one due booking of a job that is not paused, and reports whether it did. It is called before

@@ -44,6 +44,9 @@ func Close(tx *txn.Tx, x *txn.Execution, outcome orrery.Outcome, reason orrery.R
 	owed.MigrateJob(tx, j)
 
 	// 2. Write the end into the execution. Almost every later step reads the outcome from there.
+	if outcome == orrery.OutcomeSucceeded {
+		alerts.ReportAway(tx, j, x) // like every miss, before the execution has an outcome
+	}
 	chains.AbandonFollowUp(tx, x, reason)
 	x.Outcome = uint32(outcome)
 	x.Reason = string(reason)

@@ -38,8 +38,8 @@
 //
 //	Approval Author Blocker Booking ByIndex ByMember Cancelling Carried Cause
 //	ClosedIndex ClosedNs Date DueNs FollowUp Forced Given Held HeldBy
-//	Inherited JobVersion Members OfMembers Others Outcome Parent Parents Pause
-//	Problem QueuedBoot Rank Ready ReadyNs Reason Refusals ReleasedNs ReleasedTerm
-//	Replacing RequestId Rerun Revision Scope Slots Source StartedNs TakenOverBy
-//	TookNs Total UnderQuota WaitsFor Waiver WasHeld
+//	Inherited JobVersion Members Missed OfMembers Others Outcome Parent Parents
+//	Pause Problem QueuedBoot Rank Ready ReadyNs Reason Refusals ReleasedNs
+//	ReleasedTerm Replacing RequestId Rerun Revision Scope Slots Source StartedNs
+//	TakenOverBy TookNs Total UnderQuota WaitsFor Waiver WasHeld
 package life

@@ -65,10 +65,10 @@ func applyOverlap(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orrerypb.
 	return false
 }
 
-// reportLostWork reports x as missed if the overlap policy is about to drop it before its start, and no other
+// reportLostWork reports x as missed if the overlap policy is about to skip or cancel it, and no other
 // execution does its owed work. newcomer is the execution that the policy is applied to, which may be x.
 func reportLostWork(tx *txn.Tx, x, newcomer *txn.Execution, reason orrery.Reason) {
-	if j := tx.Job(x.Uid); !facts.HasStarted(x.ExecutionRecord) && owed.LosesWork(tx, j, x, newcomer) {
+	if j := tx.Job(x.Uid); owed.LosesWork(tx, j, x, newcomer) {
 		alerts.ReportMissed(tx, j, x, reason)
 	}
 }

@@ -1,8 +1,10 @@
-// Package notices is the outbox of notifications. A row stays until the leader reports that it is done with it. The
-// package decides neither what is notified nor who receives it, and sends nothing.
+// Package notices is the outbox of notifications. A row stays until the leader reports that it is done with it. It
+// also keeps what the receivers of incidents were told. The package decides neither what is notified nor who receives it, and sends nothing.
 package notices
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -31,8 +33,11 @@ type Outbox struct {
 	Teams teams.Teams
 }
 
-// Add adds a row, and sets its id and time. It drops an old one if there are too many.
+// Add adds a row, and sets its id and time. It drops an old one if there are too many. In a drill it does nothing.
 func (o Outbox) Add(n *orrerypb.Notification) {
+	if o.Meta.Restored.GetDrill() {
+		return
+	}
 	o.Meta.LastNotification++
 	o.Meta.Notifications++
 	n.Id = o.Meta.LastNotification
@@ -73,13 +78,21 @@ func (o Outbox) Redate(move func(ns *int64)) {
 	}
 }
 
-// Commands has the command with which the leader drains the outbox.
-var Commands = []apply.Row[Outbox]{apply.Declare(apply.Command[Outbox, *orrerypb.Drained]{
-	Since:     feature.Basics,
+// Commands has the commands with which the leader records what it has sent.
+var Commands = []apply.Row[Outbox]{drainedCommand, recordToldCommand}
+
+var drainedCommand = apply.Declare(apply.Command[Outbox, *orrerypb.Drained]{
+	Since: feature.Basics,
+	Fields: func(command *orrerypb.Drained) feature.Feature {
+		if len(command.Settled) > 0 {
+			return feature.Positions
+		}
+		return 0
+	},
 	AdminOnly: true,
 	Apply:     Outbox.drained,
 	NoAudit:   apply.Internal,
-})}
+})
 
 func (o Outbox) drained(command *orrerypb.Drained) *orrerypb.Answer {
 	answer := apply.Unchanged()
@@ -88,5 +101,27 @@ func (o Outbox) drained(command *orrerypb.Drained) *orrerypb.Answer {
 			answer.Changed = true
 		}
 	}
+	for _, settled := range command.Settled {
+		for _, id := range settled.Notification {
+			if o.settle(id, settled.Receiver) {
+				answer.Changed = true
+			}
+		}
+	}
 	return answer
+}
+
+// maxSettled bounds the receivers that a row keeps. It has fewer than 60 at a time. A new leader repeats it to further ones.
+const maxSettled = 200
+
+// settle notes that a receiver is done with a row, and reports whether that is new.
+func (o Outbox) settle(id uint64, receiver string) bool {
+	key := records.Notifications.Key(id)
+	n := records.Load[orrerypb.Notification](o.KV, key)
+	if n == nil || len(n.Settled) >= maxSettled || slices.Contains(n.Settled, receiver) {
+		return false
+	}
+	n.Settled = append(n.Settled, receiver)
+	o.KV.Put(key, records.Encode(n))
+	return true
 }

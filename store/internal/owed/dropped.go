@@ -50,8 +50,8 @@ func isLetGo(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	case orrery.ReasonEarly, orrery.ReasonOver:
 		// A job owes no dates before its start or after its expiry, and an ephemeral job owes no second success.
 		return x.Subject == 0 || j.Def.Job.Ephemeral
-	case orrery.ReasonRestored: // the work of a booking stays visible as a held booking instead
-		return facts.BookingKeyOf(x.ExecutionRecord) != ""
+	case orrery.ReasonRestored: // an earlier state shows the work of a booking only as a held booking
+		return facts.BookingKeyOf(x.ExecutionRecord) != "" && !tx.Has(feature.RestoredWork)
 	}
 	return false
 }

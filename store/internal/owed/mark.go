@@ -29,19 +29,16 @@ func Mark(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 		x.Origin = x.Root
 	}
 	x.OwnDate = x.OwnDate || x.Backfill != 0
-	isFirm := (x.Owed && !x.Yields) || hasOwnWork(x) || (x.Date != 0 && IsDated(tx, j)) || passesItems(tx, j)
-	x.Owed = x.Owed || isFirm || owesReadDate(tx, j, x.Date)
-	x.Yields = x.Owed && !isFirm
-}
-
-// owesReadDate reports whether a job owes a date because it, or a job after it in a chain, reads the date. One success
-// is enough for the date, so a job that runs every minute owes nothing for a failure at 23:59.
-func owesReadDate(tx *txn.Tx, j *txn.Job, date int32) bool {
-	if date == 0 || date == j.DoneDate || j.Deleted || !tx.Has(feature.ReadDates) {
-		return false
+	if (x.Owed && !x.Yields) || hasOwnWork(x) || passesItems(tx, j) {
+		x.Owed, x.Yields = true, false
+		return
 	}
-	reads := func(uid uint64) bool { return defs.ReadsDate(tx.Job(uid).Def) }
-	return slices.ContainsFunc(tx.Descendants(j, load.EdgeNeeds), reads)
+	var use dateUse
+	if x.Date != 0 {
+		use = useOfDates(tx, j)
+	}
+	x.Owed = x.Owed || use.owes(tx, j, x.Date)
+	x.Yields = x.Owed && !use.counts
 }
 
 // MarkDueTime makes a new execution stand for its own due time, and not for its whole date. Call it before [Mark], if
@@ -54,9 +51,10 @@ func MarkDueTime(tx *txn.Tx, x *txn.Execution) {
 
 // YieldDueTime undoes [MarkDueTime] for a scheduled execution that closes because a rule or a person has dropped it, as
 // with overlap: skip. Any other due time of the date then makes up for it, and a job that often overlaps stays quiet.
+// What a restore has stopped was not dropped by anybody.
 func YieldDueTime(x *txn.Execution) {
 	wasDropped := x.Outcome == uint32(orrery.OutcomeSkipped) || x.Outcome == uint32(orrery.OutcomeCancelled)
-	if wasDropped && x.Root == x.Id && !x.Missed && !x.OwnDate {
+	if wasDropped && x.Root == x.Id && !x.Missed && !x.OwnDate && x.Reason != string(orrery.ReasonRestored) {
 		x.Occurrence = 0
 	}
 }
@@ -128,17 +126,41 @@ func InheritWork(x *txn.Execution, from WorkSource) {
 // IsDated reports whether a job must succeed for every single date, so that tomorrow's run does not make up for
 // today's. That holds if the job, or any job after it in a chain, has for_date or finish_by, or is named in another
 // job's wait_for.
-func IsDated(tx *txn.Tx, j *txn.Job) bool {
+func IsDated(tx *txn.Tx, j *txn.Job) bool { return useOfDates(tx, j).counts }
+
+// OwesDate reports whether a scheduled execution of a job for a date would be owed.
+func OwesDate(tx *txn.Tx, j *txn.Job, date int32) bool {
+	return useOfDates(tx, j).owes(tx, j, date) || passesItems(tx, j)
+}
+
+// dateUse says what the dates of a job's runs mean to that job, and to the jobs after it in a chain.
+type dateUse struct {
+	counts bool // see [IsDated]
+	isRead bool // a command reads the date. It is only valid if counts is false
+}
+
+// owes reports whether the job j owes a date. One success is enough for a date that is only read, so a job that runs
+// every minute owes nothing for a failure at 23:59.
+func (use dateUse) owes(tx *txn.Tx, j *txn.Job, date int32) bool {
+	return use.counts || (use.isRead && date != 0 && date != j.DoneDate && tx.Has(feature.ReadDates))
+}
+
+// useOfDates returns the zero value for a deleted job.
+func useOfDates(tx *txn.Tx, j *txn.Job) (use dateUse) {
 	if j.Deleted {
-		return false
+		return use
 	}
 	if _, linked := records.FirstID(tx.KV, records.Edges.Of(j.Name)); !linked {
-		return hasDateSettings(j)
+		return dateUse{counts: hasDateSettings(j), isRead: defs.ReadsDate(j.Def)}
 	}
-	return slices.ContainsFunc(tx.Descendants(j, load.EdgeNeeds), func(uid uint64) bool {
+	for _, uid := range tx.Descendants(j, load.EdgeNeeds) {
 		after := tx.Job(uid)
-		return hasDateSettings(after) || len(load.LinkedIDs(tx.KV, after.Name, load.EdgeWaits)) > 0
-	})
+		if hasDateSettings(after) || len(load.LinkedIDs(tx.KV, after.Name, load.EdgeWaits)) > 0 {
+			return dateUse{counts: true}
+		}
+		use.isRead = use.isRead || defs.ReadsDate(after.Def)
+	}
+	return use
 }
 
 // hasDateSettings reports whether the job's own definition shifts its dates with for_date, or sets finish_by.

@@ -1,6 +1,7 @@
 package owed
 
 import (
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -124,25 +125,43 @@ func ClearUndone(tx *txn.Tx, j *txn.Job) {
 
 // setKeptForRepair sets whether the execution of an undone record stays beyond the limit of its job's history, so that
 // a user can still retry it. Only owed runs are kept. The run of a booking is not, because a booking can be retried
-// without its run.
+// without its run, unless a restore holds it.
 func setKeptForRepair(tx *txn.Tx, u *orrerypb.Undone, keep bool) {
-	if x := tx.Execution(u.Execution); x != nil && x.Owed && facts.BookingKeyOf(x.ExecutionRecord) == "" {
+	x := tx.Execution(u.Execution)
+	if x == nil || !x.Owed {
+		return
+	}
+	if facts.BookingKeyOf(x.ExecutionRecord) == "" || u.Reason == string(orrery.ReasonRestored) {
 		x.Undone = keep
 		tx.SaveExecution(x)
 	}
 }
 
-// makeRoomForUndone drops a job's oldest undone record if the job is at its limit. The limit is lower while the
-// cluster as a whole has very many records.
-func makeRoomForUndone(tx *txn.Tx, j *txn.Job) {
+// RemoveUndoneOf deletes the undone record that names the execution x, if there is one.
+func RemoveUndoneOf(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
+	for _, u := range affectedRecords(tx, j, x) {
+		if u.Execution == x.Id {
+			RemoveUndone(tx, j, WorkKeyOf(u))
+		}
+	}
+}
+
+// HasRoom reports whether a job is below its limit of undone records. The limit is lower while the cluster as a whole
+// has very many.
+func HasRoom(tx *txn.Tx, j *txn.Job) bool {
 	crowded := tx.KV.Count(records.Undone.Prefix) >= attention.CrowdedUndone
-	if j.Undone < pick.If[uint64](crowded, attention.FewUndone, attention.MaxUndone) {
+	return j.Undone < pick.If[uint64](crowded, attention.FewUndone, attention.MaxUndone)
+}
+
+// makeRoomForUndone drops a job's oldest undone record if the job is at its limit.
+func makeRoomForUndone(tx *txn.Tx, j *txn.Job) {
+	if HasRoom(tx, j) {
 		return
 	}
 	_, _, oldest := records.UndoneAges.Split(records.FirstKey(tx.KV, records.UndoneAges.Of(j.Uid)))
-	// If the oldest undone record belongs to a failed booking, it does not count as dropped yet, because the booking
-	// itself still shows the failure. CountForgottenBooking counts the failure when the booking is deleted too.
-	if !IsFailedBooking(tx.KV, j.Uid, load.Undone(tx.KV, j.Uid, oldest)) {
+	// If the oldest undone record belongs to a failed or held booking, it does not count as dropped yet, because the
+	// booking itself still shows it. CountForgottenBooking counts a failure when its booking is deleted too.
+	if u := load.Undone(tx.KV, j.Uid, oldest); !IsFailedBooking(tx.KV, j.Uid, u) && !IsHeldBooking(tx.KV, j.Uid, u) {
 		countDropped(tx, j)
 	}
 	RemoveUndone(tx, j, oldest)

@@ -65,6 +65,18 @@ func (l *lookup) laterJobs() []*lookup {
 	return all[1:]
 }
 
+// earlierJobs returns the jobs that the job runs after, directly or not, in the order of [txn.Upstream].
+func (l *lookup) earlierJobs() []*lookup {
+	return txn.Upstream(l.def.Job.Needs, func(need orrery.Need) (*lookup, []orrery.Need) {
+		uid, _ := load.UID(l.KV, need.Job)
+		parent, ok := l.lookUp(uid)
+		if !ok {
+			return nil, nil
+		}
+		return parent, parent.def.Job.Needs
+	})
+}
+
 // withDefinition pairs a record with its version of the job.
 func (l *lookup) withDefinition(x *orrerypb.ExecutionRecord) *txn.Execution {
 	return &txn.Execution{ExecutionRecord: x, Def: l.State.Definition(l.KV, x.Uid, x.JobVersion)}
@@ -92,15 +104,14 @@ func (all Standings) OfRetry(x *orrerypb.ExecutionRecord, command *orrerypb.Repa
 	}
 	state, by := l.stateOf(old)
 	if state == work.Undone {
-		var doubt work.Doubt
-		doubt, by = l.doubtOfRetry(old, retry, command.Items)
-		s.Doubt = string(doubt)
-		state = pick.If(doubt == "", work.Undone, work.InDoubt)
+		s.Doubts = l.doubtsOfRetry(old, retry, command.Items)
+		state = pick.If(len(s.Doubts) == 0, work.Undone, work.InDoubt)
 	}
 	s.State = string(state)
 	s.By = by
 	s.NewerSuccess = l.successAfter(x, func(other *orrerypb.ExecutionRecord) bool {
-		return other.Id != by && !doersOfItems(x)[other.Id]
+		isNamed := func(d *orrerypb.Doubt) bool { return d.Execution == other.Id }
+		return other.Id != by && !slices.ContainsFunc(s.Doubts, isNamed) && !doersOfItems(x)[other.Id]
 	})
 	return s
 }

@@ -15,30 +15,31 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// doubtOfRetry returns why a retry of old may repeat or undo work, or "". by is the execution that the
-// doubt is about, or 0. With names, only those items count.
-func (l *lookup) doubtOfRetry(old, retry *txn.Execution, names []string) (doubt work.Doubt, by uint64) {
+// doubtsOfRetry returns all reasons why a retry of old may repeat or undo work. With names, only those items count.
+func (l *lookup) doubtsOfRetry(old, retry *txn.Execution, names []string) []*orrerypb.Doubt {
 	x := old.ExecutionRecord
-	if doubt, id := l.doubtOf(x, names); doubt != "" {
-		return doubt, id
+	return slices.Concat(
+		doubtAbout(l.doubtOf(x, names)),
+		doubtAbout(work.Overtaken, pick.If(l.isOvertaken(x), x.Id, 0)),
+		doubtAbout(work.RedoFailed, l.failedRedoBefore(x)),
+		doubtAbout(work.Twin, l.twinOf(old)),
+		doubtAbout(work.LaterJobRan, l.laterRunByHand(x, names)),
+		doubtAbout(work.SameValues, l.successWithChangedInput(old, retry, names)),
+	)
+}
+
+// doubtAbout returns a list with one doubt about the execution id, or an empty list if id is 0.
+func doubtAbout(kind work.Doubt, id uint64) []*orrerypb.Doubt {
+	if id == 0 {
+		return nil
 	}
+	return []*orrerypb.Doubt{{Kind: string(kind), Execution: id}}
+}
+
+// isOvertaken reports whether only the latest run counts for the work of x, and a later one has succeeded.
+func (l *lookup) isOvertaken(x *orrerypb.ExecutionRecord) bool {
 	isNewer := func(other *orrerypb.ExecutionRecord) bool { return other.Root > x.Root && other.Date >= x.Date }
-	if (l.def.Job.LatestOnly || items.IsRoll(x)) && l.successAfter(nil, isNewer) != 0 {
-		return work.Overtaken, 0
-	}
-	if id := l.failedRedoBefore(x); id != 0 {
-		return work.RedoFailed, id
-	}
-	if id := l.twinOf(old); id != 0 {
-		return work.Twin, id
-	}
-	if id := l.laterRunByHand(x, names); id != 0 {
-		return work.LaterJobRan, id
-	}
-	if input := inputOf(retry); input != 0 && input != inputOf(old) {
-		by = l.successWithInput(x, input, names)
-	}
-	return pick.If(by != 0, work.SameValues, ""), by
+	return (l.def.Job.LatestOnly || items.IsRoll(x)) && l.successAfter(nil, isNewer) != 0
 }
 
 // failedRedoBefore returns the unsuccessful execution at which the chain of x has stopped since an earlier job was redone,
@@ -134,7 +135,7 @@ func (l *lookup) doneOrOpenSince(x *orrerypb.ExecutionRecord, fits func(*orreryp
 // The executions that x repairs count too, because a repair that was cancelled before it ran has cleared nothing up.
 // Once a person has let a part run again, only a success that was reported late still matters.
 func (l *lookup) doubtOf(x *orrerypb.ExecutionRecord, names []string) (work.Doubt, uint64) {
-	settled := partsLeftAlone(x, names)
+	id, settled := x.Id, partsLeftAlone(x, names)
 	ranAgain := map[string]bool{}
 	for range txn.MaxInspected {
 		if x.Reason == string(orrery.ReasonRestored) && len(ranAgain) == 0 {
@@ -158,6 +159,9 @@ func (l *lookup) doubtOf(x *orrerypb.ExecutionRecord, names []string) (work.Doub
 			break
 		}
 		x = earlier
+	}
+	if id <= l.State.Meta.Restored.GetUnwitnessed() {
+		return work.Unwitnessed, id
 	}
 	return "", 0
 }
@@ -187,10 +191,14 @@ func partsLeftAlone(x *orrerypb.ExecutionRecord, names []string) map[string]bool
 	return alone
 }
 
-// successWithInput returns a success for the date of x for which [inputOf] returns input, or 0. A retry of x with such
-// values would repeat that success, as when a person has first tried a correction by hand. If x has items, the success
-// must have done an item that x has left. If names is not empty, only those items count.
-func (l *lookup) successWithInput(x *orrerypb.ExecutionRecord, input uint64, names []string) uint64 {
+// successWithChangedInput returns a success for the date of old that had the values to which a retry changes those of
+// old, or 0. The retry would repeat that success, as when a person has first tried a correction by hand. If old has
+// items, the success must have done an item that old has left. If names is not empty, only those items count.
+func (l *lookup) successWithChangedInput(old, retry *txn.Execution, names []string) uint64 {
+	x, input := old.ExecutionRecord, inputOf(retry)
+	if input == 0 || input == inputOf(old) {
+		return 0
+	}
 	left := map[string]bool{}
 	for _, row := range items.Filter(items.CurrentRows(x), items.State.Left) {
 		left[row.Text] = len(names) == 0 || slices.Contains(names, row.Text)

@@ -41,13 +41,44 @@ func (all Standings) OfRun(uid uint64, command *orrerypb.Manual) *orrerypb.Stand
 	if old == nil {
 		return nil
 	}
-	doubt, by := l.doubtOf(old, command.Items)
-	s := &orrerypb.Standing{Execution: old.Id, Doubt: string(doubt), By: by}
-	s.State = string(pick.If(s.Doubt == "", work.Undone, work.InDoubt))
+	s := &orrerypb.Standing{Execution: old.Id, Doubts: doubtAbout(l.doubtOf(old, command.Items))}
+	s.State = string(pick.If(len(s.Doubts) == 0, work.Undone, work.InDoubt))
 	noteRepeatedItems(s, old, command.Items)
 	if len(old.Parents) > 0 || old.JobVersion != l.job.Version {
 		l.compareValues(s, l.withDefinition(old), run.ExecutionRecord)
 	}
+	return s
+}
+
+// OfBooking says where the work stands that a person may mean a booking of the job uid to do: work with the same values,
+// which no booking has left, and which waits for a retry. The result is nil if the job's latest open executions and
+// undone records have none. Dates are not compared, since a booking for 06:00 may be meant for last night's failure.
+func (all Standings) OfBooking(uid uint64, given *orrerypb.Values) (s *orrerypb.Standing) {
+	l, ok := all.lookUp(uid)
+	if !ok {
+		return nil
+	}
+	input := inputOf(&txn.Execution{Def: l.def, ExecutionRecord: &orrerypb.ExecutionRecord{Given: given}})
+	isMeant := func(x *orrerypb.ExecutionRecord) bool {
+		if x == nil || facts.BookingKeyOf(x) != "" || !l.Sees(x.Scope) {
+			return false
+		}
+		return x.Subject == 0 || inputOf(l.withDefinition(x)) == input
+	}
+	l.ScanLatest(records.Open.Of(uid), func(open *orrerypb.ExecutionRecord) bool {
+		if hasFailedSlot(open) && isMeant(open) {
+			s = &orrerypb.Standing{State: string(work.UnderWay), Execution: open.Id, By: open.Id}
+		}
+		return s == nil
+	})
+	left := txn.MaxInspected
+	load.ScanUndone(l.KV, uid, func(u *orrerypb.Undone) bool {
+		if s == nil && u.Reason != work.ReasonOutdated && isMeant(load.Execution(l.KV, u.Execution)) {
+			s = &orrerypb.Standing{State: string(work.Undone), Execution: u.Execution}
+		}
+		left--
+		return s == nil && left > 0
+	})
 	return s
 }
 

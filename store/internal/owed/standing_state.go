@@ -137,18 +137,9 @@ func (l *lookup) comingFromUpstream(x *orrerypb.ExecutionRecord) uint64 {
 		}
 		return open.Root > x.Id && work.KeyOf(open).Covers(key) && l.Sees(open.Scope) && l.isAskedFor(open)
 	}
-	before := []*lookup{l}
-	for i := 0; i < min(len(before), txn.MaxLinked); i++ {
-		for _, need := range before[i].def.Job.Needs {
-			uid, _ := load.UID(l.KV, need.Job)
-			parent, ok := l.lookUp(uid)
-			if !ok || slices.ContainsFunc(before, func(known *lookup) bool { return known.job.Uid == uid }) {
-				continue
-			}
-			if open := parent.firstOpen(x.Date, isAnew); open != nil {
-				return open.Id
-			}
-			before = append(before, parent)
+	for _, parent := range l.earlierJobs() {
+		if open := parent.firstOpen(x.Date, isAnew); open != nil {
+			return open.Id
 		}
 	}
 	return 0

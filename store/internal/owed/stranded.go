@@ -145,17 +145,14 @@ func TrackEditedNeeds(tx *txn.Tx, j *txn.Job, former *defs.Definition) {
 	}
 }
 
-// upstreamJobs returns the jobs whose successes lead, directly or through other jobs, to a run of def. It returns the
-// nearest first, and at most [txn.MaxLinked].
-func upstreamJobs(tx *txn.Tx, def *defs.Definition) (all []*txn.Job) {
-	for needs := slices.Clone(def.Job.Needs); len(needs) > 0 && len(all) < txn.MaxLinked; needs = needs[1:] {
-		parent := tx.JobNamed(needs[0].Job)
-		if parent != nil && needs[0].On.Matches(orrery.OutcomeSucceeded) && !slices.Contains(all, parent) {
-			all = append(all, parent)
-			needs = append(needs, parent.Def.Job.Needs...)
+// upstreamJobs returns the jobs whose successes lead, directly or through other jobs, to a run of def.
+func upstreamJobs(tx *txn.Tx, def *defs.Definition) []*txn.Job {
+	return txn.Upstream(def.Job.Needs, func(need orrery.Need) (*txn.Job, []orrery.Need) {
+		if !need.On.Matches(orrery.OutcomeSucceeded) {
+			return nil, nil
 		}
-	}
-	return all
+		return tx.NeededJob(need)
+	})
 }
 
 // addStrandedRecord gives the job j an undone record for the work of x, an execution of an earlier job in j's chain.

@@ -2,6 +2,7 @@ package owed
 
 import (
 	"cmp"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/items"
@@ -58,7 +59,8 @@ func noteDone(tx *txn.Tx, x *txn.Execution, u *orrerypb.Undone) {
 // settle removes the undone record u, whose work x has done or made needless.
 func settle(tx *txn.Tx, j *txn.Job, x *txn.Execution, u *orrerypb.Undone, settled *Settled) {
 	settled.Any = settled.Any || u.Behind == 0
-	if tx.Has(feature.Work) && u.Subject != x.Subject && IsFailedBooking(tx.KV, j.Uid, u) {
+	isBooking := IsFailedBooking(tx.KV, j.Uid, u) || IsHeldBooking(tx.KV, j.Uid, u)
+	if tx.Has(feature.Work) && u.Subject != x.Subject && isBooking {
 		settled.Bookings = append(settled.Bookings, u.Booking)
 	}
 	RemoveUndone(tx, j, WorkKeyOf(u))
@@ -162,16 +164,16 @@ func doesWork(x *txn.Execution, u *orrerypb.Undone) bool {
 // be owed. j.Late must not be nil.
 func endsLateness(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	date := j.Late.Date
-	return (x.Date == date || (x.Date > date && !x.OwnDate)) && !owesDate(tx, j, date)
+	return (x.Date == date || (x.Date > date && !x.OwnDate)) && !listsDate(tx, j, date)
 }
 
-// owesDate reports whether one of the job's own runs has left the regular work (subject 0) for a date undone.
-func owesDate(tx *txn.Tx, j *txn.Job, date int32) bool {
+// listsDate reports whether one of the job's own runs has left the regular work (subject 0) for a date undone.
+func listsDate(tx *txn.Tx, j *txn.Job, date int32) bool {
 	return OwnUndone(tx.KV, j.JobState, work.Key{Date: date}) != nil
 }
 
 // LeavesDateOwed reports whether the success x must not count as its job's outcome for the date. That is so if x had
 // values of its own, such as one customer, while the date's regular work is undone.
 func LeavesDateOwed(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	return x.Outcome == uint32(orrery.OutcomeSucceeded) && x.Subject != 0 && tx.Has(feature.Work) && owesDate(tx, j, x.Date)
+	return x.Outcome == uint32(orrery.OutcomeSucceeded) && x.Subject != 0 && tx.Has(feature.Work) && listsDate(tx, j, x.Date)
 }

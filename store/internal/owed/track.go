@@ -19,7 +19,7 @@ import (
 // Settled is what the end of an execution has taken off its job's list of undone work.
 type Settled struct {
 	Any      bool     // work that the job's own runs had left undone, or the job's lateness
-	Bookings []string // the keys of failed bookings that another run has made needless; the caller dismisses them
+	Bookings []string // the keys of failed or held bookings that another run has made needless; the caller dismisses them
 }
 
 // Track updates a job's undone records for an execution that has just closed. A success removes the records of the
@@ -46,11 +46,17 @@ func Track(tx *txn.Tx, j *txn.Job, x *txn.Execution) (settled Settled) {
 		// The record from the execution's first end is gone: the work was done or dismissed meanwhile, or the record
 		// now names a newer run. The second end must not bring the record back.
 	case facts.IsFailure(x.Outcome) && retriesOtherWork(tx, j, x):
-	case facts.IsFailure(x.Outcome), x.Missed && x.Outcome == uint32(orrery.OutcomeSkipped), isDropped(tx, j, x):
+	case facts.IsFailure(x.Outcome), isMiss(tx, x), isDropped(tx, j, x):
 		mergeRecord(tx, j, newRecord(tx, j, x))
 	}
 	settled.Any = false // only a success is a recovery
 	return settled
+}
+
+// isMiss reports whether an execution has ended without running its work, and counts as missed even if it is not owed.
+func isMiss(tx *txn.Tx, x *txn.Execution) bool {
+	isInDoubt := x.Reason == string(orrery.ReasonRestored) && tx.Has(feature.RestoredWork)
+	return x.Missed && (x.Outcome == uint32(orrery.OutcomeSkipped) || isInDoubt)
 }
 
 // TrackSkippedDates adds an undone record for each date in a range of skipped due times, if its dates count. gap is
@@ -60,9 +66,8 @@ func TrackSkippedDates(tx *txn.Tx, j *txn.Job, gap *txn.Execution, dates []int32
 	if len(dates) == 0 || gap.Elsewhere || !tx.Has(feature.Owed) {
 		return
 	}
-	if !IsDated(tx, j) {
-		dates = slices.DeleteFunc(slices.Clone(dates), func(date int32) bool { return !owesReadDate(tx, j, date) })
-	}
+	use := useOfDates(tx, j)
+	dates = slices.DeleteFunc(slices.Clone(dates), func(date int32) bool { return !use.owes(tx, j, date) })
 	if len(dates) == 0 {
 		return
 	}
@@ -70,11 +75,17 @@ func TrackSkippedDates(tx *txn.Tx, j *txn.Job, gap *txn.Execution, dates []int32
 		u := newRecord(tx, j, gap)
 		u.Owed = true
 		u.Date = date
-		if !hasSucceededOn(j.JobState, date) && !owesDate(tx, j, date) {
+		if !IsDateSettled(tx, j, date) {
 			mergeRecord(tx, j, u)
 		}
 	}
 	history.Trim(tx, j)
+}
+
+// IsDateSettled reports whether a due time for a date can be skipped without a new record, because the job's regular work
+// for that date has succeeded or is listed as undone already.
+func IsDateSettled(tx *txn.Tx, j *txn.Job, date int32) bool {
+	return hasSucceededOn(j.JobState, date) || listsDate(tx, j, date)
 }
 
 // hasSucceededOn reports whether a job's regular work for a date is known to be done: the date's latest outcome is a

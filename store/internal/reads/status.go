@@ -14,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/index"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/notices"
 	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -29,6 +30,15 @@ func getStatus(q txn.Query, req *orrerypb.StatusRequest, r *orrerypb.Response) {
 	if req.GetKnownProblems() && q.SeesAll() {
 		r.KnownProblems = alerts.KnownProblems(q.KV)
 	}
+	if req.GetConfigured() && q.SeesAll() {
+		r.Configured = q.State.Meta.Configured
+	}
+	if req.GetToldReceivers() && q.SeesAll() {
+		r.ToldReceivers = notices.ToldReceivers(q.KV)
+	}
+	if req.GetToldTo() != "" && q.SeesAll() {
+		r.Told = notices.ToldTo(q.KV, req.ToldTo)
+	}
 	if at := req.GetFillsAtNs(); at != 0 {
 		r.Quotas, r.Full = quotas(q, at), fullTables(q)
 	}
@@ -37,6 +47,7 @@ func getStatus(q txn.Query, req *orrerypb.StatusRequest, r *orrerypb.Response) {
 		r.LastExecution = q.State.Meta.LastExecution
 	}
 	r.RestoredNs = q.State.Meta.Restored.GetAtNs()
+	r.Restored = q.State.Meta.Restored
 	r.Paused = q.State.Meta.Paused
 	r.WritesPaused = q.State.Meta.WritesPaused
 	r.Config = wire.FromConfig(q.State.Config())

@@ -1,6 +1,8 @@
 package reads
 
 import (
+	"cmp"
+
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/lazy"
@@ -22,11 +24,15 @@ func getStanding(q txn.Query, request *orrerypb.WorkRequest, r *orrerypb.Respons
 		if !ok {
 			return answers.NoJob(run.Job)
 		}
-		r.Standing = standings.OfRun(uid, run)
+		if request.Booked {
+			r.Standing = standings.OfBooking(uid, run.Values)
+		} else {
+			r.Standing = standings.OfRun(uid, run)
+		}
 		return nil
 	}
 	retry := request.GetRetry()
-	x := load.Execution(q.KV, retry.GetExecution())
+	x := cmp.Or(load.Execution(q.KV, retry.GetExecution()), retry.GetArchived())
 	if x == nil || !lazy.SeesExecution(q, x) {
 		return answers.NoExecution(retry.GetExecution())
 	}

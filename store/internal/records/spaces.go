@@ -77,6 +77,12 @@ var (
 		Restore: named(FromEither, notificationSubject),
 	})}
 
+	// Told has the open incidents of each receiver, by the ids of both, with a space between.
+	Told = ByName{declare(Space{
+		Prefix: "told/", Record: (*orrerypb.Told)(nil),
+		Restore: unnamed(FromCluster, "a restore does not change what receivers have heard"),
+	})}
+
 	// KnownProblems has the acknowledgements of problems that are in no job's attention, by the id of each.
 	KnownProblems = ByName{declare(Space{
 		Prefix: "known/", Record: (*orrerypb.KnownProblem)(nil),

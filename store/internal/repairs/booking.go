@@ -28,6 +28,8 @@ func LastRunOfBooking(tx *txn.Tx, command *orrerypb.Repair) (*txn.Execution, *or
 	switch {
 	case b == nil:
 		return nil, apply.Refuse(orrery.NotFound, "%v", answers.NoBooking(j.Name, key))
+	case b.Held && tx.Has(feature.RestoredWork) && tx.Execution(b.Continues) != nil:
+		return tx.Execution(b.Continues), nil
 	case b.Held:
 		return nil, apply.Refuse(orrery.Conflict, "booking %q is held by a restore; release it to run it", key)
 	case bookings.IsWaiting(b):

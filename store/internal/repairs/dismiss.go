@@ -45,7 +45,7 @@ var dismissCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Dismiss]{
 // dismissal is the undone work of one job that a Dismiss command selects.
 type dismissal struct {
 	undone   []*orrerypb.Undone // the selected records of undone work
-	bookings []string           // the keys of the selected failed bookings
+	bookings []string           // the keys of the selected failed and held bookings
 	late     bool               // the report that the job is late for its finish_by is dismissed
 	dropped  bool               // the work that had no room for records, and was only counted, is dismissed
 }
@@ -74,8 +74,30 @@ func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 	// Undone work from an older version of the state has no records yet. They are written only after the checks above,
 	// because a refused command must change nothing.
 	owed.MigrateJob(tx, j)
+	d.apply(tx, j)
+	tx.EmitJob(j, &orrerypb.Event{
+		Kind:      event.Acknowledged,
+		Reason:    attention.Dismissed,
+		Execution: command.Execution,
+		Date:      command.Date,
+	})
+	return txn.ChangedJob(j)
+}
+
+// DismissAgain repeats a dismissal that a restore has undone. It does nothing if the job has no such undone work, or if
+// a repair is doing it.
+func DismissAgain(tx *txn.Tx, j *txn.Job, execution uint64, date int32) {
+	d := dismissalOf(tx, j, &orrerypb.Dismiss{Execution: execution, Date: date})
+	if j.UndoneKnown && len(d.undone)+len(d.bookings) > 0 && openRepairOf(tx, j, d.undone) == nil {
+		d.apply(tx, j)
+	}
+}
+
+// apply takes the selected work off the list of j.
+func (d dismissal) apply(tx *txn.Tx, j *txn.Job) {
 	for _, u := range d.undone {
 		dismissUndone(tx, j, u)
+		history.ArchiveDismissal(tx, j, cmp.Or(u.Execution, u.Behind), u.Date)
 	}
 	for _, key := range d.bookings {
 		bookings.Dismiss(tx, j, key)
@@ -89,13 +111,6 @@ func dismiss(tx *txn.Tx, command *orrerypb.Dismiss) *orrerypb.Answer {
 	j.Dismissed = j.Late == nil && !alerts.HasUndoneRuns(tx, j)
 	history.Trim(tx, j)
 	tx.SaveJob(j)
-	tx.EmitJob(j, &orrerypb.Event{
-		Kind:      event.Acknowledged,
-		Reason:    attention.Dismissed,
-		Execution: command.Execution,
-		Date:      command.Date,
-	})
-	return txn.ChangedJob(j)
 }
 
 // dismissalOf returns the undone work of j that matches the command's execution and date. A zero execution or date in
@@ -118,13 +133,19 @@ func dismissalOf(tx *txn.Tx, j *txn.Job, command *orrerypb.Dismiss) (d dismissal
 			d.late = d.late || (isLateWork && u.Behind == 0)
 		}
 	}
-	tx.KV.Scan(records.FailedBookings.Of(j.Uid), "", func(row, _ string) bool {
-		_, _, key := records.FailedBookings.Split(row)
-		if b := load.Booking(tx.KV, j.Uid, key); selects(b.Execution, b.Date) {
-			d.bookings = append(d.bookings, key)
-		}
-		return true
-	})
+	indices := []records.ByOwnerAndTime{records.FailedBookings}
+	if tx.Has(feature.RestoredWork) {
+		indices = append(indices, records.HeldBookings)
+	}
+	for _, index := range indices {
+		tx.KV.Scan(index.Of(j.Uid), "", func(row, _ string) bool {
+			_, _, key := index.Split(row)
+			if b := load.Booking(tx.KV, j.Uid, key); selects(cmp.Or(b.Execution, b.Continues), b.Date) {
+				d.bookings = append(d.bookings, key)
+			}
+			return true
+		})
+	}
 	return d
 }
 

@@ -23,5 +23,5 @@
 // The package assigns these fields of ExecutionRecord, in stored records or in copies:
 //
 //	ByMember Carried Chosen Dismissed DoneElsewhere Given Marked Members Outputs
-//	RanOn Rerun Results SealedResults SharedGiven
+//	RanOn RepairedBy Rerun Results SealedResults SharedGiven
 package repairs

@@ -34,7 +34,7 @@ func refuseIntent(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrer
 		return nil
 	}
 	standing := owed.NewStandings(query(tx)).OfRetry(x.ExecutionRecord, command)
-	request := work.Request{Intent: work.Intent(command.Intent), Confirmed: command.Confirmed, IsRetry: true}
+	request := work.Request{Way: work.Retry, Intent: work.Intent(command.Intent), Confirmed: command.Confirmed}
 	if err := work.Decide(standing, request); err != nil {
 		return apply.Refuse(orrery.Conflict, "%v", err)
 	}

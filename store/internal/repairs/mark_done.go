@@ -72,12 +72,16 @@ func withGivenResults(former *orrerypb.Values, given *orrerypb.Repair) *orrerypb
 }
 
 // markItems marks the given rows of old as done or skipped in the repair x, and closes x without running anything. The
-// outcome of x depends on the states of the remaining items.
+// outcome of x depends on the states of the remaining items. Those that a restore has left in doubt stay so.
 func markItems(tx *txn.Tx, x, old *txn.Execution, rows []*orrerypb.ItemRow, command *orrerypb.Repair) {
 	markRows(x, old.ExecutionRecord, rows, command)
 	attempts.AdoptPlan(x, chains.PlanRows(x, x.Others), x.OfMembers)
 	x.Progress.Stopped = old.Progress.GetStopped() && x.Progress.Left > 0
 	tx.EmitCreated(x)
+	if old.Reason == string(orrery.ReasonRestored) && x.Progress.Left > 0 && tx.Has(feature.RestoredWork) {
+		life.SkipInDoubt(tx, tx.Job(x.Uid), x) // the other items have not failed
+		return
+	}
 	life.CloseWithoutSlots(tx, x)
 }
 

@@ -29,6 +29,8 @@ var repairCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Repair]{
 	Since: feature.Values,
 	Fields: func(command *orrerypb.Repair) feature.Feature {
 		switch {
+		case command.GetArchived() != nil:
+			return feature.ArchivedRepairs
 		case command.GetRedo(), len(command.GetLater()) > 0:
 			return feature.Redo
 		case len(command.GetItems()) > 0, command.GetSkip():
@@ -55,7 +57,10 @@ var repairCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Repair]{
 				About:     command.Booking,
 			}
 		}
-		x := tx.Executions[command.Execution] // tx.Execution would return nil if the repair has trimmed x away
+		x := command.Archived
+		if kept := tx.Executions[command.Execution]; kept != nil { // tx.Execution is nil if the repair has trimmed it away
+			x = kept.ExecutionRecord
+		}
 		verb := pick.If(command.Done, action.MarkDone, action.RetryExecution)
 		about := runs.DescribeItems(command.Items) + pick.If(command.Skip, ", skipped", "") +
 			pick.If(command.Redo, "redone after its success", "")
@@ -70,7 +75,7 @@ func permitRepair(tx *txn.Tx, command *orrerypb.Repair) error {
 	if command.Booking != "" {
 		return cmp.Or(tx.CheckRoleOnJob(orrery.RoleRun, command.Job), checkRoleOnLastRun(tx, command))
 	}
-	x := tx.Execution(command.Execution)
+	x := executionOf(tx, command)
 	if x == nil {
 		return nil
 	}
@@ -83,7 +88,7 @@ func permitRepair(tx *txn.Tx, command *orrerypb.Repair) error {
 // booking. If the execution has succeeded, the unsuccessful executions further down its chain are retried instead. The
 // answer names the first repair that was created.
 func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
-	x := tx.Execution(command.Execution)
+	x := executionOf(tx, command)
 	if command.Booking != "" {
 		var refused *orrerypb.Answer
 		if x, refused = LastRunOfBooking(tx, command); refused != nil {
@@ -94,6 +99,9 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 		x = latestRepair(tx, x)
 	}
 	if refused := refuseRepair(tx, x, command); refused != nil {
+		return refused
+	}
+	if refused := refuseArchived(tx, x, command); refused != nil {
 		return refused
 	}
 	if refused := refuseIntent(tx, x, command); refused != nil {
@@ -121,6 +129,7 @@ func repair(tx *txn.Tx, command *orrerypb.Repair) *orrerypb.Answer {
 		}
 		repairs = append(repairs, chains.NewRepair(tx, old))
 	}
+	archiveRepaired(tx, x, command)
 	for i, repair := range repairs {
 		tx.NoteAffected(broken[i])
 		if command.Values != nil {
@@ -162,24 +171,46 @@ func refuseRepair(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrer
 			x.Id, x.Repairs)
 	case x.RepairedBy != 0:
 		return apply.Refuse(orrery.Conflict, "execution %d was already repaired by execution %d", x.Id, x.RepairedBy)
-	case !command.Done && runAfterRedo(tx, x) != 0:
+	case command.Done:
+		return refuseMark(tx, x, command)
+	}
+	return refuseRetry(tx, x, command)
+}
+
+// refuseRetry is the part of [refuseRepair] for a command that runs the closed execution x again.
+func refuseRetry(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrerypb.Answer {
+	switch successor := runAfterRedo(tx, x); {
+	case successor != 0:
 		return apply.Refuse(orrery.Conflict,
 			"the input of execution %d is outdated, and execution %d has run in its place; use that one",
-			x.Id, runAfterRedo(tx, x))
-	case !command.Done && succeededBeforeRestore(tx, x):
+			x.Id, successor)
+	case succeededBeforeRestore(tx, x):
 		return apply.Refuse(orrery.Conflict,
 			"the booking of execution %d has succeeded, although a restore has lost that end; mark it as done instead",
 			x.Id)
-	case command.Skip && (!command.Done || len(command.Items) == 0):
-		return apply.Refuse(orrery.Invalid, "only items that are marked as done can be skipped; name them")
-	case command.Done && x.DoneBy != 0 && load.BriefTree(tx.KV, owed.ExecutionRecord(tx, x.DoneBy).GetRoot()).GetOpen() > 0:
-		return apply.Refuse(orrery.Conflict,
-			"execution %d has done the work of execution %d, and the jobs after it have not ended; wait for them",
-			x.DoneBy, x.Id)
-	case !command.Done && len(command.Items) == 0:
+	case command.Skip:
+		return refuseSkip()
+	case len(command.Items) == 0:
 		return refuseAwaiting(tx, x)
 	}
 	return nil
+}
+
+// refuseMark is the part of [refuseRepair] for a command that marks the closed execution x as done.
+func refuseMark(tx *txn.Tx, x *txn.Execution, command *orrerypb.Repair) *orrerypb.Answer {
+	switch {
+	case command.Skip && len(command.Items) == 0:
+		return refuseSkip()
+	case x.DoneBy != 0 && load.BriefTree(tx.KV, owed.ExecutionRecord(tx, x.DoneBy).GetRoot()).GetOpen() > 0:
+		return apply.Refuse(orrery.Conflict,
+			"execution %d has done the work of execution %d, and the jobs after it have not ended; wait for them",
+			x.DoneBy, x.Id)
+	}
+	return nil
+}
+
+func refuseSkip() *orrerypb.Answer {
+	return apply.Refuse(orrery.Invalid, "only items that are marked as done can be skipped; name them")
 }
 
 // selectTargets returns the executions that a command for x repairs, or a refusal if there are none. If x has not

@@ -132,7 +132,7 @@ func attachLateResult(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRe
 	stats.CountCost(tx, x, i, result)
 	plantLateCount(tx, x)
 	if x.Progress != nil {
-		boundLateResult(x.Progress, a)
+		boundLateResult(tx, x.Progress, a)
 	}
 	tx.SaveSlot(x, i)
 	tx.SaveExecution(x)
@@ -141,11 +141,14 @@ func attachLateResult(tx *txn.Tx, x *txn.Execution, i int, a *orrerypb.AttemptRe
 }
 
 // boundLateResult keeps the late result of a lost attempt from overfilling a fan-out's record. If the result exceeds
-// one attempt's share of the record, it loses its named results, and keeps only as much of the end of its output as
-// fits.
-func boundLateResult(p *orrerypb.Progress, a *orrerypb.AttemptRecord) {
+// one attempt's share of the record, it loses its named results and its excerpt, and keeps only as much of the end of
+// its output as fits.
+func boundLateResult(tx *txn.Tx, p *orrerypb.Progress, a *orrerypb.AttemptRecord) {
 	if share := txn.MaxSlotsBytes / int(p.Slots) / attempts.AttemptsKept; proto.Size(a.Result) > share {
 		a.Result = values.WithResults(a.Result, nil)
+		if tx.Has(feature.Excerpts) {
+			a.Result.Excerpt = nil
+		}
 		if cut := len(a.Result.Output) - share; cut > 0 {
 			a.Result.Output = a.Result.Output[cut:]
 			a.Result.Truncated = true

@@ -134,13 +134,15 @@ func resume(tx *txn.Tx, x *txn.Execution, i int) {
 	}
 }
 
-// Reopen takes back the end of an execution that has failed or was lost. The end no longer counts in the statistics,
+// Reopen takes back the end of an execution that has failed, was lost or was cancelled. The end no longer counts,
 // and the execution's backfill, chain and booking are open again. Notifications and child jobs that [life.Close] has
 // caused are not taken back. The caller must make a slot run and save the execution, or close it again.
 func Reopen(tx *txn.Tx, x *txn.Execution) {
 	// The counters are corrected first, while the execution still has its outcome and the time of its end.
 	stats.UncountEnd(tx, tx.Job(x.Uid), x)
-	stats.UncountDay(tx, x.ClosedNs)
+	if facts.IsFailure(x.Outcome) {
+		stats.UncountDay(tx, x.ClosedNs)
+	}
 	tx.State.EndCounts.TakeBack(x.ClosedNs, cache.EndKind{Scope: x.Scope, Outcome: orrery.Outcome(x.Outcome)})
 	bookings.ReopenBackfill(tx, x)
 	chains.ReopenTree(tx, x)

@@ -12,9 +12,11 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/history"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/limits"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -68,7 +70,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	// A waiting booking is replaced in two cases: it was made for a time that has not come yet, or a user postpones a
 	// user's booking to a future time.
 	postpones := tx.Has(feature.Holds) && former.GetSource() == "" && request.Source == "" && request.AtNs > tx.At
-	replaces := bookings.IsWaiting(former) && former.Continues == 0 &&
+	replaces := bookings.IsWaiting(former) && !wasInterrupted(tx, former) &&
 		((former.Dated && former.AtNs > tx.At) || postpones)
 	if former != nil && !replaces && !tx.Knob("forget-booking-key") {
 		answer.Changed = addSeenBy(tx, j, key, former, request.Member)
@@ -83,8 +85,9 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	b := &orrerypb.Booking{
 		AtNs: cmp.Or(request.AtNs, tx.At), Dated: request.AtNs != 0, Date: command.Date,
 		Values: request.Values, Source: request.Source, Member: request.Member, Author: tx.Author,
-		Held: former.GetHeld() || (former == nil && mayHaveRunBeforeRestore(tx, j, request)),
+		AwaitsArchive: former.GetAwaitsArchive() || (former == nil && mayBeInUnreadArchive(tx, request)),
 	}
+	b.Held = former.GetHeld() || b.AwaitsArchive || (former == nil && mayHaveRunBeforeRestore(tx, j, request))
 	if tx.Has(feature.BookingRetries) {
 		b.Body = request.Body
 	}
@@ -129,12 +132,41 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 		booked.Reason = string(orrery.ReasonRestored)
 	}
 	tx.EmitJob(j, booked)
+	history.ArchiveBooking(tx, j, key, b)
+	if b.Held {
+		holdInPlaceOf(tx, j, key, b, former)
+	}
 	if startsNow {
 		life.StartBookings(tx, j, 1)
 	}
 	answer.Changed = true
 	answer.Execution = load.Booking(tx.KV, j.Uid, key).Execution
 	return answer
+}
+
+// wasInterrupted reports whether a restore has cancelled an execution of the waiting booking b, as opposed to making one
+// up that only stands for the booking.
+func wasInterrupted(tx *txn.Tx, b *orrerypb.Booking) bool {
+	x := tx.Execution(b.Continues)
+	standsIn := tx.Has(feature.RestoredWork) && x != nil && x.Outcome == uint32(orrery.OutcomeSkipped)
+	return b.Continues != 0 && !standsIn
+}
+
+// holdInPlaceOf holds the new booking b. If it replaces a held booking, the execution that stood for former can no longer
+// be retried, since it has the former values. former may be nil.
+func holdInPlaceOf(tx *txn.Tx, j *txn.Job, key string, b, former *orrerypb.Booking) {
+	if former != nil {
+		owed.EndDoubtOfBooking(tx, j, key, former)
+	}
+	life.HoldBooking(tx, j, key, b)
+	if old := tx.Execution(former.GetContinues()); old != nil && b.Continues != 0 {
+		bookings.Supersede(tx, old, b.Continues)
+	}
+}
+
+// AnnounceBooking tells the leader of a waiting booking that no request has made, so that it starts on time.
+func AnnounceBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
+	tx.EmitJob(j, &orrerypb.Event{Kind: event.Booked, Name: key, DueNs: b.AtNs, Reason: string(orrery.ReasonRestored)})
 }
 
 // isOfRemovedTrigger reports whether a member books a file or a message for a trigger that the job no longer has. A
@@ -226,26 +258,16 @@ func cancelBooking(tx *txn.Tx, command *orrerypb.CancelBooking) *orrerypb.Answer
 
 // WithdrawBooking cancels the waiting booking b. Normally the booking is deleted, so that its key can be used again.
 // Two kinds are kept as done instead: a booking by a trigger, which would otherwise book the same file or message
-// again, and a booking that a restore holds, which may have run already.
+// again, and a booking that a restore holds, which may have run already. An unread archive will tell that itself.
 func WithdrawBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
-	if b.Source != "" || b.Held {
-		discardBooking(tx, j, key, b)
-		return
+	isKept := b.Source != "" || (b.Held && !b.AwaitsArchive)
+	if isKept || b.Held {
+		bookings.Discard(tx, j, key, b)
+	} else {
+		tx.EmitJob(j, &orrerypb.Event{Kind: event.BookingCancelled, Name: key})
 	}
-	bookings.Set(tx, j, key, nil)
-	tx.EmitJob(j, &orrerypb.Event{Kind: event.BookingCancelled, Name: key})
-}
-
-// discardBooking ends a booking that has not started as cancelled, and drops its values and body. The record stays, so
-// that a request with the same key runs nothing.
-func discardBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking) {
-	b.Held = false
-	b.AtNs = tx.At
-	b.Outcome = uint32(orrery.OutcomeCancelled)
-	b.Reason = string(orrery.ReasonUser)
-	b.Values = nil
-	b.Body = nil
-	bookings.Set(tx, j, key, b)
-	tx.EmitJob(j, &orrerypb.Event{Kind: event.BookingCancelled, Name: key})
-	bookings.UnacknowledgeHeld(j)
+	if !isKept {
+		bookings.Set(tx, j, key, nil)
+		history.ArchiveBooking(tx, j, key, nil)
+	}
 }

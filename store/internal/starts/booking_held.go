@@ -11,7 +11,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/answers"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
 	"github.com/orrery-scheduler/orrery/store/internal/bookings"
-	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -26,8 +25,8 @@ import (
 //	held ──release──▶ waits
 //	  └────discard──▶ done, so that a request with the same key runs nothing
 //
-// If the restore has interrupted the booking's execution, the booking refers to that execution, and the work is done
-// only once. Repairing the execution also takes care of the booking, and running the booking again leaves nothing to
+// A held booking is undone work in doubt, and refers to an execution that the restore has ended. Retrying that
+// execution, marking it as done or dismissing it also settles the booking. Running the booking again leaves nothing to
 // repair.
 
 const (
@@ -39,9 +38,9 @@ const (
 	// is unknown. Within this period, the members find all files and messages that predate the restore.
 	doubtWithoutArrival = time.Hour
 
-	// AboutAllHeld begins the text of the audit row for a command that releases or discards a job's held bookings
+	// aboutAllHeld begins the text of the audit row for a command that releases or discards a job's held bookings
 	// without naming a key. The number of bookings follows, as in "held bookings: 12".
-	AboutAllHeld = "held bookings: "
+	aboutAllHeld = "held bookings: "
 )
 
 var settleHeldCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SettleHeld]{
@@ -54,7 +53,7 @@ var settleHeldCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.SettleHel
 		return &orrerypb.AuditRecord{
 			Action: pick.If(command.Run, restore.ActionRelease, restore.ActionDiscard),
 			Job:    command.Job,
-			About:  pick.If(command.Key != "", command.Key, fmt.Sprint(AboutAllHeld, answer.Settled)),
+			About:  pick.If(command.Key != "", command.Key, fmt.Sprint(aboutAllHeld, answer.Settled)),
 		}
 	},
 })
@@ -79,9 +78,9 @@ func settleHeld(tx *txn.Tx, command *orrerypb.SettleHeld) *orrerypb.Answer {
 		b := load.Booking(tx.KV, j.Uid, key)
 		if command.Run {
 			// Times that are one nanosecond apart keep the bookings in their order.
-			ReleaseBooking(tx, j, key, b, tx.At-int64(len(keys)-i))
+			bookings.Release(tx, j, key, b, tx.At-int64(len(keys)-i))
 		} else {
-			discardBooking(tx, j, key, b)
+			bookings.Discard(tx, j, key, b)
 		}
 	}
 	return &orrerypb.Answer{
@@ -100,19 +99,8 @@ func earliestHeld(t *kv.Tx, uid uint64) (keys []string) {
 	return keys
 }
 
-// ReleaseBooking turns the held booking b into an ordinary waiting booking. If b was due before now (in Unix
-// nanoseconds), it becomes due at now, so that the time for which it was held does not count against its start
-// deadline.
-func ReleaseBooking(tx *txn.Tx, j *txn.Job, key string, b *orrerypb.Booking, now int64) {
-	b.Held = false
-	b.AtNs = max(b.AtNs, now)
-	bookings.Set(tx, j, key, b)
-	tx.EmitJob(j, &orrerypb.Event{Kind: event.Booked, Name: key, DueNs: b.AtNs})
-	bookings.UnacknowledgeHeld(j)
-}
-
 // mayHaveRunBeforeRestore reports whether a new booking must be held, because its file or message may have been
-// processed before a restore erased the record of that. Requests by users and calls of a trigger are never held.
+// processed before a restore erased the record of that. It leaves requests and calls to [mayBeInUnreadArchive].
 func mayHaveRunBeforeRestore(tx *txn.Tx, j *txn.Job, request *orrerypb.BookRequest) bool {
 	switch {
 	case j.DoubtUntilNs == 0, request.Source == "", request.Source == orrery.TriggerCall, request.IsNew:
@@ -121,4 +109,11 @@ func mayHaveRunBeforeRestore(tx *txn.Tx, j *txn.Job, request *orrerypb.BookReque
 		return tx.At <= facts.AddCapped(j.DoubtUntilNs, int64(doubtWithoutArrival))
 	}
 	return request.ArrivedNs <= j.DoubtUntilNs
+}
+
+// mayBeInUnreadArchive reports whether a new booking must be held until the archive of a restore is read, because its
+// request or call may repeat a key that only that archive knows.
+func mayBeInUnreadArchive(tx *txn.Tx, request *orrerypb.BookRequest) bool {
+	isAskedFor := request.Source == "" || request.Source == orrery.TriggerCall
+	return tx.Meta.Restored.GetUnread().GetHoldsKeys() && isAskedFor && !request.IsNew
 }

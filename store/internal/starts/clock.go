@@ -99,6 +99,9 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 	if tx.Has(feature.WorkerLives) {
 		tx.AccessWriter().RedateAbsences(move)
 	}
+	if tx.Has(feature.RedatedRestores) {
+		redateRequestFloor(tx, by, now)
+	}
 	dues.DismissEarly(tx, now)
 	// redateBookings needs the latest stamp from before the step, so LastAtNs is updated afterwards.
 	redateBookings(tx, now, tx.Meta.LastAtNs)
@@ -108,6 +111,17 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 	tx.Emit(&orrerypb.Event{Kind: event.ClockSet, ForNs: by})
 	alerts.ScheduleFinishChecks(tx, min(now, tx.At))
 	return apply.Changed()
+}
+
+// redateRequestFloor takes back the floor of requests if a restore has set it to a time that lies in the future after a
+// step by by, to now. Until that time, every request would be refused as too old.
+//
+// The restore's other times stay. The step may be the mistake, and files and messages that have run would then no
+// longer be held.
+func redateRequestFloor(tx *txn.Tx, by, now int64) {
+	if floor := tx.Meta.RequestFloorNs; now < floor && floor <= tx.Meta.Restored.GetAtNs() {
+		tx.Meta.RequestFloorNs = min(floor+by, now)
+	}
 }
 
 // redateBookings keeps waiting bookings due after the time has stepped back from latest to now. A booking that was made

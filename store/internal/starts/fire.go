@@ -134,12 +134,7 @@ func applyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 			tx.EmitJob(j, &orrerypb.Event{Kind: event.PassedOver, DueNs: fire.DueNs, Cause: uint32(cause)})
 			continue
 		}
-		x := tx.NewExecution(j, cause)
-		x.DueNs, x.Date = fire.DueNs, tx.DateToStore(fire.Date)
-		if fire.SharesDate {
-			owed.MarkDueTime(tx, x)
-		}
-		owed.Mark(tx, j, x)
+		x := newScheduledRun(tx, j, cause, fire)
 		if attempts.TooLate(tx, x, attempts.WhenQueued) && !x.Elsewhere {
 			tx.EmitCreated(x)
 			life.SkipLate(tx, x)
@@ -149,6 +144,32 @@ func applyDecision(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision, members []*orre
 			members = nil // the leader chose the members for one execution only
 		}
 	}
+}
+
+// newScheduledRun returns a new execution for a due time. The caller must admit or close it.
+func newScheduledRun(tx *txn.Tx, j *txn.Job, cause orrery.CauseKind, due *orrerypb.FireTime) *txn.Execution {
+	x := tx.NewExecution(j, cause)
+	x.DueNs, x.Date = due.DueNs, tx.DateToStore(due.Date)
+	if due.SharesDate {
+		owed.MarkDueTime(tx, x)
+	}
+	owed.Mark(tx, j, x)
+	return x
+}
+
+// Pass moves the head of j beyond the due times that d skips, without a record. A restore does so for the due times that
+// it knows to have run. d may have no due times.
+func Pass(tx *txn.Tx, j *txn.Job, d *orrerypb.Decision) {
+	Settle(tx, j, &orrerypb.Decision{DueNs: d.SkippedToNs, NextNs: d.NextNs})
+}
+
+// SkipInDoubt decides the head of j, a due time that may have run before a restore, and returns the execution that stands
+// for it. next becomes the head.
+func SkipInDoubt(tx *txn.Tx, j *txn.Job, due *orrerypb.FireTime, next int64) *txn.Execution {
+	applyDecision(tx, j, &orrerypb.Decision{DueNs: due.DueNs, NextNs: next}, nil)
+	x := newScheduledRun(tx, j, orrery.CauseScheduled, due)
+	life.SkipInDoubt(tx, j, x)
+	return x
 }
 
 // hasDueTimes reports whether the decision d fires or skips any due time. It is false for nil, and for a decision that

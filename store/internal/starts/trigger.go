@@ -91,6 +91,8 @@ func runChild(tx *txn.Tx, key *orrerypb.OutboxKey) *orrerypb.Answer {
 		// execution ends as cancelled, so that a retry can still run it with the results of its parents.
 		tx.EmitCreated(x)
 		life.StopAttempts(tx, x, orrery.ReasonUser)
+	case life.FollowsUnseenWork(tx, x):
+		life.SkipInDoubt(tx, j, x)
 	default:
 		life.Admit(tx, j, x, nil)
 		life.ReviewBackfill(tx, x.Backfill)

@@ -1,6 +1,8 @@
 package txn
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/formerscope"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -80,4 +82,27 @@ func (q Query) ShownName(row cache.JobRow) string {
 func SeesNamed(rights orrery.Rights, named *orrerypb.Named) bool {
 	scope := wire.ScopeOf(named)
 	return named != nil && (rights.May(orrery.RoleRead, scope) || (scope == "" && len(named.Pause.GetJobs()) == 0))
+}
+
+// Upstream returns the jobs that needs name, and the jobs that those need in turn: the nearest first, and at most
+// [MaxLinked]. follow returns the job that a need names, with that job's own needs, or nil to leave the need out.
+func Upstream[J any](needs []orrery.Need, follow func(orrery.Need) (*J, []orrery.Need)) (all []*J) {
+	for queue := slices.Clone(needs); len(queue) > 0 && len(all) < MaxLinked; queue = queue[1:] {
+		parent, next := follow(queue[0])
+		if parent != nil && !slices.Contains(all, parent) {
+			all = append(all, parent)
+			queue = append(queue, next...)
+		}
+	}
+	return all
+}
+
+// NeededJob returns the job that a need names, and that job's own needs, as [Upstream] wants them. The job is nil if
+// there is none of that name.
+func (tx *Tx) NeededJob(need orrery.Need) (*Job, []orrery.Need) {
+	parent := tx.JobNamed(need.Job)
+	if parent == nil {
+		return nil, nil
+	}
+	return parent, parent.Def.Job.Needs
 }

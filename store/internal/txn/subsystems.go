@@ -37,6 +37,8 @@ func (tx *Tx) ArchiveOutbox() archive.Outbox {
 		Limits:  tx.State.ArchiveLimits,
 		Teams:   tx.State.Teams(),
 		Urgent:  revocations,
+		Prompt:  action.Redefinitions,
+		Changes: action.Changes,
 	}
 }
 

@@ -19,6 +19,7 @@ type Attempt struct {
 	incarnation uint64     // the member's incarnation when the attempt was assigned
 	admission   uint64     // the member's admission at that time; 0 unless the member was a remote worker
 	cost        int        // the capacity that the attempt uses on its member; that of a process until the job is known
+	holder      string     // the job that cost is charged to; "" until the job is known
 	list        queue.List // whether the attempt is for an item of a list; NoList until that is known
 
 	// These fields are read from the state after the assignment, and are zero until then. The job has the version under

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -47,7 +48,7 @@ func (o *Orders) deliver(a *Attempt) {
 		return
 	case m.Report.Sick && o.lead.Uptime() < a.pacedUntil:
 		return
-	case o.table.isFull(m):
+	case !o.table.hasRoomFor(a):
 		o.table.awaitCapacity(a)
 		return
 	case o.table.wouldOverload(a):
@@ -135,6 +136,7 @@ func (o *Orders) sendRun(a *Attempt, secrets map[string][]byte) {
 		Attempt:        a.ref(),
 		Job:            x.GetJobName(),
 		Uid:            x.GetUid(),
+		CreatedNs:      restore.FirstCreatedNs(x),
 		DueNs:          x.GetDueNs(),
 		Date:           x.GetDate(),
 		Cause:          x.GetCause(),

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -34,13 +35,24 @@ type Table struct {
 // workload holds the attempts of one member.
 type workload struct {
 	attempts map[orrery.Fence]*Attempt
-	unsent   []orrery.Fence // the attempts that may wait for capacity, ascending; some may have been sent or have ended
-	busy     int            // the total cost of the attempts that occupy the member
+	unsent   []orrery.Fence   // the attempts that may wait for capacity, ascending; some may have been sent or have ended
+	busy     int              // the total cost of the attempts that occupy the member
+	shares   placement.Shares // busy, by job
 
 	// inventory lists the attempts that the member held when it asked for its session. While unreconciled is true, the
 	// inventory waits for the table to be complete, and no orders are sent for the member's attempts.
 	inventory    []*orrerypb.HeldAttempt
 	unreconciled bool
+}
+
+func (w *workload) occupy(a *Attempt) {
+	w.busy += a.cost
+	w.shares.Add(a.holder, a.cost)
+}
+
+func (w *workload) vacate(a *Attempt) {
+	w.busy -= a.cost
+	w.shares.Remove(a.holder, a.cost)
 }
 
 func newTable(lead *leadership.State, all *members.Table) *Table {
@@ -96,12 +108,21 @@ func (t *Table) FenceFloor(m *members.Member) orrery.Fence {
 
 // SetCost sets the cost of an attempt, and updates the load of its member. It applies [members.Member.Charge] to cost.
 func (t *Table) SetCost(a *Attempt, cost int) {
-	cost = a.member.Charge(cost)
-	a.member.Load += cost - a.cost
+	m := a.member
+	m.Load -= a.cost
+	m.Shares.Remove(a.holder, a.cost)
 	if a.occupiesMember() {
-		t.on(a.member).busy += cost - a.cost
+		t.on(m).vacate(a)
 	}
-	a.cost = cost
+	a.cost = m.Charge(cost)
+	if a.job != nil {
+		a.holder = a.job.Name
+	}
+	m.Load += a.cost
+	m.Shares.Add(a.holder, a.cost)
+	if a.occupiesMember() {
+		t.on(m).occupy(a)
+	}
 }
 
 func (t *Table) on(m *members.Member) *workload { return t.byMember.Of(m) }
@@ -209,7 +230,7 @@ func (t *Table) remove(a *Attempt) {
 // setSent records that an attempt is sent for the first time.
 func (t *Table) setSent(a *Attempt) {
 	a.sent = true
-	t.on(a.member).busy += a.cost
+	t.on(a.member).occupy(a)
 }
 
 // setHeld records whether the member reports that it has the attempt.
@@ -217,15 +238,30 @@ func (t *Table) setHeld(a *Attempt, held bool) {
 	before := a.occupiesMember()
 	a.held = held
 	if after := a.occupiesMember(); after && !before {
-		t.on(a.member).busy += a.cost
+		t.on(a.member).occupy(a)
 	} else if before && !after {
-		t.on(a.member).busy -= a.cost
+		t.on(a.member).vacate(a)
 	}
 }
 
 // isFull reports whether the attempts that occupy a member leave no capacity to send another.
 func (t *Table) isFull(m *members.Member) bool {
 	return m.Report.Capacity > 0 && t.on(m).busy >= m.Report.Capacity
+}
+
+// hasRoomFor reports whether the attempts that occupy a member leave capacity, if only spare capacity, to send another.
+func (t *Table) hasRoomFor(a *Attempt) bool {
+	return !t.isFull(a.member) || placement.HasSlotFor(t.asOccupied(a.member), a.holder)
+}
+
+// asOccupied describes a member with only the attempts that occupy it.
+func (t *Table) asOccupied(m *members.Member) orrery.Candidate {
+	c := m.Candidate()
+	c.Running = t.on(m).busy
+	if m.Report.DefaultSlots {
+		return placement.WithShares(c, &t.on(m).shares)
+	}
+	return c
 }
 
 // awaitCapacity adds an attempt to those that are sent when their member has capacity.
@@ -258,8 +294,7 @@ func (t *Table) wouldOverload(a *Attempt) bool {
 		return false
 	}
 	w := t.on(a.member)
-	c := a.member.Candidate()
-	c.Running = w.busy
+	c := t.asOccupied(a.member)
 	c.Used = map[string]int64{}
 	for _, other := range w.attempts {
 		if other.job != nil && other.occupiesMember() {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -23,6 +24,8 @@ type Member struct {
 
 	Load     int // the total cost of the attempts that are assigned to the member; written by package attempts
 	Reserved int // the total cost that pending proposals reserve on the member; written by package placing
+
+	Shares placement.Shares // Load and Reserved by job; written by the same packages
 
 	// FailedStartAt is when the member's machine last refused a start, or 0. Package attempts writes it.
 	FailedStartAt actor.Uptime
@@ -109,15 +112,19 @@ func (m *Member) executors() []string {
 }
 
 // Charge returns how much of this member's capacity an attempt of the given cost uses.
-func (m *Member) Charge(cost int) int { return actor.ChargedCost(cost, m.Report.DenseCalls) }
+func (m *Member) Charge(cost int) int { return actor.ChargedCost(cost, m.Report.DefaultSlots) }
 
 // Candidate describes the member in the form from which a placement chooses. Reserved capacity counts as used.
 func (m *Member) Candidate() orrery.Candidate {
-	return orrery.Candidate{
+	c := orrery.Candidate{
 		Member: m.Name, Tags: m.Roster.Tags, Running: m.Load + m.Reserved,
 		Slots: m.Report.Capacity, Executors: m.executors(), Has: m.Report.resources, Missing: m.Report.Missing,
 		RunAs: m.Report.runAs, TagsLost: m.TagsLost(), Remote: m.Roster.Remote, Sick: m.Report.Sick,
 	}
+	if m.Report.DefaultSlots {
+		return placement.WithShares(c, &m.Shares)
+	}
+	return c
 }
 
 // Place returns how a command names the member's current incarnation.
@@ -137,6 +144,11 @@ func Idle(candidates []orrery.Candidate) []orrery.Candidate {
 // HaveCapacity reports whether at least one of the candidates is not full.
 func HaveCapacity(candidates []orrery.Candidate) bool {
 	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool { return c.Slots == 0 || c.Running < c.Slots })
+}
+
+// HaveSpare reports whether at least one of the candidates could take a job that holds nothing there.
+func HaveSpare(candidates []orrery.Candidate) bool {
+	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool { return placement.HasSlotFor(c, "") })
 }
 
 // FromRemote reports whether a message comes from a remote worker. The link filter stamps each such message with the

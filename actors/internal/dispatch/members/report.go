@@ -20,14 +20,18 @@ type Report struct {
 	Lags         bool   // the member finds itself overloaded
 	Sick         bool   // the member's machine cannot finish its writes or start its jobs
 
-	Capacity   int  // the total cost of the attempts that the member can run at once; 0 means no limit
-	DenseCalls bool // calls cost less on this member; see [actor.ChargedCost]
+	Capacity int // the total cost of the attempts that the member can run at once; 0 means no limit
+
+	// DefaultSlots says that the operator has not set the capacity. Calls then cost less, see [actor.ChargedCost], and no job
+	// can keep others out, see [placement.Shares].
+	DefaultSlots bool
 
 	Missing       orrery.Features // the features that the member's release lacks
 	PreparesCalls bool            // the member's release understands ExpectCalls
 
 	executors []string
 	runAs     string
+	onlySu    string
 	resources map[string]int64
 	problems  map[string]string // why the member cannot watch a trigger, by the name of the job
 	emitted   bool              // an [actor.MemberReported] of this term describes the member
@@ -40,7 +44,7 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 	r := &m.Report
 	r.Capacity = int(h.GetSlots()) * queue.SlotCost
 	r.executors = h.GetExecutors()
-	r.DenseCalls = h.GetDenseCalls()
+	r.DefaultSlots = h.GetDenseCalls()
 	r.PreparesCalls = h.GetPreparesCalls()
 	r.Lags = h.GetLags()
 	r.Server = h.GetServer()
@@ -53,7 +57,7 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 
 	missing := placement.Missing(wire.OfferedFeatures(h))
 	if r.emitted && r.Sick == sick && r.Missing == missing && maps.Equal(r.resources, h.GetResources()) &&
-		maps.Equal(r.problems, problems) && r.runAs == h.GetRunAs() {
+		maps.Equal(r.problems, problems) && r.runAs == h.GetRunAs() && r.onlySu == h.GetOnlySu() {
 		return
 	}
 	r.emitted = true
@@ -61,12 +65,14 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 	r.resources = h.GetResources()
 	r.problems = problems
 	r.runAs = h.GetRunAs()
+	r.onlySu = h.GetOnlySu()
 	r.Missing = missing
 	t.lead.Env.Emit(actor.MemberReported{
 		Member:        m.Name,
 		Resources:     r.resources,
 		WatchProblems: r.problems,
 		RunAs:         r.runAs,
+		OnlySu:        r.onlySu,
 		NoParams:      missing&placement.Params != 0,
 		Missing:       missing,
 		Sick:          sick,

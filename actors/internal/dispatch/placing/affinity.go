@@ -39,6 +39,7 @@ func (f *Affinity) choose(w *waiter, candidates []orrery.Candidate) []string {
 		matching[i].Remote = orrery.Remote{}
 	}
 	single := orrery.Placement{
+		Job:         p.Job,
 		Executor:    p.Executor,
 		Needs:       p.Needs | w.Work.needs,
 		Params:      p.Params,

@@ -3,6 +3,7 @@ package placing
 import (
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
@@ -28,7 +29,16 @@ type Rounds struct {
 	backlog      *Backlog
 	attendance   *Attendance
 	affinity     *Affinity
+
+	// The job that has filled a member cannot use its spare capacity, and most of the backlog may be that job's. Reading the
+	// whole backlog for the few runs that can is costly, so not every sweep does it.
+	seeksSpare    bool         // this sweep reads on although only spare capacity is left
+	seekSpareFrom actor.Uptime // when a tick may set seeksSpare again
 }
+
+// restPerPage is how long no sweep seeks spare capacity after one has, for each page that it has read. A page takes a few
+// milliseconds, so these sweeps cost at most a few percent.
+const restPerPage = 100 * time.Millisecond
 
 func (r *Rounds) begin(candidates []orrery.Candidate) *round {
 	return r.queue.Round(cluster{r}, queue.Moment{Now: r.lead.Now(), Boot: r.lead.Env.Boot(), Candidates: candidates})
@@ -39,6 +49,7 @@ func (r *Rounds) Tick() {
 	if r.queue.Lines() > 0 {
 		r.members.NoteFreedCapacity()
 	}
+	r.seeksSpare = r.seeksSpare || r.lead.Uptime() >= r.seekSpareFrom
 }
 
 // Serve runs a round after capacity may have become free. The waiters that come before the backlog's first run are
@@ -79,13 +90,26 @@ func (r *Rounds) ServePage(page []store.JobExecution) {
 		backlog.Visit(turn, func() queue.Outcome { return r.placeRun(je, round) })
 	}
 	backlog.NoteFull(round.Candidates)
-	ended, leftWaiting := backlog.EndPage(len(page), members.HaveCapacity(round.Members(turn.Rank)))
+	ended, leftWaiting := backlog.EndPage(len(page), r.hasRoom(round.Members(turn.Rank)))
 	if ended {
+		r.seeksSpare = false
 		round.Finish()
 	}
 	if leftWaiting {
 		r.lead.Env.Emit(actor.ProbeNoRoom)
 	}
+}
+
+// hasRoom reports whether a sweep should read another page, and accounts for one that only seeks spare capacity.
+func (r *Rounds) hasRoom(candidates []orrery.Candidate) bool {
+	if members.HaveCapacity(candidates) {
+		return true
+	}
+	if !r.seeksSpare || !members.HaveSpare(candidates) {
+		return false
+	}
+	r.seekSpareFrom = max(r.seekSpareFrom, r.lead.Uptime()).Add(restPerPage)
+	return true
 }
 
 // placeRun chooses all members for a run of the backlog, and queues the assignment.
@@ -169,7 +193,7 @@ func (c cluster) Choose(w *waiter, candidates []orrery.Candidate) []string {
 		return p.Choose(candidates, uint64(w.Execution))
 	}
 	if r.awaitsWithdrawal(w) || r.affinity.awaitsBootRecord(w) ||
-		(!members.HaveCapacity(candidates) && !r.affinity.staysOnMember(w)) {
+		(!members.HaveSpare(candidates) && !r.affinity.staysOnMember(w)) {
 		return nil
 	}
 	chosen := r.affinity.choose(w, candidates)
@@ -187,7 +211,7 @@ func (c cluster) Choose(w *waiter, candidates []orrery.Candidate) []string {
 
 func (c cluster) Start(w *waiter, chosen []string, candidates []orrery.Candidate) {
 	r := c.rounds
-	reserved := r.reservations.reserve(candidates, chosen, jobs.Cost(w.Work.job()))
+	reserved := r.reservations.reserve(candidates, chosen, w.Work.job().Name, jobs.Cost(w.Work.job()))
 	if w.Kind == queue.Run {
 		r.attendance.listAwayForJob(w.Work.job(), w.Work.home, reserved)
 	}

@@ -153,6 +153,7 @@ type Config struct {
 	MailPayload       string   `koanf:"mail-payload"`
 	MailSubjectPrefix string   `koanf:"mail-subject-prefix"`
 	MailOnlyFailure   bool     `koanf:"mail-only-on-failure"`
+	MailIncidents     bool     `koanf:"mail-incidents"`
 	MailRequireTLS    bool     `koanf:"mail-require-tls"`
 	ExternalURL       string   `koanf:"external-url"` // public URL of the API, for links
 	ClusterName       string   `koanf:"cluster-name"` // in alerts; "": the cluster's id
@@ -227,6 +228,7 @@ func (c Config) Hooks() (notify.Hooks, error) {
 			Payload:       c.MailPayload,
 			SubjectPrefix: c.MailSubjectPrefix,
 			OnlyFailure:   c.MailOnlyFailure,
+			Incidents:     c.MailIncidents,
 			RequireTLS:    c.MailRequireTLS,
 		},
 		Services: services,

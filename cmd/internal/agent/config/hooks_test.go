@@ -39,6 +39,7 @@ func TestEverySettingReachesTheNotifier(t *testing.T) {
 		MailSubjectPrefix:  "[x]",
 		MailOnlyFailure:    true,
 		MailRequireTLS:     true,
+		MailIncidents:      true,
 		Notify:             []string{"ntfy https://c"},
 		NotifyWhen:         []string{"failure"},
 		ExternalURL:        "https://d",

@@ -349,9 +349,9 @@ var keys = []key{
 
 	{
 		name: "timezone",
-		help: "time zone of jobs that set none, such as Europe/Berlin; the leader's value applies to the cluster",
+		help: "time zone of jobs that set none, such as Europe/Berlin; a changed value applies to the cluster",
 	},
-	{name: "compat", help: "dkron: use Dkron's behaviour where it differs; a job's own compat takes precedence; the leader's value applies to the cluster"},
+	{name: "compat", help: "dkron: use Dkron's behaviour where it differs; a job's own compat takes precedence; a changed value applies to the cluster"},
 	{name: "dkron-placement", kind: kindBool, help: "place jobs as Dkron does (part of compat: dkron): on all members that match their tags, unless the tags give a count"},
 
 	{name: "log-level", preset: "info", reloadable: true, help: "debug, info, warn or error"},
@@ -388,7 +388,7 @@ var keys = []key{
 		kind:       kindLines,
 		reloadable: true,
 		secret:     true,
-		help:       `service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, pagerduty, alertmanager, healthchecks, cronitor or webhook; repeatable`,
+		help:       `service to notify, "NAME URL" or "NAME URL KEY"; NAME is slack, teams, discord, ntfy, mail, pagerduty, alertmanager, healthchecks, cronitor, heartbeat or webhook, and a chat or webhook gets incidents with -incidents after its NAME; repeatable`,
 	},
 	{
 		name:       "notify-when",
@@ -402,7 +402,7 @@ var keys = []key{
 		secret:     true,
 		help:       "same as cronitor in notify: https://cronitor.link/p/KEY",
 	},
-	{name: "mail-host", reloadable: true, help: "mail server for messages to the owner_email of jobs"},
+	{name: "mail-host", reloadable: true, help: "mail server for the service mail, and for messages to the owner_email of jobs"},
 	{
 		name:       "mail-port",
 		kind:       kindInt,
@@ -423,6 +423,12 @@ var keys = []key{
 		kind:       kindBool,
 		reloadable: true,
 		help:       "send mail only over TLS, to a mail server with a valid certificate",
+	},
+	{
+		name:       "mail-incidents",
+		kind:       kindBool,
+		reloadable: true,
+		help:       "mail the owner_email of a job its incidents, instead of its executions",
 	},
 	{
 		name:       "mail-only-on-failure",

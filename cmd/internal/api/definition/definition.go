@@ -356,7 +356,10 @@ func (d *Definition) setErrors(r yaml.Report) {
 	d.Errors = r.Errors
 	for _, field := range r.Unknown {
 		field.Suggestion = d.suggest(field)
-		if !strings.HasPrefix(field.Name, "x-") {
+		switch {
+		case field.Path == api.KeyScript && child(d.value, "command") != nil:
+			d.Unknown = append(d.Unknown, &text.Error{Position: field.Position, Text: "script beside command: expected only one of them"})
+		case !strings.HasPrefix(field.Name, "x-"):
 			d.Unknown = append(d.Unknown, field.Err())
 		}
 	}
@@ -366,7 +369,7 @@ func (d *Definition) setErrors(r yaml.Report) {
 var synonyms = map[string]string{
 	"cron": "schedule", "crontab": "schedule", "cmd": "command", "script": "command", "run": "command",
 	"depends_on": "needs", "dependencies": "needs", "after": "needs",
-	"retry_delay": "retries.backoff.initial", "retry_interval": "retries.backoff.initial", "max_retries": "retries",
+	"retry_delay": "backoff", "retry_interval": "backoff", "max_retries": "retries",
 	"email": "owner_email", "mailto": "owner_email", "on_failure": "notify", "webhook": "notify.after.url",
 	"calendar": "days.only", "holidays": "days.except", "pause": "disabled", "sla": "finish_by",
 	"parameters": "params", "inputs": "params", "resource": "uses", "resources": "uses", "lock": "uses", "pool": "uses",

@@ -240,7 +240,7 @@ func TestFieldSynonyms(t *testing.T) {
 		"executor: mine\nuri: x":       `unknown field "uri"`,
 		"zone: UTC":                    `unknown field "zone": did you mean timezone?`,
 		"cron: 0 2 * * *":              `unknown field "cron": did you mean schedule?`,
-		"retry_delay: 5s":              `unknown field "retry_delay": did you mean retries.backoff.initial?`,
+		"retry_delay: 5s":              `unknown field "retry_delay": did you mean backoff?`,
 		"executer: shell":              `unknown field "executer": did you mean executor?`,
 		"colour: red":                  `unknown field "colour"`,
 		"retry: {backoff: {start: 1}}": `unknown field "start"`,

@@ -9,11 +9,13 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text/yaml"
+	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 )
 
-// This file reads the keys that are not fields of [api.Job]: an executor's name, the options beside a command, and the
-// long form of retries. It is the inverse of [api.Job.AsWritten].
+// This file reads the keys that are not fields of [api.Job]: an executor's name, script, the options beside a command,
+// backoff, and the long form of retries. It is the inverse of [api.Job.AsWritten].
 
 var (
 	commandKeys  = api.CommandKeys()
@@ -25,6 +27,8 @@ type spelling struct {
 	executors   []string // of executorKeys; a valid job has at most one
 	options     []string // of commandKeys
 	longRetries bool
+	script      bool
+	backoff     bool
 }
 
 // spellingOf returns the zero value for anything but a job.
@@ -41,11 +45,17 @@ func spellingOf(job *yaml.Value) (s spelling) {
 			s.options = append(s.options, name.Text)
 		case name.Text == "retries":
 			s.longRetries = value.Kind == yaml.Map
+		case name.Text == api.KeyScript:
+			s.script = !value.None()
+		case name.Text == "backoff":
+			s.backoff = true
 		}
 	}
 	if s.executors != nil || !takesCommandKeys(job) {
 		s.options = nil
+		s.script = false
 	}
+	s.script = s.script && child(job, "command") == nil // beside a command, it has always been an unknown field
 	return s
 }
 
@@ -58,7 +68,8 @@ func takesCommandKeys(job *yaml.Value) bool {
 }
 
 func (s spelling) has(key string) bool {
-	return slices.Contains(s.executors, key) || slices.Contains(s.options, key) || (s.longRetries && key == "retries")
+	return slices.Contains(s.executors, key) || slices.Contains(s.options, key) || (s.longRetries && key == "retries") ||
+		(s.script && key == api.KeyScript) || (s.backoff && key == "backoff")
 }
 
 // GuessPlugin is for readers that cannot ask a cluster whether kubernetes is a plugin there. It gives a job the rules
@@ -85,8 +96,9 @@ type jobReader struct {
 
 // readJob decodes as much of a job as is valid, in any spelling.
 func readJob(v *yaml.Value, job *api.Job, decode func(v *yaml.Value, into any) yaml.Report) yaml.Report {
+	expandShortForms(v)
 	s := spellingOf(v)
-	if s.executors == nil && s.options == nil && !s.longRetries {
+	if s.executors == nil && s.options == nil && !s.longRetries && !s.script && !s.backoff {
 		return decode(v, job)
 	}
 	r := jobReader{value: v, job: job, decode: decode}
@@ -97,10 +109,68 @@ func readJob(v *yaml.Value, job *api.Job, decode func(v *yaml.Value, into any) y
 	if s.options != nil {
 		r.readCommandOptions(s.options)
 	}
+	if s.script {
+		r.readScript()
+	}
 	if s.longRetries {
 		r.readRetries()
 	}
+	if s.backoff {
+		r.readBackoff()
+	}
 	return r.report
+}
+
+// expandShortForms replaces a single value by the map that it stands for: `needs: [dump]` becomes `needs: [{job: dump}]`,
+// `backoff: 1m` becomes `backoff: {initial: 1m}`, and `http: URL` becomes `http: {url: URL}`.
+func expandShortForms(job *yaml.Value) {
+	if job == nil || job.Kind != yaml.Map {
+		return
+	}
+	for name, value := range job.Pairs() {
+		switch name.Text {
+		case "needs", "wait_for":
+			value.PutInList()
+			for _, need := range value.Items() {
+				need.PutBelow("job")
+			}
+		case "retries", "retry":
+			if value.Kind == yaml.Map {
+				child(value, "backoff").PutBelow("initial")
+			}
+		case "backoff":
+			value.PutBelow("initial")
+		case orrery.ExecutorHTTP:
+			value.PutBelow("url")
+		}
+	}
+}
+
+func (r *jobReader) readScript() {
+	var written struct {
+		Script string `json:"script"`
+	}
+	r.read(&written, func(key string) bool { return key == api.KeyScript })
+	r.job.Command = written.Script
+	if !r.setOption("shell", option.ShellScript) {
+		r.fail(api.KeyScript, "script and shell disagree: the first line of a script names its interpreter, so remove shell")
+	}
+}
+
+func (r *jobReader) readBackoff() {
+	var written struct {
+		Backoff *api.Backoff `json:"backoff"`
+	}
+	r.read(&written, func(key string) bool { return key == "backoff" })
+	switch {
+	case written.Backoff == nil:
+	case r.job.Retry == nil:
+		r.job.Retry = &api.Retry{Backoff: written.Backoff}
+	case r.job.Retry.Backoff == nil:
+		r.job.Retry.Backoff = written.Backoff
+	default:
+		r.fail("backoff", "backoff and retries.backoff are both set: remove one of them")
+	}
 }
 
 // read decodes the selected keys.
@@ -196,6 +266,17 @@ func (s Source) Respell(message string) string {
 	return message
 }
 
+// RespellError returns the message of err with the key that the job has in place of the error's field. It goes by the
+// text only if err has no field of its own, as with an answer of the cluster, or is about an option, whose name is part
+// of the complaint.
+func (s Source) RespellError(err error) string {
+	parts := check.PartsOf(err)
+	if parts.Separator == "" || check.Field(parts.Field).Head() == "executor_config" {
+		return s.Respell(err.Error())
+	}
+	return s.Respell(parts.Field+parts.Separator) + parts.Complaint
+}
+
 // RespellAll applies [Source.Respell] to each message.
 func (s Source) RespellAll(messages []string) (all []string) {
 	for _, message := range messages {
@@ -240,6 +321,12 @@ func (s Source) renamings() (all []renaming) {
 	if used.executors != nil && child(s.value, "executor_config") == nil {
 		executor := used.executors[0]
 		all = append(all, renaming{"executor_config", executor}, renaming{"executor:", executor + ":"})
+	}
+	if used.backoff {
+		all = slices.Insert(all, 0, renaming{"retry.backoff", "backoff"})
+	}
+	if used.script {
+		all = append(all, renaming{commandPhrase, api.KeyScript}, renaming{"executor_config.command", api.KeyScript})
 	}
 	if used.options != nil {
 		used.options = append(used.options, "command")

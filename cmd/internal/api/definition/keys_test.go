@@ -46,7 +46,7 @@ func TestMistakesNameTheKeyThatWasWritten(t *testing.T) {
 		"command: ls\nexecutor_config: {mem_limit: much}":  "4: executor_config: mem_limit",
 		"http:\n  method: GET\n  url: ftp://h":             "5: http: url",
 		"http: {method: GET}":                              "3: http: url",
-		"http: https://example.com":                        "3: http: ",
+		"http: [https://example.com]":                      "3: http: ",
 		"command: ls\nretries:\n  on: lost\n  count: -1":   "6: retries.count",
 		"command: ls\nretries:\n  count: 1\n  member: far": "6: retries.member",
 		"command: ls\nretries: {on: never}":                "4: retries.on",

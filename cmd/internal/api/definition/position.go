@@ -96,7 +96,7 @@ func (s *Source) MistakeIn(job, field string, err error) api.Mistake {
 	if s.parsed() == nil {
 		return m
 	}
-	m.Message = s.Respell(m.Message)
+	m.Message = s.RespellError(err)
 	about = check.Field(s.Respell(field))
 	at := s.value.Position
 	if found, path := findValue(s.value, about.Path()); found != nil {

@@ -59,6 +59,7 @@ var unsetZeros = []struct{ path, warning string }{
 	{"resource_queue", "0 is the default, so due times do wait; write 1 for the shortest queue"},
 	{"approval.within", "0 is the default, 24h; write a longer time to wait longer"},
 	{"notify.slow_after", "0 is the default, so an execution can still be slow; write a long time to avoid that"},
+	{"notify.alert_after_failures", "0 counts as unset, so failures still open incidents; write 1 to 1000"},
 	{"notify.when", "an empty list is the default; for no notifications, set notify.on to never"},
 	{"notify_when", "an empty list is the default; for no notifications, set notify.on to never in the jobs"},
 	{"days.only", "is empty, so all days are allowed; leave it out if you mean that"},

@@ -42,6 +42,13 @@ func field(f reflect.StructField, parent, anchor string) *node {
 		s = value(reflect.TypeFor[api.Retries](), path, anchor)
 		s.Types = slices.Insert(s.Types, 0, "integer")
 	}
+	if path == "needs" || path == "wait_for" { // a job's name stands for a need, and for a list of one
+		s.Types = append(s.Types, "string")
+		s.Items.Types = append(s.Items.Types, "string")
+	}
+	if nameOf(f) == "backoff" { // a duration stands for the initial one
+		s.Types = append(s.Types, "string", "integer")
+	}
 	for _, one := range slices.DeleteFunc([]*node{s, s.Items}, func(n *node) bool { return n == nil }) {
 		if kind := names[path]; kind != "" {
 			annotate(one, map[string]any{"x-names": kind})
@@ -156,6 +163,11 @@ func each(anchor string) *node {
 
 // text is any scalar: YAML needs no quotes around 42 or true, and they are read as they are written.
 func text() *node { return &node{Types: []string{"string", "number", "boolean", "null"}} }
+
+// orText accepts a string in place of a map that has its keys in allOf.
+func orText(s *node) *node {
+	return &node{Types: append(s.Types, "string"), If: &node{Type: "object"}, Then: &node{AllOf: s.AllOf}}
+}
 
 // oneOrMore accepts a value, or a list of them.
 func oneOrMore(one *node) *node {

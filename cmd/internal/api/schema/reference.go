@@ -48,6 +48,10 @@ func Section(anchor string) []string {
 // OtherSpellings returns the fields of a job that are accepted, but not offered.
 func OtherSpellings() []string { return Section(otherAnchor) }
 
+// AboutScript is the meaning of the key script.
+const AboutScript = "in place of `command`: a script, which the interpreter in its first line runs, such as " +
+	"`#!/bin/bash -euo pipefail`"
+
 // CommandOptions returns the options of the executor shell as they stand beside the key command.
 func CommandOptions() (all []orrery.Option) {
 	set, _ := orrery.ExecutorOptions(orrery.ExecutorShell)

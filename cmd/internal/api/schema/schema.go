@@ -88,6 +88,9 @@ func job() *node {
 			if name == "command" {
 				addExecutors(s)
 			}
+			if name == "retries" {
+				add(s, "backoff", field(fieldNamed(reflect.TypeFor[api.Retries](), "backoff"), "retries.", section.anchor))
+			}
 		}
 	}
 	byExecutor := func(condition *node, executor string) {
@@ -121,12 +124,16 @@ func job() *node {
 
 // addExecutors gives a job the options of its command, and a key for each other executor.
 func addExecutors(job *node) {
+	add(job, api.KeyScript, describe(&node{Types: []string{"string", "null"}}, AboutScript, orrery.ExecutorShell))
 	for _, o := range CommandOptions() {
 		add(job, o.Name, option(o, orrery.ExecutorShell))
 	}
 	for _, name := range api.ExecutorKeys() {
 		set, _ := orrery.ExecutorOptions(name)
 		key := &node{Types: []string{"object", "null"}, AllOf: []*node{ref("executor." + name)}}
+		if name == orrery.ExecutorHTTP {
+			key = orText(key)
+		}
 		add(job, name, describe(key, set.About, name))
 	}
 }

@@ -169,7 +169,7 @@ func TestTheSchemaAgreesWithTheReader(t *testing.T) {
 		"an unknown word for a list": {job + "notify: {when: failed}", "when"},
 		"a duration without a unit":  {job + "timeout: 30", "timeout"},
 		"a negative count":           {job + "retries: -1", "retries"},
-		"a name in place of a need":  {job + "needs: [b]", "needs"},
+		"a list in place of a need":  {job + "needs: [[b]]", "needs"},
 		"a need without a job":       {job + "needs: [{on: failure}]", "job"},
 		"another executor's option":  {call + "executor_config: {url: 'http://h/', cwd: /}", "cwd"},
 		"a missing option":           {call + "executor_config: {method: GET}", "url"},

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/minio/minio-go/v7/pkg/encrypt"
+
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 )
@@ -15,13 +17,14 @@ import (
 type denial struct {
 	status int
 	code   string
+	reason string // may be ""
 }
 
-var accessDenied = denial{http.StatusForbidden, "AccessDenied"}
+var accessDenied = denial{status: http.StatusForbidden, code: "AccessDenied"}
 
 func (d denial) write(w http.ResponseWriter) {
 	w.WriteHeader(d.status)
-	fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", d.code)
+	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", d.code, d.reason)
 }
 
 // Lock is a way in which a bucket forbids overwriting. The zero value allows it.
@@ -44,9 +47,18 @@ func (s *Server) ForbidOverwriting(how Lock) {
 	s.lock = how
 }
 
+// DemandEncryption denies writes that do not ask for a kind of server-side encryption, with a KMS key that may be "".
+// Like Amazon, it gives a reason only if the key is at fault.
+func (s *Server) DemandEncryption(sse, key string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sse = sse
+	s.sseKey = key
+}
+
 // Freeze moves an object to cold storage until [Server.Allow]: it is listed, but cannot be read.
 func (s *Server) Freeze(name string) {
-	s.deny(http.MethodGet, name, denial{http.StatusForbidden, "InvalidObjectState"})
+	s.deny(http.MethodGet, name, denial{status: http.StatusForbidden, code: "InvalidObjectState"})
 }
 
 // Forbid denies reading and writing an object until [Server.Allow]. It is still listed.
@@ -72,7 +84,17 @@ func (s *Server) denialOf(r *http.Request) denial {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.virtualOnly && !isVirtual(r) {
-		return denial{http.StatusForbidden, "SecondLevelDomainForbidden"}
+		return denial{status: http.StatusForbidden, code: "SecondLevelDomainForbidden"}
+	}
+	sse, key := r.Header.Get(encrypt.SseGenericHeader), r.Header.Get(encrypt.SseKmsKeyID)
+	switch {
+	case r.Method != http.MethodPut && sse != "":
+		return denial{status: http.StatusBadRequest, code: "InvalidArgument"}
+	case r.Method != http.MethodPut, s.sse == "":
+	case sse != s.sse:
+		return accessDenied
+	case key != s.sseKey:
+		return denial{http.StatusForbidden, "AccessDenied", "not authorized to perform: kms:GenerateDataKey"}
 	}
 	if d := s.denials[describe(r)]; d.status != 0 || r.Method != http.MethodPut || s.lock == "" {
 		return d
@@ -84,9 +106,9 @@ func (s *Server) denialOf(r *http.Request) denial {
 	case absent != nil:
 		return denial{}
 	case s.lock == DemandCondition:
-		return denial{http.StatusPreconditionFailed, "PreconditionFailed"}
+		return denial{status: http.StatusPreconditionFailed, code: "PreconditionFailed"}
 	case s.lock == Immutable:
-		return denial{http.StatusConflict, "FileImmutable"}
+		return denial{status: http.StatusConflict, code: "FileImmutable"}
 	}
 	return accessDenied
 }

@@ -45,6 +45,7 @@ type Server struct {
 	lock        Lock
 	denials     map[Request]denial // by method and name
 	virtualOnly bool
+	sse, sseKey string // that each PUT must ask for; "": any
 }
 
 // Start runs a server until the test ends, and sets [Environment] in this process for good, so that

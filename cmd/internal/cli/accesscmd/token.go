@@ -155,7 +155,7 @@ func tokenCreateCommand() *cobra.Command {
 type tagsFlag map[string]string
 
 func (*tagsFlag) Type() string     { return "name=value" }
-func (t *tagsFlag) String() string { return output.JoinTags(*t) }
+func (t *tagsFlag) String() string { return api.JoinTags(*t) }
 
 func (t *tagsFlag) Set(text string) error {
 	if *t == nil {
@@ -188,7 +188,7 @@ func printWorkerSteps(w io.Writer, t api.Token, address string) {
 		"connect: %s\nconnect-token-file: /etc/orrery/token\n\n"+
 		"for a private CA, add connect-ca-file\n"+
 		"they get only the %s that name one of these tags: %s\n",
-		t.ExpiresAt.Format(time.DateOnly), connect, jobs, output.JoinTags(t.Tags))
+		t.ExpiresAt.Format(time.DateOnly), connect, jobs, api.JoinTags(t.Tags))
 }
 
 // The limits for the length of a token that --stdin imports, in bytes. The token must be too long to guess, but the
@@ -268,7 +268,7 @@ func tokenListCommand() *cobra.Command {
 					token.By,
 					token.ExpiresAt,
 					cmp.Or(token.LastUsed, "never"),
-					output.OrDash(output.JoinTags(token.Tags)),
+					output.OrDash(api.JoinTags(token.Tags)),
 					output.OrDash(len(token.Workers)),
 					output.DurationCell(token.ForgetAfter),
 				)

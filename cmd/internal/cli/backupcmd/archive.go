@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -46,6 +47,10 @@ func archiveSetCommand() *cobra.Command {
 		a, err := set(cmd.Context(), to)
 		progress.Hide()
 		output.PrintWarnings(cmd.ErrOrStderr(), "archive", a.URL, a.Warnings)
+		if err == nil && a.SSE != to.SSE {
+			return errors.New("the archive is set without --sse, which this member's release ignores: " +
+				"upgrade it, and repeat the command")
+		}
 		return output.PrintOnSuccess(cmd, err, "the archive is "+printer.Plain(a.URL))
 	})
 	cmd.Flags().StringVar(&to.Endpoint, "endpoint", "", "address of the S3 server (default: Amazon S3)")
@@ -53,6 +58,10 @@ func archiveSetCommand() *cobra.Command {
 		&to.Region, "region", "", "region of the bucket (default: the servers' AWS_REGION, or what the S3 server says)",
 	)
 	cmd.Flags().StringVar(&to.Addressing, "addressing", "", addressingHelp)
+	cmd.Flags().StringVar(&to.SSE, "sse", "",
+		"`KIND` of server-side encryption that each write asks for: AES256 or aws:kms (default: the bucket decides)")
+	cmd.Flags().StringVar(&to.SSEKMSKeyID, "sse-kms-key-id", "",
+		"with --sse aws:kms: id, alias or ARN of the `KEY` (default: the S3 server chooses)")
 	cmd.Flags().BoolVar(&takeOver, "take-over", false,
 		"use the storage although it has the archive of another cluster, which then stops writing, or has lost this one's")
 	return cmd
@@ -78,6 +87,12 @@ func archiveGetCommand() *cobra.Command {
 			}
 			if a.Addressing != "" {
 				t.Add("addressing", a.Addressing)
+			}
+			if a.SSE != "" {
+				t.Add("sse", a.SSE)
+			}
+			if a.SSEKMSKeyID != "" {
+				t.Add("sse kms key id", a.SSEKMSKeyID)
 			}
 			t.Add("last written", printer.Time(a.WrittenAt))
 			t.Add("waiting", fmt.Sprintf("%d executions and audit entries", a.Waiting))
@@ -138,7 +153,9 @@ func archiveDeleteCommand() *cobra.Command {
 		Use:   "delete",
 		Short: "Turn the archive off, and leave its files",
 		Long: "Write what waits, then stop writing to the archive and reading from it. Its files stay, and setting the\n" +
-			"same URL again continues it.",
+			"same URL again continues it.\n\n" +
+			"After a restore, it confirms that the cluster does without an archive, and gives up on one that the restore\n" +
+			"could not read.",
 		Args: command.CheckArgs(cobra.NoArgs),
 	}, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		former, err := c.Archive(cmd.Context())
@@ -152,6 +169,9 @@ func archiveDeleteCommand() *cobra.Command {
 		}
 		a, err := c.DeleteArchive(cmd.Context())
 		output.PrintWarnings(cmd.ErrOrStderr(), "archive", former.URL, a.Warnings)
+		if former.URL == "" {
+			return output.PrintOnSuccess(cmd, err, "the archive stays off")
+		}
 		return output.PrintOnSuccess(cmd, err, "the archive is off; its files stay in "+printer.Plain(former.URL))
 	})
 	cmd.Flags().BoolVar(&force, "force", false, "do not write what waits, as when the bucket is gone")

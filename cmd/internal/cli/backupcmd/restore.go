@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -24,9 +25,10 @@ import (
 
 // restoreFlags are the flags of snapshot restore.
 type restoreFlags struct {
-	force, runMissed, allNames bool
-	access, archive            string
-	source                     snapshotSource
+	force, runMissed, drill, allNames bool
+	ignoreClock                       bool
+	access, archive                   string
+	source                            snapshotSource
 }
 
 func snapshotRestoreCommand() *cobra.Command {
@@ -37,14 +39,18 @@ func snapshotRestoreCommand() *cobra.Command {
 		Long: "Replace the jobs, history and settings of the cluster with those of a snapshot. FILE can be - for stdin.\n" +
 			"The command first prints a plan of all that will be run, held, stopped, dropped or revived. Without --force,\n" +
 			"it changes nothing.\n\n" +
-			"What the cluster, the archive or a broker knows to have run since the snapshot does not run again. Other due\n" +
-			"times are skipped, and other bookings, files and messages are held until you release or discard them.\n" +
-			"With --run-missed they run instead, by each job's misfire and on_lost policies.\n\n" + fromArchiveHelp,
+			"What the cluster, the archive or a broker knows to have run since the snapshot does not run again. Other work\n" +
+			"may have run, so it is held: orrery status lists it until you retry it, mark it as done or dismiss it.\n" +
+			"With --run-missed it runs instead, by each job's misfire and on_lost policies.\n\n" + fromArchiveHelp,
 		Args: command.CheckArgs(cobra.ExactArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, files []string) error { return f.restore(cmd, c, files[0]) })
 	f.source.addFlags(cmd)
 	cmd.Flags().BoolVar(&f.force, "force", false, "really replace the cluster's state")
 	cmd.Flags().BoolVar(&f.runMissed, "run-missed", false, "run the work that was due or unfinished since the snapshot")
+	cmd.Flags().BoolVar(&f.drill, "drill", false,
+		"practice in a second cluster, which then starts no job, sends nothing and writes to no archive")
+	cmd.Flags().BoolVar(&f.ignoreClock, "ignore-clock", false,
+		"restore although the cluster's time is behind this machine's, the snapshot or the archive")
 	cmd.Flags().StringVar(&f.access, "access", "",
 		"`WHOSE` roles, tokens, remote workers and secrets to have, cluster or snapshot; default: the cluster's if the snapshot is its own, else the snapshot's and yours")
 	cmd.Flags().StringVar(&f.archive, "archive", "",
@@ -55,10 +61,13 @@ func snapshotRestoreCommand() *cobra.Command {
 
 // options checks the flags, and returns the options for the restore request and the source from which to fetch file.
 func (f restoreFlags) options(file string) (how api.RestoreOptions, source snapshotSource, err error) {
-	how = api.RestoreOptions{RunMissed: f.runMissed, Archive: api.ArchiveAddress(f.source.location)}
+	how = api.RestoreOptions{RunMissed: f.runMissed, Drill: f.drill, Archive: api.ArchiveAddress(f.source.location)}
 	how.Access, err = restore.ParseAccess(f.access)
 	if err != nil {
 		return how, source, exit.Usagef("--%v", err)
+	}
+	if !f.ignoreClock {
+		how.Asked = time.Now()
 	}
 	how.Archive.URL = f.archive
 	switch inArchive := strings.Contains(file, "://"); {
@@ -116,7 +125,7 @@ func (f restoreFlags) restore(cmd *cobra.Command, c *client.Client, file string)
 		return err
 	}
 	fmt.Fprintln(report, "restored", restored)
-	if strings.Contains(file, "://") {
+	if strings.Contains(file, "://") && !f.drill {
 		fmt.Fprintln(report,
 			"a restore does not set the archive: unless this cluster has it already, run orrery archive set")
 	}
@@ -124,7 +133,7 @@ func (f restoreFlags) restore(cmd *cobra.Command, c *client.Client, file string)
 }
 
 // preview asks the cluster what a restore would do, and prints that plan. An error means that the restore must not go
-// ahead. A cluster that is too old to plan causes only a warning, unless it would ignore --access or --archive.
+// ahead. A cluster that is too old to plan causes only a warning, unless it would ignore --drill, --access or --archive.
 func (f restoreFlags) preview(
 	ctx context.Context, c *client.Client, path string, how api.RestoreOptions, w io.Writer,
 ) error {
@@ -136,13 +145,16 @@ func (f restoreFlags) preview(
 	plan, err := c.PlanRestore(ctx, snapshot, how)
 	isOlder := orrery.CodeOf(err) == orrery.NotFound || (err == nil && plan.Access == "")
 	switch {
+	case f.drill && (isOlder || (err == nil && !plan.Drill)):
+		return orrery.Errorf(orrery.Conflict,
+			"--drill: the cluster runs an older release, which would start the jobs; upgrade it first")
 	case isOlder && f.access+f.archive != "":
 		return orrery.Errorf(orrery.Conflict, "--access and --archive: the cluster runs an older release; upgrade it first")
 	case err == nil:
 		return f.printPlan(w, plan)
 	case isOlder:
 		fmt.Fprintln(w, "warning: the cluster runs an older release: restoring runs the work missed since the snapshot, and lifts any pause")
-	case f.force:
+	case f.force, orrery.CodeOf(err) == orrery.Conflict, orrery.CodeOf(err) == orrery.Invalid:
 		return err
 	default:
 		fmt.Fprintf(w, "warning: cannot list the work missed since the snapshot: %v\n", err)
@@ -163,9 +175,13 @@ func (f restoreFlags) printPlan(w io.Writer, plan api.RestorePlan) error {
 		return err
 	}
 	if slices.ContainsFunc(plan.Changes, func(c api.RestoreChange) bool { return c.Effect == string(restore.Hold) }) {
-		fmt.Fprintln(w, "held work waits for orrery booking release --all, or orrery booking discard --all; --run-missed runs it at once")
+		fmt.Fprintln(w, "orrery status will list the held work: retry it, mark it as done or dismiss it;",
+			"--run-missed runs bookings and the latest due times at once")
 	}
-	if plan.SchedulePaused {
+	if plan.Drill {
+		fmt.Fprintln(w, "this is a drill: whatever the plan lists, the cluster starts no job, sends nothing and writes to no archive;",
+			restore.EndOfDrill)
+	} else if plan.SchedulePaused {
 		fmt.Fprintln(w, "the schedule stays paused until orrery resume")
 	}
 	if plan.WritesPaused {

@@ -22,6 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/filearg"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/output"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/internal/snapshotfile"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -183,9 +184,17 @@ func inspectSnapshot(path string) (info snapshotInfo, err error) {
 		return info, fmt.Errorf("%s: %w", path, err)
 	}
 	defer state.Close()
+	if err := restore.Guard(func() { info = infoOf(state, counted.Bytes) }); err != nil {
+		return info, fmt.Errorf("%s: %w", path, err)
+	}
+	return info, nil
+}
+
+// infoOf describes the state in a snapshot of size bytes.
+func infoOf(state *store.State, size int64) snapshotInfo {
 	total := func(r *orrerypb.Request) *uint64 { return new(state.Answer(r).GetTotal()) }
 	records, _ := state.Rows()
-	info = snapshotInfo{
+	return snapshotInfo{
 		Index: state.Index(), Term: state.Term(), Version: state.Meta().GetVersion(), At: lastStamp(state.Meta()),
 		Jobs: total(&orrerypb.Request{
 			Body: &orrerypb.Request_ListJobs{ListJobs: &orrerypb.ListJobsRequest{Limit: 1}},
@@ -193,9 +202,8 @@ func inspectSnapshot(path string) (info snapshotInfo, err error) {
 		Executions: total(&orrerypb.Request{
 			Body: &orrerypb.Request_ListExecutions{ListExecutions: &orrerypb.ListExecutionsRequest{Limit: 1}},
 		}),
-		Records: records, Bytes: counted.Bytes, Hash: fmt.Sprintf("%016x", state.Hash()),
+		Records: records, Bytes: size, Hash: fmt.Sprintf("%016x", state.Hash()),
 	}
-	return info, nil
 }
 
 // isText reports whether a file starts like text rather than like a snapshot. The last character of

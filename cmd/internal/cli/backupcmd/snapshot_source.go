@@ -24,8 +24,8 @@ import (
 )
 
 const fromArchiveHelp = "FILE can also be the address of an archive, such as s3://BUCKET/PREFIX or file:///FOLDER, for its\n" +
-	"newest intact snapshot; or that address followed by /snapshots/NAME. The command reads the archive\n" +
-	"itself, with the AWS credentials of this machine."
+	"newest intact snapshot; or that address followed by /snapshots/NAME, such as one from before a bad\n" +
+	"edit. The command reads the archive itself, with the AWS credentials of this machine."
 
 // snapshotSource has the flags for reading a snapshot from an archive.
 type snapshotSource struct{ location archive.Location }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -55,11 +54,9 @@ func listCommand() *cobra.Command {
 				fmt.Fprintf(cmd.ErrOrStderr(), "showing %d of %d bookings\n", len(all), total)
 			}
 			if q.Held && total > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "each may have run: settle them with orrery booking release %[1]s, "+
+				fmt.Fprintf(cmd.ErrOrStderr(), "each may have run: if it has, mark its execution with orrery execution done ID; "+
+					"or else settle them with orrery booking release %[1]s, "+
 					"or orrery booking discard %[1]s, and their keys or --all\n", names[0])
-			}
-			if slices.ContainsFunc(all, func(b api.Booking) bool { return b.Interrupted != "" }) {
-				fmt.Fprintln(cmd.ErrOrStderr(), "one with an execution was interrupted:", doneHint("ID"))
 			}
 			if !q.Held && describe.CountHeldBookings(ctx, c, names[0]) > 0 {
 				fmt.Fprintln(cmd.ErrOrStderr(), "a restore holds other bookings: see",

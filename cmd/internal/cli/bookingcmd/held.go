@@ -59,7 +59,8 @@ func (a heldAction) command() *cobra.Command {
 				continue
 			}
 			if b, err := c.Booking(ctx, given[0], key); err == nil && b.Interrupted != "" {
-				fmt.Fprintf(report, "its execution %s was interrupted: %s\n", b.Interrupted, doneHint(b.Interrupted))
+				fmt.Fprintf(report, "if it has succeeded, run orrery execution done %s, so that the jobs after it are listed\n",
+					b.Interrupted)
 			}
 		}
 		return nil
@@ -104,10 +105,4 @@ func (a heldAction) applyToAllJobs(ctx context.Context, c *client.Client, report
 		fmt.Fprintln(report, "no booking is held")
 	}
 	return errors.Join(append(failures, ctx.Err())...)
-}
-
-// doneHint returns the advice for an execution that a restore has interrupted: if its work succeeded, mark it as done,
-// so that the dependent jobs run. Discarding the execution's booking would not start those jobs.
-func doneHint(id string) string {
-	return "if that has succeeded, run orrery execution done " + id + ", so that the jobs after it run"
 }

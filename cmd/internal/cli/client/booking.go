@@ -19,8 +19,11 @@ func valuesBody(values map[string]string) any {
 }
 
 // Book books a run. at is a time or a duration as the user typed it, "" for now. Without a key the server makes one.
-func (c *Client) Book(ctx context.Context, job, at, key string, values map[string]string) (b api.Booking, err error) {
-	v := query("at", at)
+func (c *Client) Book(
+	ctx context.Context, job, at, key string, values map[string]string, wish Wish,
+) (b api.Booking, err error) {
+	v := wish.query()
+	set(v, "at", at)
 	set(v, "key", key)
 	return b, c.doWith(ctx, http.MethodPost, jobPath(job, "bookings"), v, valuesBody(values), &b)
 }

@@ -511,6 +511,12 @@ func restoreQuery(how api.RestoreOptions) url.Values {
 	if how.RunMissed {
 		v.Set("run_missed", "true")
 	}
+	if !how.Asked.IsZero() {
+		v.Set("now", how.Asked.UTC().Format(time.RFC3339Nano))
+	}
+	if how.Drill {
+		v.Set("drill", "true")
+	}
 	return v
 }
 

@@ -152,7 +152,7 @@ func TestCallsAreRequests(t *testing.T) {
 			c.RunWith(ctx, "a", "", map[string]string{"n": "1"}, Wish{})
 		},
 		"POST /v1/jobs/a/bookings?at=2h&key=k": func(ctx context.Context, c *Client) {
-			c.Book(ctx, "a", "2h", "k", nil)
+			c.Book(ctx, "a", "2h", "k", nil, Wish{})
 		},
 		"GET /v1/jobs/a/bookings?limit=5": func(ctx context.Context, c *Client) {
 			c.Bookings(ctx, "a", BookingQuery{Limit: 5})

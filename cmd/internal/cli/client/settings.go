@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	public "github.com/orrery-scheduler/orrery/cmd/client"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 )
 
 // Settings has the cluster's settings by name. Those that only a newer member knows are kept.
@@ -22,6 +23,26 @@ const maxSettingsTries = 20
 // Settings returns the settings in force. Those that are off or empty may be absent.
 func (c *Client) Settings(ctx context.Context) (all Settings, err error) {
 	return all, c.get(ctx, settingsPath, nil, &all)
+}
+
+// With returns a copy of s with changes, in which nil restores a default.
+func (s Settings) With(changes Settings) Settings {
+	wanted := Settings{}
+	maps.Copy(wanted, s)
+	maps.Copy(wanted, changes)
+	maps.DeleteFunc(wanted, func(_ string, value json.RawMessage) bool { return value == nil })
+	return wanted
+}
+
+// PlanSettings returns what it would delete or move to replace all settings. isKnown is false if the member's release
+// has no such plans.
+func (c *Client) PlanSettings(ctx context.Context, wanted Settings) (plan api.SettingsPlan, isKnown bool, err error) {
+	err = c.do(ctx, http.MethodPost, settingsPath+":plan", wanted, &plan)
+	f, failed := errors.AsType[*failure](err)
+	if failed && (f.status == http.StatusNotFound || f.status == http.StatusMethodNotAllowed) {
+		return plan, false, nil
+	}
+	return plan, true, err
 }
 
 // ChangeSettings changes some settings; nil restores a default. It keeps what others change meanwhile, unless the
@@ -41,11 +62,7 @@ func (c *Client) tryChangeSettings(ctx context.Context, changes Settings) (befor
 	if err != nil {
 		return nil, nil, err
 	}
-	wanted := Settings{}
-	maps.Copy(wanted, before)
-	maps.Copy(wanted, changes)
-	maps.DeleteFunc(wanted, func(_ string, value json.RawMessage) bool { return value == nil })
-	put := public.Request{Method: http.MethodPut, Path: settingsPath, Body: wanted}
+	put := public.Request{Method: http.MethodPut, Path: settingsPath, Body: before.With(changes)}
 	if tag := header.Get("ETag"); tag != "" {
 		put.Header = http.Header{"If-Match": {strings.TrimPrefix(tag, "W/")}} // a proxy that compresses weakens it
 	} else if c.notice != nil {

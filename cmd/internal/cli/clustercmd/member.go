@@ -46,7 +46,7 @@ func memberListCommand() *cobra.Command {
 }
 
 // memberTable returns the table of `member list`. With forPeople, a remote worker whose absence is expected has the
-// status "away", and a sick member is marked. Otherwise the status is the API's, which scripts rely on.
+// status "away", and a sick or paused member is marked. Otherwise the status is the API's, which scripts rely on.
 func memberTable(members []api.Member, forPeople bool) printer.Table {
 	t := printer.Table{
 		Columns: []string{
@@ -62,6 +62,9 @@ func memberTable(members []api.Member, forPeople bool) printer.Table {
 		}
 		if m.Sick && forPeople {
 			status += ", sick"
+		}
+		if m.PausedBy != "" && forPeople {
+			status += ", paused by " + m.PausedBy
 		}
 		if m.Draining {
 			status += ", draining"
@@ -79,7 +82,7 @@ func memberTable(members []api.Member, forPeople bool) printer.Table {
 			output.OrDash(strings.Join(m.Executors, ",")),
 			output.OrDash(m.Version),
 			output.OrDash(m.Remote.ToDomain().Scope),
-			output.OrDash(output.JoinTags(m.Tags)),
+			output.OrDash(api.JoinTags(m.Tags)),
 			output.OrDash(remote.Address),
 			remote.AwaySince,
 			output.DurationCell(remote.AwayUpTo),

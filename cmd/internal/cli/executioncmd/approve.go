@@ -247,7 +247,7 @@ func itemsOf(a *api.Approval, items []api.Execution) api.Field {
 // approvedKeys lists the keys of a job's definition that are shown before an approval: the keys that decide what runs,
 // and where.
 var approvedKeys = slices.Concat(
-	strings.Fields("command executor executor_config scope tags targets member_of parallel stop_after"),
+	strings.Fields("command script executor executor_config scope tags targets member_of parallel stop_after"),
 	api.CommandKeys(), api.ExecutorKeys(),
 )
 

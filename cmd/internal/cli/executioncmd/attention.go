@@ -12,7 +12,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/client"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/describe"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/printer"
-	"github.com/orrery-scheduler/orrery/cmd/internal/cli/prompt"
 )
 
 // fetchRetryCure fetches the job's attention list, and returns the entry that [findRetryCure] finds in it.
@@ -73,21 +72,4 @@ func warnOfStoppedChains(cmd *cobra.Command, c *client.Client, job string) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: this run begins a chain of its own, and does not start %s: to continue the chain that has stopped, run %s\n",
 			printer.Plain(strings.Join(a.Joins, ", ")), a.Cure.Command)
 	}
-}
-
-// confirmBookingBesideFailure warns before a booking if an execution of the job without a booking waits for a retry, by
-// itself or by a person. A booking is work of its own, so it would not take that retry's place. A terminal asks.
-func confirmBookingBesideFailure(cmd *cobra.Command, c *client.Client, job string, yes bool) error {
-	id := fetchRetryCure(cmd.Context(), c, job).Cure.Execution
-	query := client.ExecutionQuery{Job: job, State: "backoff", Limit: 1, NoArchive: true}
-	waiting, _ := c.Executions(cmd.Context(), query) // the booking reports a failure
-	if len(waiting) > 0 && waiting[0].Booking == "" {
-		id = fmt.Sprint(waiting[0].Group)
-	}
-	if id == "" {
-		return nil
-	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "warning: a booking is work of its own, and does not replace the retry of "+
-		"execution %s; if it is meant to, cancel or dismiss that execution\n", id)
-	return prompt.Confirm(cmd, yes, "Book it?")
 }

@@ -41,7 +41,9 @@ func getCommand() *cobra.Command {
 	}, func(cmd *cobra.Command, c *client.Client, job, id string) error {
 		return output.Show(cmd, out,
 			func(ctx context.Context) (api.Execution, error) { return c.Execution(ctx, job, id) },
-			func(x api.Execution) printer.Table { return executionTable([]api.Execution{x}) })
+			func(x api.Execution) printer.Table {
+				return executionTable([]api.Execution{x}, printer.Terminal(cmd.OutOrStdout()) != nil)
+			})
 	})
 	out.AddTo(cmd, true)
 	out.SetDefaultFormat(cmd, "yaml")
@@ -107,26 +109,6 @@ func whyTable(why api.Why) printer.Table {
 		t.Add(line)
 	}
 	return t
-}
-
-func cancelCommand() *cobra.Command {
-	var chosen []string
-	cmd := withExecution(&cobra.Command{
-		Use:   "cancel JOB | [JOB] ID",
-		Short: "Cancel an execution, or some of its items",
-		Long: "Cancel an execution. With --item, or the ID of an item such as 17.3, the other items continue, and a retry\n" +
-			"can run the cancelled ones later.\n\n" +
-			"JOB alone selects its only execution that waits or runs. If it has several, they are listed, and none is cancelled.",
-		Example: "  orrery execution cancel 41\n  orrery execution cancel invoice --item acme",
-	}, byOpenItem(&chosen), func(cmd *cobra.Command, c *client.Client, job, id string) error {
-		if len(chosen) > 0 {
-			return output.PrintOnSuccess(cmd, c.CancelItems(cmd.Context(), id, chosen),
-				"cancelling "+printer.Plain(api.ListNames(chosen))+" in execution "+id)
-		}
-		return output.PrintOnSuccess(cmd, c.Cancel(cmd.Context(), job, id), "execution "+id+" is being cancelled")
-	})
-	addItemFlag(cmd, &chosen, "cancel")
-	return cmd
 }
 
 func waitCommand() *cobra.Command {

@@ -20,7 +20,8 @@ import (
 // onlyID returns the single distinct ID in ids. If there are none or several, the error says so. condition describes
 // the executions in that error, as in "waiting or running".
 func onlyID(job, condition string, ids []string) (string, error) {
-	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	byNumber := func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) }
+	ids = slices.Compact(slices.SortedFunc(slices.Values(ids), byNumber))
 	switch len(ids) {
 	case 0:
 		return "", orrery.Errorf(orrery.NotFound, "job %q has no execution %s; see orrery job history %[1]s",
@@ -54,6 +55,9 @@ func byIDOrOpen(ctx context.Context, c *client.Client, names []string) (job, id 
 		return byID(ctx, c, names)
 	}
 	id, err = findOpen(ctx, c, names[0], "waiting or running", func(api.Execution) bool { return true })
+	if orrery.CodeOf(err) == orrery.Invalid {
+		err = orrery.Invalidf("%v, or cancel them all with --all", err)
+	}
 	return names[0], id, err
 }
 

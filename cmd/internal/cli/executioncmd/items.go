@@ -101,8 +101,8 @@ func itemTable(all []api.Execution, forPeople bool) printer.Table {
 		}
 		t.Add(
 			x.ID, output.OrDash(api.ShortItem(x.Item)), x.State, x.StartedAt, tookCell(x),
-			output.OrDash(x.NodeName), x.Attempt, output.OrDash(why), cpuCell(x.Cost), memoryCell(x.Cost),
-			output.OrDash(api.JoinValues(x.Values)),
+			output.OrDash(x.NodeName), x.Attempt, output.OrDash(why), cpuCell(x.Cost), memoryCell(x.Cost, forPeople),
+			output.OrDash(api.DescribeValues(x.Values)),
 		)
 	}
 	return t.WithoutEmpty("ITEM", "WHY", "CPU", "MEMORY", "VALUES")

@@ -113,7 +113,9 @@ func (l *executionList) show(cmd *cobra.Command, c *client.Client) error {
 	err = output.Show(cmd, l.output, func(ctx context.Context) (_ []api.Execution, err error) {
 		list, err = c.ListExecutions(ctx, l.currentQuery())
 		return list.Executions, err
-	}, executionTable)
+	}, func(all []api.Execution) printer.Table {
+		return executionTable(all, printer.Terminal(cmd.OutOrStdout()) != nil)
+	})
 	if err == nil && l.output.Format == "table" && !l.output.Watch {
 		l.printHiddenSkips(cmd, c)
 		if l.created.During != "" && l.query.Date == "" && len(list.Executions) == 0 {
@@ -194,7 +196,7 @@ func (l *executionList) hiddenSkips(ctx context.Context, c *client.Client) int {
 	return len(records)
 }
 
-func executionTable(all []api.Execution) printer.Table {
+func executionTable(all []api.Execution, forPeople bool) printer.Table {
 	t := printer.Table{
 		Columns: []string{
 			"ID", "JOB", "ITEM", "STATE", "ITEMS", "REASON", "CAUSE", "DUE", "STARTED", "TOOK", "MEMBER",
@@ -227,7 +229,7 @@ func executionTable(all []api.Execution) printer.Table {
 			output.OrDash(api.DescribeValues(x.Values)),
 			output.OrDash(api.ListLeftOut(x.LeftOut, x.LeftOutCount)),
 			cpuCell(x.Cost),
-			memoryCell(x.Cost),
+			memoryCell(x.Cost, forPeople),
 		)
 	}
 	return t.WithoutEmpty("ITEM", "ITEMS", "DATE", "REPAIRED BY", "STARTED BY", "VALUES", "LEFT OUT", "CPU", "MEMORY")
@@ -264,10 +266,13 @@ func cpuCell(cost *api.Cost) string {
 }
 
 // memoryCell formats the memory that an execution used. It rounds up, so that an upper bound such as "≤3MiB" stays
-// true.
-func memoryCell(cost *api.Cost) string {
+// true. People see no such bound, because it is the size of the supervisor and says nothing about the command.
+func memoryCell(cost *api.Cost, forPeople bool) string {
 	if cost == nil {
 		return "-"
+	}
+	if cost.MemoryAtMost && forPeople {
+		return "little"
 	}
 	mib := math.Ceil(float64(cost.MemoryBytes) / (1 << 20))
 	size := fmt.Sprintf("%.0fMiB", mib)

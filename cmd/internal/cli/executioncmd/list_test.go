@@ -25,9 +25,12 @@ func TestMemoryIsRoundedUp(t *testing.T) {
 		"1.0GiB": {MemoryBytes: 1<<30 - 1},
 		"1.1GiB": {MemoryBytes: 1<<30 + 1},
 	} {
-		if got := memoryCell(cost); got != want {
+		if got := memoryCell(cost, false); got != want {
 			t.Errorf("%+v is shown as %s, want %s", cost, got, want)
 		}
+	}
+	if got := memoryCell(&api.Cost{MemoryBytes: 63 << 20, MemoryAtMost: true}, true); got != "little" {
+		t.Errorf("people see the supervisor's size as %s", got)
 	}
 }
 
@@ -35,7 +38,7 @@ func TestTheMembersThatWereLeftOutAreShown(t *testing.T) {
 	parts := api.FromExecution(&orrerypb.ExecutionRecord{
 		Id: 7, Slots: []*orrerypb.SlotRecord{{}, {}}, Absent: []string{"w1", "w2"}, AbsentCount: 2,
 	})
-	if columns := executionTable(parts).Columns; columns[len(columns)-1] != "LEFT OUT" {
+	if columns := executionTable(parts, false).Columns; columns[len(columns)-1] != "LEFT OUT" {
 		t.Errorf("the table has %v", columns)
 	}
 	var csv strings.Builder
@@ -75,7 +78,7 @@ func TestNarrowTablesDropOptionalColumns(t *testing.T) {
 		Cause:   "scheduled",
 		Due:     noon,
 	}
-	all := executionTable([]api.Execution{lost, waits})
+	all := executionTable([]api.Execution{lost, waits}, false)
 	if exit := all.Rows[0][len(all.Columns)-1]; exit != "-" {
 		t.Errorf("the exit code of a lost execution is %s", exit)
 	}

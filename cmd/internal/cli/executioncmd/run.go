@@ -78,10 +78,9 @@ func JobRunCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := confirmBookingBesideFailure(cmd, c, names[0], yes); err != nil {
-				return err
-			}
-			b, err := c.Book(cmd.Context(), names[0], at, key, values)
+			b, err := await.Again(cmd, yes, func(wish client.Wish) (api.Booking, error) {
+				return c.Book(cmd.Context(), names[0], at, key, values, wish)
+			})
 			if err != nil {
 				return err
 			}

@@ -34,8 +34,7 @@ func (conv *conversion) keepAdditions(cmd *cobra.Command, c *client.Client) erro
 			continue
 		}
 		if conv.replace != nil {
-			job, err = conv.replace(job, all[at])
-			if err != nil {
+			if err := conv.replace(&job, &all[at]); err != nil {
 				return err
 			}
 		}
@@ -79,7 +78,10 @@ func withAdditions(job, stored api.Job, ownedFields []string) (_ api.Job, notes 
 			notes = append(notes, fmt.Sprintf("loses %s: %v", a.name, err))
 			continue
 		}
-		job, kept = longer, append(kept, a.name)
+		job = longer
+		if a.name != "metadata."+api.OriginKey { // no person has added it
+			kept = append(kept, a.name)
+		}
 	}
 	if kept != nil {
 		notes = append(notes, "keeps "+strings.Join(kept, ", "))

@@ -15,14 +15,6 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/platform"
 )
 
-// watchedCrontab is a crontab imported with --watch: cron keeps running its commands, and reports each run to the
-// cluster.
-type watchedCrontab struct {
-	file    string
-	text    string
-	entries []crontab.Entry
-}
-
 // checkWatch validates the flags that concern --watch.
 func (o crontabOptions) checkWatch() error {
 	u, err := url.Parse(o.ping)
@@ -43,7 +35,8 @@ func (o crontabOptions) checkWatch() error {
 
 // writeWatched writes a copy of each crontab into the folder of --watch. The copy has this program as its SHELL, which
 // runs each command and reports its start and end to the cluster.
-func (conv *conversion) writeWatched(o crontabOptions) error {
+func (conv *conversion) writeWatched(files []crontabFile, o crontabOptions) error {
+	files = slices.DeleteFunc(files, func(f crontabFile) bool { return len(f.entries) == 0 })
 	program, err := os.Executable()
 	if err != nil {
 		return err
@@ -54,24 +47,24 @@ func (conv *conversion) writeWatched(o crontabOptions) error {
 			program,
 		)
 	}
-	if err := conv.checkUsers(program); err != nil {
+	if err := checkUsers(files, program); err != nil {
 		return err
 	}
 	sources := map[string]string{}
-	for _, c := range conv.watched {
-		target := filepath.Join(o.watch, watchedName(c.file))
+	for _, c := range files {
+		target := filepath.Join(o.watch, watchedName(c.path))
 		mode := os.FileMode(0o600)
-		if source, err := os.Stat(c.file); err == nil && c.file != "-" {
+		if source, err := os.Stat(c.path); err == nil && c.path != "-" {
 			mode = source.Mode().Perm()
 			if existing, _ := os.Stat(target); os.SameFile(source, existing) {
-				return exit.Usagef("--watch %s would overwrite %s: expected another folder", o.watch, c.file)
+				return exit.Usagef("--watch %s would overwrite %s: expected another folder", o.watch, c.path)
 			}
 		}
 		if other, taken := sources[target]; taken {
 			return exit.Usagef("%s and %s would both be written to %s: import them into separate folders",
-				filearg.Name(other), filearg.Name(c.file), target)
+				filearg.Name(other), filearg.Name(c.path), target)
 		}
-		sources[target] = c.file
+		sources[target] = c.path
 		if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
 			return err
 		}
@@ -79,11 +72,11 @@ func (conv *conversion) writeWatched(o crontabOptions) error {
 			return err
 		}
 		if !strings.HasSuffix(c.text, "\n") {
-			conv.note("%s: its last line had no line end, so cron may have ignored it until now", filearg.Name(c.file))
+			conv.note("%s: its last line had no line end, so cron may have ignored it until now", filearg.Name(c.path))
 		}
 		conv.note("wrote %s", target)
 	}
-	if len(conv.watched) > 0 {
+	if len(files) > 0 {
 		conv.note("apply the jobs, then install these crontabs: they need %s to run any command", program)
 	}
 	return nil
@@ -91,14 +84,14 @@ func (conv *conversion) writeWatched(o crontabOptions) error {
 
 // checkUsers fails if the user of any crontab line may not execute program. The program becomes the crontab's shell, so
 // cron could no longer run that line.
-func (conv *conversion) checkUsers(program string) error {
+func checkUsers(files []crontabFile, program string) error {
 	checked := map[string]bool{"": true, ownerOf("-"): true} // the current user is running the program right now
-	for _, c := range conv.watched {
+	for _, c := range files {
 		for _, e := range c.entries {
-			name := cmp.Or(e.User, ownerOf(c.file))
+			name := cmp.Or(e.User, ownerOf(c.path))
 			if !checked[name] && !platform.CanRun(name, program) {
 				return exit.Usagef("%s:%d: user %s may not run %s, so cron would fail this line: install it where all users may, such as /usr/local/bin, and import with that copy",
-					filearg.Name(c.file), e.Line, name, program)
+					filearg.Name(c.path), e.Line, name, program)
 			}
 			checked[name] = true
 		}

@@ -33,10 +33,7 @@ func TestWatchNeedsAProgramThatEachUserCanRun(t *testing.T) {
 		{0o755, 0o755, "crontabs/not-known-here", "", false},
 	} {
 		_, _ = os.Chmod(dir, tt.folder), os.Chmod(program, tt.program)
-		found := conversion{
-			watched: []watchedCrontab{{file: tt.file, entries: []crontab.Entry{{Line: 3, User: tt.user}}}},
-		}
-		err := found.checkUsers(program)
+		err := checkUsers([]crontabFile{{path: tt.file, entries: []crontab.Entry{{Line: 3, User: tt.user}}}}, program)
 		if (err != nil) != tt.refused || (err != nil && !strings.HasPrefix(err.Error(), tt.file+":3: user ")) {
 			t.Errorf("%+v: %v", tt, err)
 		}

@@ -58,7 +58,7 @@ func readDkron(text []byte, zone string) (*conversion, error) {
 	if err != nil {
 		return nil, err
 	}
-	found := &conversion{apply: restoreEach, ownedFields: dkronFields}
+	found := &conversion{apply: restoreEach, ownedFields: dkronFields, replace: replaceByDkronJob}
 	if len(unknown) > 0 {
 		found.note("unknown fields are ignored: %s", strings.Join(unknown, ", "))
 	}
@@ -86,6 +86,15 @@ func readDkron(text []byte, zone string) (*conversion, error) {
 	notes.findCycles(found.jobs)
 	notes.addTo(found)
 	return found, nil
+}
+
+// replaceByDkronJob refuses to replace a job that was imported from something other than Dkron.
+func replaceByDkronJob(job, stored *api.Job) error {
+	if origin := api.OriginOf(stored.Metadata); origin != api.OriginOf(job.Metadata) {
+		return orrery.Errorf(orrery.Conflict, "nothing is applied: job %s was imported from %s: rename one of the two",
+			job.Name, origin)
+	}
+	return nil
 }
 
 // failedPhrase begins the line for a rejected job in the response of /v1/restore, which has Dkron's format.

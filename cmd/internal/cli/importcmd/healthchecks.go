@@ -79,7 +79,7 @@ type healthcheck struct {
 }
 
 func convertChecks(checks []healthcheck) *conversion {
-	found, taken := &conversion{apply: applyAll, ownedFields: checkFields}, map[string]bool{}
+	found, taken := &conversion{apply: applyAll, ownedFields: checkFields, replace: replaceByCheck}, map[string]bool{}
 	var periodic, withoutUUID, notified []string
 	for _, c := range checks {
 		job := c.job()
@@ -151,8 +151,18 @@ func (c healthcheck) job() api.Job {
 	}
 	if c.UUID != "" || c.URL != "" {
 		job.ExecutorConfig = map[string]string{"uuid": cmp.Or(c.UUID, path.Base(c.URL))}
+		api.Origin{Source: "healthchecks/" + api.Fingerprint(job.ExecutorConfig["uuid"])}.SetIn(&job)
 	}
 	return job
+}
+
+// replaceByCheck refuses to turn a job that members run into one that is only watched: nothing would run it any more.
+func replaceByCheck(job, stored *api.Job) error {
+	if stored.Executor != orrery.ExecutorElsewhere {
+		return orrery.Errorf(orrery.Conflict,
+			"nothing is applied: members run the job %s, and would stop: rename that job, or leave the check out", job.Name)
+	}
+	return nil
 }
 
 // checkFields lists the fields of a job that a check of Healthchecks can express. See [conversion.ownedFields].

@@ -39,17 +39,20 @@ type conversion struct {
 	jobs    []api.Job
 	named   []api.Named
 	notes   []string
-	skipped int // the number of jobs and files that could not be converted
-	watched []watchedCrontab
+	skipped int      // the number of jobs and files that could not be converted
+	losses  []string // the notes about those of a crontab, and about files
 
 	// ownedFields lists the fields of a job that the source format can express; an entry such as metadata.tags means
 	// one key of a field. Importing over an existing job sets or removes these fields. Other fields keep their stored
 	// values, unless the import has a value for them. See [conversion.keepAdditions].
 	ownedFields []string
 
-	// replace is called if the cluster already has a job of the same name. It returns the job to write, or an error
-	// that stops the import. If replace is nil, the imported job is not adjusted.
-	replace func(job, stored api.Job) (api.Job, error)
+	// replace is called if the cluster already has a job of the same name. It may change the job to write, and remove from the
+	// stored one what is not to be kept. An error stops the import. It may be nil.
+	replace func(job, stored *api.Job) error
+
+	// describe returns notes about the jobs as they are printed or written, with what they keep. It may be nil.
+	describe func(jobs []api.Job) []string
 
 	apply func(cmd *cobra.Command, c *client.Client, jobs []api.Job) error // writes the jobs to the cluster
 
@@ -61,62 +64,83 @@ func (conv *conversion) note(format string, args ...any) {
 	conv.notes = append(conv.notes, fmt.Sprintf(format, args...))
 }
 
-// skipFile notes that a file in a folder could not be read. The import continues with the folder's other files.
-func (conv *conversion) skipFile(err error) {
-	conv.note("%v: file skipped", err)
+// skip notes that something could not be converted. The import continues with the rest.
+func (conv *conversion) skip(format string, args ...any) {
+	conv.note(format, args...)
+	conv.losses = append(conv.losses, conv.notes[len(conv.notes)-1])
 	conv.skipped++
 }
+
+// skipFile notes that a file in a folder could not be read.
+func (conv *conversion) skipFile(err error) { conv.skip("%v: file skipped", err) }
 
 // withImport turns cmd into an import command, and returns cmd. The command converts its files with read, and prints
 // the definitions, or with --apply writes them to the cluster.
 func withImport(cmd *cobra.Command, read func(cmd *cobra.Command, paths []string) (*conversion, error)) *cobra.Command {
-	var apply bool
-	var format string
+	var flags importFlags
 	cmd = connect.WithClient(cmd, func(cmd *cobra.Command, c *client.Client, paths []string) error {
 		found, err := read(cmd, paths)
-		for _, text := range cmp.Or(found, &conversion{}).notes { // print the notes first: they may explain err
+		return flags.finish(cmd, c, found, err)
+	})
+	flags.addTo(cmd)
+	return cmd
+}
+
+// importFlags are the flags that every import has.
+type importFlags struct {
+	apply  bool
+	format string
+}
+
+func (f *importFlags) addTo(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.apply, "apply", false,
+		"apply the definitions to the cluster instead of printing them; existing ones keep what the files cannot say")
+	definitions.AddKeysFlag(cmd)
+	cmd.Flags().StringVarP(&f.format, "output", "o", "yaml", "output format: yaml or json")
+}
+
+// finish prints or applies a conversion, unless that has failed with err. found may then be nil.
+func (f *importFlags) finish(cmd *cobra.Command, c *client.Client, found *conversion, err error) error {
+	for _, text := range cmp.Or(found, &conversion{}).notes { // print the notes first: they may explain err
+		fmt.Fprintln(cmd.ErrOrStderr(), text)
+	}
+	if err != nil {
+		return err
+	}
+	if len(found.jobs)+len(found.named) == 0 {
+		return errors.New("found nothing to import")
+	}
+	if f.apply {
+		if err := found.keepAdditions(cmd, c); err != nil {
+			return err
+		}
+	}
+	if found.describe != nil {
+		for _, text := range found.describe(found.jobs) {
 			fmt.Fprintln(cmd.ErrOrStderr(), text)
 		}
-		if err != nil {
-			return err
+	}
+	if f.apply {
+		err = found.apply(cmd, c, found.jobs)
+	} else {
+		definitions.HintAtKeys(cmd)
+		err = definitions.Export(cmd.OutOrStdout(), f.format, definitions.ShownKeys(cmd), found.jobs, found.named...)
+	}
+	if err != nil {
+		return err
+	}
+	if found.nextSteps != nil {
+		for _, line := range found.nextSteps(f.apply) {
+			fmt.Fprintln(cmd.ErrOrStderr(), line)
 		}
-		if len(found.jobs)+len(found.named) == 0 {
-			return errors.New("found nothing to import")
-		}
-		if apply {
-			if err := found.keepAdditions(cmd, c); err != nil {
-				return err
-			}
-			err = found.apply(cmd, c, found.jobs)
-		} else {
-			definitions.HintAtKeys(cmd)
-			err = definitions.Export(cmd.OutOrStdout(), format, definitions.ShownKeys(cmd), found.jobs, found.named...)
-		}
-		if err != nil {
-			return err
-		}
-		if found.nextSteps != nil {
-			for _, line := range found.nextSteps(apply) {
-				fmt.Fprintln(cmd.ErrOrStderr(), line)
-			}
-		}
-		if apply && found.skipped > 0 {
-			return exit.With(exit.Failed, fmt.Errorf("%d skipped (see above), all others applied", found.skipped))
-		}
-		if found.skipped > 0 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%d skipped (see above), all others converted\n", found.skipped)
-		}
-		return nil
-	})
-	cmd.Flags().BoolVar(
-		&apply,
-		"apply",
-		false,
-		"apply the definitions to the cluster instead of printing them; existing ones keep what the files cannot say",
-	)
-	definitions.AddKeysFlag(cmd)
-	cmd.Flags().StringVarP(&format, "output", "o", "yaml", "output format: yaml or json")
-	return cmd
+	}
+	if f.apply && found.skipped > 0 {
+		return exit.With(exit.Failed, fmt.Errorf("%d skipped (see above), all others applied", found.skipped))
+	}
+	if found.skipped > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%d skipped (see above), all others converted\n", found.skipped)
+	}
+	return nil
 }
 
 func addTagFlag(cmd *cobra.Command, tags *map[string]string) {

@@ -1,6 +1,7 @@
 package importcmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -143,6 +144,7 @@ func (i *cronJobImport) convert() {
 			continue
 		}
 		origins[target.Name] = source.file
+		api.Origin{Source: path.Join("cronjob", source.Namespace, source.Name), Tags: api.JoinTags(i.tags)}.SetIn(&result.Job)
 		i.jobs = append(i.jobs, result.Job)
 		if !result.Suspended && !result.Job.Disabled {
 			i.active[source.Namespace] = append(i.active[source.Namespace], source.Name)
@@ -200,18 +202,24 @@ func (i *cronJobImport) namespaceOf(tags map[string]string) string {
 // replaceJob prepares an imported job to replace the stored job of the same name, and refuses if the two are for
 // different namespaces. Without --tag, the stored tags are kept, because placement may depend on them: a remote worker
 // gets only jobs that name one of its tags.
-func (i *cronJobImport) replaceJob(job, stored api.Job) (api.Job, error) {
+func (i *cronJobImport) replaceJob(job, stored *api.Job) error {
 	wanted, former := i.namespaceOf(job.Tags), i.namespaceOf(stored.Tags)
 	if wanted != "" && former != "" && wanted != former {
-		return job, fmt.Errorf("nothing is applied: job %s exists for namespace %s, not %s: "+
+		return fmt.Errorf("nothing is applied: job %s exists for namespace %s, not %s: "+
 			"import with --prefix %[3]s-, or change the job's tag %s if it has moved",
 			job.Name, former, wanted, i.namespaceTag)
+	}
+	origin, formerOrigin := api.OriginOf(job.Metadata), api.OriginOf(stored.Metadata)
+	if stored.Executor == orrery.ExecutorKubernetes && formerOrigin.Source != "" { // its namespace has just been checked
+		origin.Source = formerOrigin.Source
+		origin.Tags = cmp.Or(origin.Tags, formerOrigin.Tags)
+		origin.SetIn(job)
 	}
 	if wanted != "" && i.tags == nil {
 		job.Tags = maps.Clone(job.Tags)
 		maps.Copy(job.Tags, stored.Tags)
 	}
-	return job, nil
+	return nil
 }
 
 func (i *cronJobImport) noteNamespaces() {

@@ -57,6 +57,9 @@ func acknowledgeCommand() *cobra.Command {
 			if a.Acknowledged != nil {
 				fmt.Fprintln(cmd.OutOrStdout(), printer.Plain(describe.AcknowledgedProblem(a)))
 			}
+			if a.Acknowledged != nil && !a.Owed && cmd.Flags().Changed("for") {
+				fmt.Fprintln(cmd.ErrOrStderr(), "note: no work is owed, so it returns after that time only if it continues or happens again")
+			}
 		}
 		return err
 	})

@@ -33,7 +33,11 @@ func listCommand() *cobra.Command {
 			out,
 			func(ctx context.Context) ([]api.Job, error) { return c.Jobs(ctx, q) },
 			func(jobs []api.Job) printer.Table {
-				return jobListTable(cmd.Context(), c, q, jobs)
+				t := jobListTable(cmd.Context(), c, q, jobs)
+				if printer.Terminal(cmd.OutOrStdout()) != nil { // scripts rely on the columns
+					t = withMembers(t, jobs)
+				}
+				return t
 			},
 		)
 	})
@@ -70,6 +74,16 @@ func jobTable(jobs []api.Job) printer.Table {
 		t.Add(j.Name, scheduleCell(j), j.Executor, statusCell(j), j.Next, j.SuccessCount, j.ErrorCount, pauseCell(j))
 	}
 	return t.WithoutEmpty("PAUSE")
+}
+
+// withMembers adds the column WHERE, with the tags that choose each job's members, unless no job has any.
+func withMembers(t printer.Table, jobs []api.Job) printer.Table {
+	at := slices.Index(t.Columns, "SCHEDULE") + 1
+	t.Columns = slices.Insert(t.Columns, at, "WHERE")
+	for i, j := range jobs {
+		t.Rows[i] = slices.Insert(t.Rows[i], at, output.OrDash(api.JoinTags(j.Tags)))
+	}
+	return t.WithoutEmpty("WHERE")
 }
 
 // pauseCell names the pause that holds a job now or at its next due time.

@@ -126,7 +126,11 @@ func (l *lineMerger) printLine(name, id string, at time.Time, text []byte) {
 		line.WriteString("\x1b[m")
 	}
 	if l.timed {
-		line.WriteString(" " + at.In(printer.Zone()).Format("2006-01-02T15:04:05.000Z07:00"))
+		stamp := at.In(printer.Zone()).Format("2006-01-02T15:04:05.000Z07:00")
+		if at.IsZero() { // the line is from the execution's record, which has no times
+			stamp = fmt.Sprintf("%-*s", len(stamp), "-")
+		}
+		line.WriteString(" " + stamp)
 	}
 	line.WriteByte(' ')
 	line.Write(text)

@@ -77,3 +77,14 @@ func TestLinesStayWhole(t *testing.T) {
 		t.Errorf("on a terminal: %q\nwant %q", got.String(), want)
 	}
 }
+
+func TestALineWithoutATimeGetsNoDate(t *testing.T) {
+	var got strings.Builder
+	w := (&lineMerger{to: &got, timed: true}).newWriter("a")
+	if err := w.write(api.OutputEvent{Stream: "stderr", Data: "exit status 1\n"}); err != nil {
+		t.Fatal(err)
+	}
+	if words := strings.Join(strings.Fields(got.String()), " "); words != "a | - exit status 1" {
+		t.Errorf("it prints %q", got.String())
+	}
+}

@@ -36,8 +36,8 @@ func testCommand(readLocal func(*pflag.FlagSet) (notify.Hooks, error)) *cobra.Co
 		Short: "Send test messages to receivers",
 		Long: "Have the leader send test messages to receivers that orrery notify list names, and report the answers.\n" +
 			"Without a name, send them from here to all in the local agent's configuration file and environment.\n\n" +
-			"Receivers get a made-up message of each kind. The last is a recovery, which resolves the PagerDuty\n" +
-			"incident that the others open. Job monitoring services get a start and a success.",
+			"Receivers of incidents get a made-up incident and its end. Receivers of events get a made-up message\n" +
+			"of each kind. Services that monitor jobs get a start and a success.",
 		Example: "  orrery notify test ops --when failure\n" +
 			"  sudo -u orrery orrery notify test --to me@example.org",
 		Args:              cobra.ArbitraryArgs,

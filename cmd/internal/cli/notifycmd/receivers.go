@@ -25,13 +25,16 @@ import (
 
 func setCommand() *cobra.Command {
 	var file, service string
+	var incidents bool
 	services := strings.Join(notify.ServiceNames(), ", ")
 	cmd := connect.WithClient(&cobra.Command{
 		Use:   "set NAME",
 		Short: "Add a receiver, or replace its URL",
 		Long: "Store a receiver in the cluster, encrypted. Its URL is read from stdin, or prompted for on a terminal.\n" +
-			"A token may follow it, after a space. For pagerduty, the routing key alone is enough.",
-		Example:           "  orrery notify set ops --service slack",
+			"A token may follow it, after a space. For pagerduty, the routing key alone is enough. For mail, give an address.\n\n" +
+			"With --incidents, a chat or webhook hears once of each problem that orrery status lists, and of its end.\n" +
+			"Without it, it hears of every failed execution, and not of the cluster's own problems.",
+		Example:           "  orrery notify set ops --service slack --incidents",
 		Args:              command.CheckArgs(cobra.ExactArgs(1)),
 		ValidArgsFunction: complete.FirstName(receiverNames),
 	}, func(cmd *cobra.Command, c *client.Client, names []string) error {
@@ -46,18 +49,46 @@ func setCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		err = c.SetReceiver(cmd.Context(), name, receiverAddress(service, line))
+		address := receiverAddress(service, line)
+		address.Incidents = incidents
+		former := listedReceiver(cmd.Context(), c, name)
+		if !cmd.Flags().Changed("incidents") { // a new URL does not change that
+			address.Incidents = former.Incidents
+		}
+		err = c.SetReceiver(cmd.Context(), name, address)
+		if err == nil {
+			warnOfOpenIncidents(cmd, former)
+		}
 		return output.PrintOnSuccess(cmd, err, "receiver "+name+" is set; try it with orrery notify test "+name)
 	})
 	cmd.Flags().StringVar(&service, "service", "", "one of "+services)
+	cmd.Flags().BoolVar(&incidents, "incidents", false, "send incidents instead of events (default: as before)")
 	cmd.Flags().StringVarP(&file, "file", "f", "-", "file with the URL, or - for stdin")
 	command.CompleteFlag(cmd, "service", notify.ServiceNames()...)
 	return cmd
 }
 
+// listedReceiver returns the receiver that is about to be replaced or deleted, or the zero value.
+func listedReceiver(ctx context.Context, c *client.Client, name string) api.Receiver {
+	all, _ := c.Receivers(ctx) // the write will fail for the same reason
+	if i := slices.IndexFunc(all, func(r api.Receiver) bool { return r.Name == name }); i >= 0 {
+		return all[i]
+	}
+	return api.Receiver{}
+}
+
+// warnOfOpenIncidents warns if the leader will probably fail to close the incidents at a receiver's former address.
+func warnOfOpenIncidents(cmd *cobra.Command, former api.Receiver) {
+	if former.Incidents && former.Error != "" {
+		output.PrintWarnings(cmd.ErrOrStderr(), "receiver", former.Name, []string{
+			"close its open incidents by hand, because Orrery cannot: " + former.Error,
+		})
+	}
+}
+
 // receiverAddress parses the user's input for `notify set`, which has the form "URL", "URL KEY" or "KEY".
 func receiverAddress(service, line string) api.ReceiverAddress {
-	if !strings.Contains(line, "://") {
+	if service != "mail" && !strings.Contains(line, "://") {
 		return api.ReceiverAddress{Service: service, Key: line}
 	}
 	url, key, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -70,17 +101,23 @@ func listCommand() *cobra.Command {
 }
 
 func receiverTable(all []api.Receiver) printer.Table {
-	t := printer.Table{Columns: []string{"NAME", "SERVICE", "HOST", "DEFINED IN", "ERROR"}}
+	t := printer.Table{Columns: []string{"NAME", "SERVICE", "HOST", "DEFINED IN", "INCIDENTS", "ERROR"}}
 	for _, r := range all {
-		t.Add(r.Name, r.Service, output.OrDash(r.Host), r.Source, output.OrDash(r.Error))
+		incidents := "-"
+		if r.Incidents {
+			incidents = "yes"
+		}
+		t.Add(r.Name, r.Service, output.OrDash(r.Host), r.Source, incidents, output.OrDash(r.Error))
 	}
-	return t.WithoutEmpty("ERROR")
+	return t.WithoutEmpty("INCIDENTS", "ERROR")
 }
 
 func deleteCommand() *cobra.Command {
 	cmd := &cobra.Command{Short: "Delete receivers", ValidArgsFunction: complete.Names(receiverNames)}
 	return verbs.Delete(cmd, "", func(c *client.Client, ctx context.Context, name string) (any, error) {
 		return nil, c.DeleteReceiver(ctx, name)
+	}, func(cmd *cobra.Command, c *client.Client, name string) {
+		warnOfOpenIncidents(cmd, listedReceiver(cmd.Context(), c, name))
 	})
 }
 

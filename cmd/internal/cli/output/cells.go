@@ -2,8 +2,6 @@ package output
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -33,15 +31,6 @@ func DurationCell(d api.Duration) string {
 		return "-"
 	}
 	return api.FormatDays(time.Duration(d))
-}
-
-// JoinTags formats tags as "rack=2,role=db", sorted by name. It returns "" if there are none.
-func JoinTags(m map[string]string) string {
-	var all []string
-	for _, key := range slices.Sorted(maps.Keys(m)) {
-		all = append(all, key+"="+m[key])
-	}
-	return strings.Join(all, ",")
 }
 
 // namesInCell limits how many names a table cell lists.

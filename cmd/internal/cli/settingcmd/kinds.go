@@ -22,29 +22,23 @@ type setting struct {
 	name        string
 	kind        settingKind
 	description string
-
-	// overwritten completes the note that the leader overwrites this setting from its own configuration. It is empty if
-	// the leader never does.
-	overwritten string
 }
 
-const byReceivers = "with what the receivers in its configuration need"
-
 var clusterSettings = []setting{
-	{"timezone", textSetting, "time zone of jobs that set none", "if its configuration has one"},
-	{"history_max_age", spanSetting, "how long executions are kept at most", ""},
-	{"history_max_bytes", sizeSetting, "size of the history of all jobs together", ""},
-	{"misfire_after", spanSetting, "delay after which a due time counts as missed", ""},
-	{"lost_after", spanSetting, "silence after which a member's attempts are lost", ""},
-	{"heartbeat_every", spanSetting, "how often members report to the leader", ""},
-	{"max_clock_skew", spanSetting, "how far a clock may be from the others", ""},
-	{"requests_max_age", spanSetting, "how long a repeated write is recognized", ""},
-	{"requests_kept", countSetting, "how many writes are remembered for that", ""},
-	{"compat", choiceSetting("Compat"), "dkron: jobs follow Dkron's rules", "if its configuration has compat"},
-	{"dkron_placement", switchSetting, "jobs run on all matching members", "if its configuration turns it on"},
-	{"notify_before", switchSetting, "call the members' webhooks before executions", byReceivers},
-	{"notify_after", choiceSetting("NotifyAfter"), "after which executions to call them", byReceivers},
-	{"notify_when", eventsSetting, "events to notify of; if unset, all but slow", "with its notify-when"},
+	{"timezone", textSetting, "time zone of jobs that set none"},
+	{"history_max_age", spanSetting, "how long executions are kept at most"},
+	{"history_max_bytes", sizeSetting, "size of the history of all jobs together"},
+	{"misfire_after", spanSetting, "delay after which a due time counts as missed"},
+	{"lost_after", spanSetting, "silence after which a member's attempts are lost"},
+	{"heartbeat_every", spanSetting, "how often members report to the leader"},
+	{"max_clock_skew", spanSetting, "how far a clock may be from the others"},
+	{"requests_max_age", spanSetting, "how long a repeated write is recognized"},
+	{"requests_kept", countSetting, "how many writes are remembered for that"},
+	{"compat", choiceSetting("Compat"), "dkron: jobs follow Dkron's rules"},
+	{"dkron_placement", switchSetting, "jobs run on all matching members"},
+	{"notify_before", switchSetting, "call the members' webhooks before executions"},
+	{"notify_after", choiceSetting("NotifyAfter"), "after which executions to call them"},
+	{"notify_when", eventsSetting, "events to notify of; if unset, all but slow"},
 }
 
 // field returns the setting's name in the API.
@@ -104,12 +98,7 @@ var sizeSetting = settingKind{
 		}
 		return n, err
 	},
-	format: func(data []byte) string { return formatExactSize(valueOrZero[int64](data)) },
-}
-
-// formatExactSize returns a size such as 256MiB, without rounding it.
-func formatExactSize(bytes int64) string {
-	return strings.Replace(orrery.FormatAmount(orrery.ResourceMemory, bytes), "B", "iB", 1)
+	format: func(data []byte) string { return api.FormatExactSize(valueOrZero[int64](data)) },
 }
 
 var countSetting = settingKind{

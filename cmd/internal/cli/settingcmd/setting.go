@@ -180,10 +180,6 @@ func changeSettings(cmd *cobra.Command, c *client.Client, changes client.Setting
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s is %s (was %s)\n", s.name, output.OrDash(s.valueIn(after)),
 			output.OrDash(s.valueIn(before)))
-		if s.overwritten != "" {
-			fmt.Fprintf(cmd.ErrOrStderr(), "note: after an election or a reload, the leader overwrites %s %s\n",
-				s.name, s.overwritten)
-		}
 	}
 	return nil
 }

@@ -1,14 +1,13 @@
 package settingcmd
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/google/go-cmp/cmp"
-
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/cli/clitest"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
@@ -20,30 +19,6 @@ var otherSettings = map[string]string{
 	"lost_after": "2m", "heartbeat_every": "2s", "max_clock_skew": "5s", "requests_max_age": "2h",
 	"requests_kept": "60000", "compat": "dkron", "dkron_placement": "true", "notify_before": "true",
 	"notify_after": "all", "notify_when": "failure,slow",
-}
-
-func TestAnotherZoneNamesTheJobsThatMove(t *testing.T) {
-	utc, berlin := orrery.ClusterConfig{Zone: "UTC"}, orrery.ClusterConfig{Zone: "Europe/Berlin"}
-	now := time.Date(2027, 1, 2, 3, 31, 0, 0, time.UTC)
-	jobs := []api.Job{
-		{Name: "soon", Schedule: "55 3 * * *"},
-		{Name: "night", Schedule: "0 1-6 * * *"},
-		{Name: "hourly", Schedule: "0 * * * *"},
-		{Name: "own", Schedule: "55 3 * * *", Timezone: "UTC"},
-		{Name: "off", Schedule: "55 3 * * *", Disabled: true},
-	}
-	got := append(
-		settingsChange{utc, berlin, now}.jobEffects(jobs), settingsChange{berlin, utc, now}.jobEffects(jobs[:1])...)
-	want := []string{
-		"this changes the due times of 2 jobs:",
-		"  soon: at 2027-01-03 02:55:00Z instead of 2027-01-02 03:55:00Z; it loses its execution for 2027-01-02",
-		"  night: at 2027-01-03 00:00:00Z instead of 2027-01-02 06:00:00Z",
-		"this changes the due times of 1 job:",
-		"  soon: at 2027-01-02 03:55:00Z instead of 2027-01-03 02:55:00Z; it may run twice for 2027-01-02",
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
-	}
 }
 
 func TestEverySettingCanBeCompletedAndParsed(t *testing.T) {
@@ -73,6 +48,24 @@ func TestWrongSettingsAreExplained(t *testing.T) {
 	} {
 		if _, err := parseSettings(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", args, err, want)
+		}
+	}
+}
+
+func TestAnOlderMemberStillMakesTheUserConfirmALoss(t *testing.T) {
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/cluster/config" {
+			http.NotFound(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"history_max_age":"720h"}`)
+	}))
+	defer old.Close()
+	for age, asks := range map[string]bool{"3d": true, "90d": false} {
+		_, said, code := clitest.Run(t, Command(), "", "setting", "set", "history_max_age", age, "--addr", old.URL)
+		if (code != 0) != asks || strings.Contains(said, "can delete executions") != asks {
+			t.Errorf("%s: exit code %d\n%s", age, code, said)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func noteProblemsOfJobs(cmd *cobra.Command, c *client.Client) {
 	s, _ := c.Status(cmd.Context()) // the note is only a hint, so errors do not matter
 	if s.AllAttention > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s, including %s not listed here: see orrery job attention\n",
-			needAttention(s.CountProblems()), printer.Plural(s.AllAttention, "job"))
+			needAttention(s.CountEntries()), printer.Plural(s.AllAttention, "job"))
 	}
 }
 
@@ -75,7 +75,7 @@ func problemAcknowledgeCommand() *cobra.Command {
 		Short: "Say that somebody knows of a problem",
 		Long: "Acknowledge problems of `problem list`. They then no longer count in `status`, and are shown with your\n" +
 			"name and note. That ends with the problem, or after a day. With --for, it also covers a problem that\n" +
-			"ends and comes back.",
+			"ends and comes back. The jobs that `status` shows below a problem are acknowledged with it.",
 		Example: "  orrery problem acknowledge worker:branch-7 --note 'off at night' --for 2160h",
 		Args:    command.CheckArgs(cobra.MinimumNArgs(1)),
 	}, func(cmd *cobra.Command, c *client.Client, ids []string) (all error) {
@@ -108,6 +108,9 @@ func problemAcknowledgeCommand() *cobra.Command {
 func describeKnown(f api.Finding) string {
 	if f.Acknowledged == nil {
 		return f.ID + " is not acknowledged"
+	}
+	if f.Jobs > 0 {
+		return f.ID + ", with " + printer.Plural(f.Jobs, "job") + ": " + describe.Acknowledgement(f.Acknowledged)
 	}
 	return f.ID + ": " + describe.Acknowledgement(f.Acknowledged)
 }

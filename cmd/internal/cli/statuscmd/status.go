@@ -51,21 +51,31 @@ func Command() *cobra.Command {
 	return cmd
 }
 
+// below indents a line that belongs to the entry above it.
+const below = "  "
+
 func statusTable(s api.Status) printer.Table {
 	now := time.Now()
 	t := printer.Table{Columns: []string{"STATUS", "all is well"}, NoTruncate: true}
 	if len(s.Problems) > 0 {
-		t.Columns[1] = needAttention(s.CountProblems())
+		t.Columns[1] = needAttention(s.CountEntries())
 	}
-	for _, problem := range s.Problems {
-		t.Add("", "- "+problem)
+	for i, problem := range s.Problems {
+		if i < len(s.ProblemsUnder) && s.ProblemsUnder[i] != "" {
+			t.Add("", below+"- "+problem)
+		} else {
+			t.Add("", "- "+problem)
+		}
 	}
 	if len(s.FailedJobs) > 0 {
 		t.Add("", "for details: orrery execution why "+s.FailedJobs[0].Job)
 	}
 	addFindings(&t, s)
 	for _, a := range s.Acknowledged {
-		t.Add("KNOWN", describe.AcknowledgedProblem(a))
+		isCovered := func(f api.Finding) bool { return f.ID == a.Under && f.Acknowledged != nil }
+		if !slices.ContainsFunc(s.Findings, isCovered) {
+			t.Add("KNOWN", describe.AcknowledgedProblem(a))
+		}
 	}
 	for _, warning := range s.Warnings {
 		t.Add("WARNING", warning)

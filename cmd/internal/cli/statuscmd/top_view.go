@@ -126,7 +126,7 @@ func (v *topView) summary(now time.Time) []styledLine {
 	}
 	verdict := styledLine{"All is well", styleGood}
 	if len(v.Problems) > 0 {
-		verdict = styledLine{needAttention(v.CountProblems()), styleBad}
+		verdict = styledLine{needAttention(v.CountEntries()), styleBad}
 	}
 	if v.err != nil {
 		since := v.loaded.In(printer.Zone()).Format("15:04:05 MST")
@@ -144,7 +144,9 @@ func (v *topView) summary(now time.Time) []styledLine {
 		problems = v.Problems
 	}
 	for _, problem := range problems {
-		all = append(all, styledLine{"- " + problem, ""})
+		if !slices.ContainsFunc(v.causes(), func(f api.Finding) bool { return f.Text == problem }) {
+			all = append(all, styledLine{"- " + problem, ""})
+		}
 	}
 	leader := "no leader is known"
 	if v.Leader != "" {
@@ -182,27 +184,19 @@ func (v *topView) sections(now time.Time) (all []topSection) {
 			all = append(all, topSection{t, max(total, len(t.Rows))})
 		}
 	}
-	attention := printer.Table{
-		Columns:  []string{"ATTENTION", "FOR", "SINCE", "CAUSE", "CURE", "LAST LINE"},
-		Optional: []string{"LAST LINE", "SINCE"},
-	}
-	listed := map[string]bool{}
-	for _, a := range v.Attention {
-		since := "-"
-		if !a.Since.IsZero() {
-			since = api.Ago(a.Since, now)
-		}
-		attention.Add(a.Job, a.Kind, since, a.Cause, a.Cure.Command, output.OrDash(a.LastLine))
-		for _, job := range a.Stranded {
-			attention.Add(job, "stranded", since, "behind "+a.Cure.Job, a.Cure.Command, "-")
-			listed[job] = true
-		}
-		listed[a.Job] = true
-	}
-	add(attention.WithoutEmpty("LAST LINE"), len(attention.Rows)+v.AllAttention-len(listed))
+	add(v.attentionTable(now))
 	known := printer.Table{Columns: []string{"ACKNOWLEDGED", "FOR", "BY", "NOTE"}}
+	covered := map[string]bool{}
+	for _, f := range v.Findings {
+		if f.Jobs > 0 && f.Acknowledged != nil {
+			covered[f.ID] = true
+			known.Add(f.ID, printer.Plural(f.Jobs, "job"), f.Acknowledged.By, output.OrDash(f.Acknowledged.Note))
+		}
+	}
 	for _, a := range v.Acknowledged {
-		known.Add(a.Job, a.Kind, a.Acknowledged.By, output.OrDash(a.Acknowledged.Note))
+		if !covered[a.Under] {
+			known.Add(a.Job, a.Kind, a.Acknowledged.By, output.OrDash(a.Acknowledged.Note))
+		}
 	}
 	add(known, 0)
 	waits := printer.Table{Columns: []string{"WAITING", "WHY"}}
@@ -227,4 +221,49 @@ func (v *topView) sections(now time.Time) (all []topSection) {
 	}
 	add(next, 0)
 	return all
+}
+
+// causes returns the findings that have jobs below them, and that nobody has acknowledged.
+func (v *topView) causes() []api.Finding {
+	return slices.DeleteFunc(slices.Clone(v.Findings), func(f api.Finding) bool {
+		return f.Jobs == 0 || f.Acknowledged != nil
+	})
+}
+
+// attentionTable returns the causes, each with its jobs below it, and then the other entries. total also counts the
+// jobs that the overview has left out.
+func (v *topView) attentionTable(now time.Time) (t printer.Table, total int) {
+	t = printer.Table{
+		Columns:  []string{"ATTENTION", "FOR", "SINCE", "CAUSE", "CURE", "LAST LINE"},
+		Optional: []string{"LAST LINE", "SINCE"},
+	}
+	listed := map[string]bool{}
+	add := func(indent string, a api.Attention) {
+		since := "-"
+		if !a.Since.IsZero() {
+			since = api.Ago(a.Since, now)
+		}
+		t.Add(indent+a.Job, a.Kind, since, a.Cause, a.Cure.Command, output.OrDash(a.LastLine))
+		listed[a.Job] = true
+		for _, job := range a.Stranded {
+			t.Add(indent+job, "stranded", since, "behind "+a.Cure.Job, a.Cure.Command, "-")
+			listed[job] = true
+		}
+	}
+	isCause := map[string]bool{}
+	for _, f := range v.causes() {
+		isCause[f.ID] = true
+		t.Add(f.ID, printer.Plural(f.Jobs, "job"), api.Ago(f.Since, now), f.Text, "-", "-")
+		for _, a := range v.Attention {
+			if a.Under == f.ID {
+				add(below, a)
+			}
+		}
+	}
+	for _, a := range v.Attention {
+		if !isCause[a.Under] {
+			add("", a)
+		}
+	}
+	return t.WithoutEmpty("LAST LINE"), len(t.Rows) + v.AllAttention - len(listed)
 }

@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -72,6 +73,24 @@ type Terms struct {
 
 	// Now returns the time of the restore; nil: that of the system.
 	Now func() time.Time
+
+	// Asked is when the caller asked for the restore, by its own clock. If it is zero, Now is not checked.
+	Asked time.Time
+}
+
+// wait returns how long the restore must wait for its time to be plausible. See [restore.Wait].
+func (t Terms) wait(backup *store.State, with restore.Options) (time.Duration, error) {
+	if t.Asked.IsZero() {
+		return 0, nil
+	}
+	recorded := backup.Meta().GetLastAtNs()
+	if with.Archived != nil {
+		recorded = max(recorded, restore.WrittenIn(with.Archived).UntilNs)
+	}
+	if latest := wire.Time(recorded); latest.After(t.Asked) {
+		return restore.Wait(t.now(), latest, "the snapshot or its archive")
+	}
+	return restore.Wait(t.now(), t.Asked, "your clock")
 }
 
 func (t Terms) now() time.Time {
@@ -81,21 +100,30 @@ func (t Terms) now() time.Time {
 	return t.Now()
 }
 
-func (t Terms) options(backup *store.State, cluster string) (with restore.Options) {
+func (t Terms) options(backup *store.State, cluster string) (with restore.Options, err error) {
 	if t.With != nil {
-		with = t.With(backup)
+		err = restore.Guard(func() { with = t.With(backup) })
 	}
 	with.Cluster = cluster
-	return with
+	return with, err
+}
+
+// adapt adapts a backup to the state that as describes. After an error, the backup must not be used.
+func (t Terms) adapt(backup *store.State, as store.Raised, with restore.Options) (done store.Restoration, err error) {
+	as.Floor = t.now()
+	as.SkipMissed = !t.RunMissed
+	as.With = with
+	err = restore.Guard(func() { done = backup.Adapt(as) })
+	return done, cmp.Or(err, done.Plan.Refusal)
 }
 
 // Restore replaces the cluster's state with a snapshot from Backup, of this cluster or another.
 // Only the leader can do that, one at a time, and it steps down afterwards. See
 // [store.State.Adapt] for what is kept of the replaced state.
 //
-// The error is Invalid if the snapshot is corrupt or of a newer format or version, and
-// Unavailable for other failures that changed nothing. Unknown means that the state may or may
-// not have been replaced.
+// The error is Invalid if the snapshot is corrupt or of a newer format or version, Conflict if
+// the cluster does not suit the terms, and Unavailable for other failures that changed nothing.
+// Unknown means that the state may or may not have been replaced.
 func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done store.Restoration, err error) {
 	const what = "restore the state"
 	if !l.replacing.CompareAndSwap(false, true) { // two would choose the same index
@@ -116,7 +144,17 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done store
 		return done, err
 	}
 	defer backup.Close()
-	with := terms.options(backup, l.Cluster())
+	with, err := terms.options(backup, l.Cluster())
+	if err != nil {
+		return done, err
+	}
+	wait, err := terms.wait(backup, with)
+	if err != nil {
+		return done, err
+	}
+	if wait > 0 && !l.sleep(wait) {
+		return done, withCode(what, raft.ErrRaftShutdown)
+	}
 	l.refuseProposals(true) // a due time that fired from now on would fire again in the restored state
 	if err := l.do(ctx, l.flush); err != nil {
 		return done, orrery.Errorf(orrery.Unavailable, "%s: %v", what, err)
@@ -127,10 +165,9 @@ func (l *Log) Restore(ctx context.Context, r io.Reader, terms Terms) (done store
 	}
 	as.Index = l.raft.LastIndex() + restoreGap + 1
 	as.Term = term
-	as.Floor = terms.now()
-	as.SkipMissed = !terms.RunMissed
-	as.With = with
-	done = backup.Adapt(as)
+	if done, err = terms.adapt(backup, as, with); err != nil {
+		return done, err
+	}
 	meta, raised := restorable(backup)
 	started = true
 	err = l.do(ctx, func() error { // the restore may end after ctx does
@@ -179,16 +216,19 @@ func (l *Log) PlanRestore(ctx context.Context, r io.Reader, terms Terms) (store.
 		return store.Restoration{}, err
 	}
 	defer backup.Close()
-	with := terms.options(backup, l.Cluster())
+	with, err := terms.options(backup, l.Cluster())
+	if err != nil {
+		return store.Restoration{}, err
+	}
+	if _, err := terms.wait(backup, with); err != nil {
+		return store.Restoration{}, err
+	}
 	as, err := l.readCurrent(ctx, what)
 	if err != nil {
 		return store.Restoration{}, err
 	}
 	as.Index, as.Term = backup.Index(), backup.Term()
-	as.Floor = terms.now()
-	as.SkipMissed = !terms.RunMissed
-	as.With = with
-	return backup.Adapt(as), nil
+	return terms.adapt(backup, as, with)
 }
 
 // readBackup returns the state in a snapshot, and the term in which this server leads.

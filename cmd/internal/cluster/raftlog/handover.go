@@ -65,11 +65,38 @@ func (l *Log) watchWrites() {
 				l.callSuccessor(w.term)
 			} else if s, ok := l.quickest(w.took / quicker); ok {
 				l.log.Warn("handing over leadership", "why", "this server's disk is slow", "write", w.took, "to", s.ID)
-				l.raft.LeadershipTransferToServer(s.ID, s.Address) // may have no effect
+				l.startTransfer(s)
 			}
 		case <-l.ctx.Done():
 			return
 		}
+	}
+}
+
+// transferStart is where the leader stood when it last began a transfer to a server.
+type transferStart struct {
+	term uint64
+	at   time.Time
+	last uint64 // the index of its last entry
+}
+
+// startTransfer asks raft to hand over to a server, which may have no effect. It does nothing until that server has
+// caught up with an earlier transfer to it.
+//
+// A transfer that has timed out leaves its request with the goroutine that replicates to the server. In raft 1.7, a
+// second one waits for that request to be taken, without a timeout. The leader takes no entry meanwhile, and if the
+// term ends first, none in any later term either.
+func (l *Log) startTransfer(s raft.Server) {
+	start := transferStart{l.raft.CurrentTerm(), time.Now(), l.raft.LastIndex()}
+	l.mu.Lock()
+	former, latest := l.transfers[s.ID], l.answers[s.ID]
+	isBehind := former.term == start.term && (latest.sent.Before(former.at) || latest.last < former.last)
+	if !isBehind {
+		l.transfers[s.ID] = start
+	}
+	l.mu.Unlock()
+	if !isBehind {
+		l.raft.LeadershipTransferToServer(s.ID, s.Address)
 	}
 }
 

@@ -56,6 +56,30 @@ func TestTransferToASilentServer(t *testing.T) {
 	t.Fatal("no leader keeps its term during a transfer")
 }
 
+// Raft would take no entry during a second transfer to a server that is away, however long that lasts.
+func TestRepeatedTransfersToAnAbsentServer(t *testing.T) {
+	t.Parallel()
+	c, b := begin(t, 3, 3, false, func(cfg *Config) { cfg.Multiplier = 3 })
+	b.write("before")
+	lead := b.leader()
+	absent, term := (lead+1)%3, b.all[lead].term
+	l := c.servers[lead].log
+	c.setCut(lead, absent, true)
+	var seq uint64
+	for i := range 8 {
+		entry := fmt.Sprint("before transfer ", i)
+		isOver := func() bool { return b.all[lead].has(entry) || b.all[lead].term != term }
+		for end := time.Now().Add(patience); !isOver(); c.until(50*time.Millisecond, isOver) {
+			if time.Now().After(end) {
+				t.Fatalf("the leader takes no entry after %d transfers", i)
+			}
+			seq++
+			l.Propose(seq, term, []byte(entry)) // it is refused while a transfer is under way
+		}
+		l.TransferLeadershipTo(c.servers[absent].name)
+	}
+}
+
 // slowDisk is a storage whose writes take longer while it is slow.
 type slowDisk struct {
 	logFile

@@ -341,7 +341,7 @@ func (l *Log) transfer() {
 // of the stall is enough for that, since the agent may notice a hang before the log does.
 func (l *Log) transferTo(s raft.Server) {
 	if l.writes.Age() < l.stall()/2 {
-		l.raft.LeadershipTransferToServer(s.ID, s.Address)
+		l.startTransfer(s)
 	}
 }
 

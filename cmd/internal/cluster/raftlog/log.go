@@ -169,6 +169,7 @@ type Log struct {
 	answers        map[raft.ServerID]answer
 	unanswered     map[raft.ServerID]time.Time     // when the oldest unacknowledged entries were sent
 	appendTook     map[raft.ServerID]time.Duration // how long the latest acknowledged ones took
+	transfers      map[raft.ServerID]transferStart
 	ballots        map[raft.ServerID]ballot
 	sitOutUntil    time.Time // see stuck
 	checks         []check   // oldest first
@@ -214,6 +215,7 @@ func Open(cfg Config) (*Log, error) {
 		appendTook: map[raft.ServerID]time.Duration{},
 		answers:    map[raft.ServerID]answer{},
 		unanswered: map[raft.ServerID]time.Time{},
+		transfers:  map[raft.ServerID]transferStart{},
 		ballots:    map[raft.ServerID]ballot{},
 		absent:     map[string]time.Time{},
 	}

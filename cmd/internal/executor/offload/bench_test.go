@@ -39,7 +39,7 @@ func BenchmarkShortResponses(b *testing.B) {
 	defer s.packer.keepFileOpen(false)
 	result := orrery.Result{Output: bytes.Repeat([]byte("0123456789"), 20), Finished: time.Now()}
 	for a := id; b.Loop(); a.Execution++ {
-		s.Started(a, time.Now())
+		s.Started(a, 0, time.Now())
 		s.Ended(a, result)
 		if a.Execution%(10*shelfSize) == 0 {
 			_, _, _ = s.sendPacks(b.Context()) // the sink never fails

@@ -174,13 +174,13 @@ func (f *finder) add(on Origin, ids []orrery.AttemptID, unread error) error {
 
 // rangesOnShelf returns the ranges that an attempt had lately, or nil if they are not known. From the second output of
 // a shelf on, it expects a search, and lists all of them at once.
-func (r *Reader) rangesOnShelf(ctx context.Context, on Origin, a orrery.AttemptID) []span {
+func (r *Reader) rangesOnShelf(ctx context.Context, on Origin, a orrery.AttemptID) []rangeName {
 	low := a.Execution - a.Execution%shelfSize
 	listing, again := r.ranges.at(fmt.Sprint(on.folder(), low))
 	if !again {
 		return nil
 	}
-	ranges, _ := listing.get(ctx, lately(), func() (map[orrery.AttemptID][]span, error) {
+	ranges, _ := listing.get(ctx, lately(), func() (map[orrery.AttemptID][]rangeName, error) {
 		ctx, cancel := context.WithTimeout(ctx, shelfTimeout)
 		defer cancel()
 		ranges, _ := r.walkRanges(ctx, on, low, low+shelfSize-1, maxShelfPages) // the rest is listed one by one
@@ -195,12 +195,12 @@ const shelfTimeout = 3 * time.Second
 // walkRanges returns the ranges of the executions from low to high. After an error, it returns some of them.
 func (r *Reader) walkRanges(
 	ctx context.Context, on Origin, low, high orrery.ExecutionID, pages int,
-) (map[orrery.AttemptID][]span, error) {
-	ranges := map[orrery.AttemptID][]span{}
+) (map[orrery.AttemptID][]rangeName, error) {
+	ranges := map[orrery.AttemptID][]rangeName{}
 	err := r.walk(ctx, on.folder(), numbers{uint64(low), uint64(high)}, pages, func(object string) {
 		attempt, file, _ := strings.Cut(object, "/")
 		id, isAttempt := parseAttempt(attempt)
-		s, isRange := parseSpan(file)
+		s, isRange := parseRangeName(file)
 		if isAttempt && isRange && low <= id.Execution && id.Execution <= high {
 			ranges[id] = append(ranges[id], s)
 		}

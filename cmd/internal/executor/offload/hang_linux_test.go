@@ -35,7 +35,7 @@ func TestStartedAndBacklogDoNotWaitForAWrite(t *testing.T) {
 	defer io.Copy(io.Discard, pipe)
 	backlog := make(chan Backlog, 1)
 	go func() {
-		s.Started(orrery.AttemptID{Execution: 2}, time.Now())
+		s.Started(orrery.AttemptID{Execution: 2}, 0, time.Now())
 		backlog <- s.Backlog()
 	}()
 	select {

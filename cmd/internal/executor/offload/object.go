@@ -6,6 +6,10 @@
 // header, which other programs skip. Ranges overlap only if a member has forgotten what it sent, as after a power loss,
 // or cannot learn whether a long range has arrived.
 //
+// A restored cluster can issue an id again. So each object says when its execution was created, and a range whose name
+// is taken by other content is stored as FROM-TO-HASH.gz. Releases up to 1.2.0 write neither, ignore that time, and
+// skip such names.
+//
 // Short outputs share objects, as a request costs more than years of storing one. Such a pack is
 // output/MEMBER/packs/SHELF/FIRST-LAST-HASH.jsonl.gz, with a line of JSON for each attempt.
 package offload
@@ -18,6 +22,9 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"regexp"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -56,6 +63,36 @@ func parseSpan(name string) (s span, ok bool) {
 	return s, err == nil && s.from >= 0 && s.from < s.to && s.name() == name
 }
 
+// rangeName names a range in the folder of its attempt.
+type rangeName struct {
+	span
+	hash string // of the object, if another had the name of the span; otherwise ""
+}
+
+func (n rangeName) name() string {
+	if n.hash == "" {
+		return n.span.name()
+	}
+	return strings.TrimSuffix(n.span.name(), ".gz") + "-" + n.hash + ".gz"
+}
+
+var hashPattern = regexp.MustCompile(`-([\da-f]{16})\.gz$`)
+
+func parseRangeName(name string) (n rangeName, ok bool) {
+	if parts := hashPattern.FindStringSubmatch(name); parts != nil {
+		n.hash = parts[1]
+		name = strings.TrimSuffix(name, parts[0]) + ".gz"
+	}
+	n.span, ok = parseSpan(name)
+	return n, ok
+}
+
+// content is what an object or a line of a pack holds.
+type content struct {
+	records   []spool.Record
+	createdNs int64 // as in [object]
+}
+
 // object collects consecutive records. The table has, for each, its stream, the time since the one before, and its
 // length; and the data of a record that ends the file.
 type object struct {
@@ -63,6 +100,7 @@ type object struct {
 	text, table []byte
 	at          int64 // of the last record, in Unix nanoseconds
 	ends        bool
+	createdNs   int64 // the first stamp of the execution; 0: not known
 }
 
 func (o *object) add(r spool.Record) {
@@ -89,6 +127,9 @@ func (o *object) encode() ([]byte, error) {
 	defer compressors.Put(w)
 	w.Extra = binary.LittleEndian.AppendUint16([]byte(subfield), uint16(crc32.Size+len(o.table)))
 	w.Extra = append(binary.LittleEndian.AppendUint32(w.Extra, crc32.ChecksumIEEE(o.table)), o.table...)
+	if o.createdNs != 0 {
+		w.Comment = strconv.FormatInt(o.createdNs, 10)
+	}
 	_, err := w.Write(o.text)
 	err = errors.Join(err, w.Close())
 	return data.Bytes(), err
@@ -109,28 +150,29 @@ func newCompressor(to io.Writer) *gzip.Writer {
 
 var errTable = errors.New("its table of records does not match its content")
 
-// decode returns the records of the object that is named after s. It inflates no more than the size of s.
-func decode(s span, data []byte) (records []spool.Record, err error) {
+// decode returns the content of the object that is named after s. It inflates no more than the size of s.
+func decode(s span, data []byte) (c content, err error) {
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
-		return nil, err
+		return c, err
 	}
 	const head = len(subfield) + 2 + crc32.Size
 	if len(r.Extra) < head || string(r.Extra[:len(subfield)]) != subfield ||
 		binary.LittleEndian.Uint32(r.Extra[head-crc32.Size:]) != crc32.ChecksumIEEE(r.Extra[head:]) {
-		return nil, errTable
+		return c, errTable
 	}
 	var text bytes.Buffer
 	if n, err := text.ReadFrom(io.LimitReader(r, s.size())); err != nil {
-		return nil, err
+		return c, err
 	} else if n == s.size() { // the range also has the records' headers
-		return nil, errTable
+		return c, errTable
 	}
-	records, err = decodeTable(s.from, bytes.NewBuffer(r.Extra[head:]), &text)
-	if err != nil || records[len(records)-1].Next != s.to {
-		return nil, errTable
+	c.createdNs, _ = strconv.ParseInt(r.Comment, 10, 64) // absent is 0
+	c.records, err = decodeTable(s.from, bytes.NewBuffer(r.Extra[head:]), &text)
+	if err != nil || c.records[len(c.records)-1].Next != s.to {
+		return c, errTable
 	}
-	return records, nil
+	return c, nil
 }
 
 // decodeTable returns at least one record. The first begins at offset.

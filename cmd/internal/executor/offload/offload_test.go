@@ -120,7 +120,7 @@ func inWorld(t *testing.T, test func(w *world)) {
 		w.writer = w.spool.Writer(id)
 		w.restart(false)
 		defer func() { w.stop() }()
-		w.Started(id, time.Now())
+		w.Started(id, 0, time.Now())
 		test(w)
 	})
 }
@@ -148,7 +148,7 @@ func (w *world) restart(stillRuns bool) {
 	w.must(err)
 	w.Sender = s
 	if stillRuns {
-		s.Started(id, time.Time{})
+		s.Started(id, 0, time.Time{})
 	}
 	ctx, cancel := context.WithCancel(w.Context())
 	var running sync.WaitGroup
@@ -454,8 +454,8 @@ func FuzzDecode(f *testing.F) {
 	data, _ := o.encode()
 	f.Add(data, o.to)
 	f.Fuzz(func(t *testing.T, data []byte, to int64) {
-		if records, err := decode(span{0, to}, data); err == nil && to > 0 && records[len(records)-1].Next != to {
-			t.Errorf("the records end at %d, not at %d", records[len(records)-1].Next, to)
+		if c, err := decode(span{0, to}, data); err == nil && to > 0 && c.records[len(c.records)-1].Next != to {
+			t.Errorf("the records end at %d, not at %d", c.records[len(c.records)-1].Next, to)
 		}
 	})
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
 const (
@@ -79,10 +78,12 @@ type packLine struct {
 	Output  string `json:"output"`
 	Raw     []byte `json:"raw,omitempty"` // the output, if it is not valid UTF-8
 	Table   []byte `json:"table"`         // as in an object
+
+	CreatedNs int64 `json:"created_ns,omitempty,string"` // likewise
 }
 
 func encodeLine(id orrery.AttemptID, o object) []byte {
-	l := packLine{Attempt: id.String(), Output: string(o.text), Table: o.table}
+	l := packLine{Attempt: id.String(), Output: string(o.text), Table: o.table, CreatedNs: o.createdNs}
 	if !utf8.Valid(o.text) {
 		l.Raw = o.text
 	}
@@ -90,18 +91,18 @@ func encodeLine(id orrery.AttemptID, o object) []byte {
 	return append(line, '\n')
 }
 
-func decodeLine(line []byte) (orrery.AttemptID, []spool.Record, error) {
+func decodeLine(line []byte) (orrery.AttemptID, content, error) {
 	var l packLine
 	err := json.Unmarshal(line, &l)
 	id, ok := parseAttempt(l.Attempt)
 	if err != nil || !ok {
-		return id, nil, errors.New("a line is not the output of an attempt")
+		return id, content{}, errors.New("a line is not the output of an attempt")
 	}
 	if l.Raw == nil {
 		l.Raw = []byte(l.Output)
 	}
 	records, err := decodeTable(0, bytes.NewBuffer(l.Table), bytes.NewBuffer(l.Raw))
-	return id, records, err
+	return id, content{records, l.CreatedNs}, err
 }
 
 // encodePack returns the pack of lines of one shelf, and how many it has. It leaves out those that are damaged.

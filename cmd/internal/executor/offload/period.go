@@ -19,8 +19,11 @@ const (
 
 var errOtherRun = orrery.Errorf(orrery.NotFound, "the archive has that of another run with this id")
 
-// Period is when an attempt can have written output, by its member's clock. The zero value is any time.
-type Period struct{ fromNs, toNs int64 } // 0: no bound
+// Period tells the output of an attempt from that of others with its id. The zero value admits any output.
+type Period struct {
+	createdNs    int64 // the first stamp of its execution; 0: not known
+	fromNs, toNs int64 // when it can have written output, by its member's clock; 0: no bound
+}
 
 // PeriodOf returns the period of an attempt of an execution. It has an end only if another state is known that may
 // have issued the id: a rollback that nobody notices leaves only earlier output, and a clock may be set ahead.
@@ -29,6 +32,7 @@ func PeriodOf(x *orrerypb.ExecutionRecord, a *orrerypb.AttemptRecord, mayShareID
 	if mayShareID {
 		skew = int64(usualSkew)
 	}
+	p.createdNs = restore.FirstCreatedNs(x)
 	assigned, ended := a.GetAssignedNs(), a.GetEndedNs()
 	if assigned == 0 { // its record is gone
 		assigned, ended = min(x.GetCreatedNs(), restore.FirstCreatedNs(x)), x.GetClosedNs()
@@ -51,8 +55,12 @@ func (p Period) Has(at time.Time) bool {
 
 func (p Period) endsBefore(at time.Time) bool { return p.toNs != 0 && at.UnixNano() > p.toNs }
 
-// hasAll reports whether the records of an object begin in the period, and have no text after it.
-func (p Period) hasAll(records []spool.Record) bool {
+// admits reports whether an object names no other execution, begins in the period, and has no text after it.
+func (p Period) admits(c content) bool {
+	if spool.StampsDiffer(c.createdNs, p.createdNs) {
+		return false
+	}
+	records := c.records
 	first := slices.IndexFunc(records, func(r spool.Record) bool { return len(r.Data) > 0 && r.At.UnixNano() > 0 })
 	isLate := func(r spool.Record) bool { return len(r.Data) > 0 && !r.Ends() && p.endsBefore(r.At) }
 	return first < 0 || (p.Has(records[first].At) && !slices.ContainsFunc(records, isLate))

@@ -56,17 +56,15 @@ func (r *Reader) openPacked(
 }
 
 func (r *Reader) copyLine(line []byte, in Period) (*Output, error) {
-	a, records, err := decodeLine(line)
+	a, c, err := decodeLine(line)
 	if err != nil {
 		return nil, err
 	}
-	if !in.hasAll(records) {
+	if !in.admits(c) {
 		return nil, errOtherRun
 	}
 	return r.newCopy(a, "", func(j *joiner) error {
-		for _, record := range records {
-			j.add(record)
-		}
+		j.addAll(c)
 		return nil
 	})
 }

@@ -36,8 +36,8 @@ type Reader struct {
 	archive   archive.Bucket
 	downloads chan struct{} // bounds the downloads, and so the memory
 
-	ranges     recent[map[orrery.AttemptID][]span] // by shelf
-	packNames  recent[[]packName]                  // likewise
+	ranges     recent[map[orrery.AttemptID][]rangeName] // by shelf
+	packNames  recent[[]packName]                       // likewise
 	packs      recent[pack]
 	executions recent[Found]
 
@@ -58,6 +58,7 @@ type Output struct {
 	// Intact is the offset up to which the copy equals the member's file.
 	Intact int64
 
+	unmarked bool // some of it does not name its execution
 	traits   traits
 	period   Period
 	problems []string
@@ -77,6 +78,9 @@ func (o *Output) Missing() string {
 	}
 	return text
 }
+
+// NamesExecution reports whether all of the copy says which execution it is of, so that it cannot be another's.
+func (o *Output) NamesExecution() bool { return !o.unmarked }
 
 // Close releases the copy.
 func (o *Output) Close() {
@@ -111,6 +115,37 @@ func (r *Reader) Open(ctx context.Context, on Origin, a orrery.AttemptID, in Per
 		return nil, noRanges
 	}
 	return o, err
+}
+
+// HasEnd returns nil if the archive has the last range of an attempt's output, and the error orrery.NotFound if it does
+// not. It reads at most that range.
+func (r *Reader) HasEnd(ctx context.Context, on Origin, a orrery.AttemptID, in Period) error {
+	folder := on.folderOf(a)
+	if o := r.kept(folder, in); o != nil {
+		o.Close()
+		return nil
+	}
+	objects, err := r.archive.List(ctx, folder)
+	if err != nil {
+		return err
+	}
+	var last rangeName
+	for _, o := range objects {
+		if s, ok := parseRangeName(o.Name); ok && s.to > last.to {
+			last = s
+		}
+	}
+	if last.to == 0 {
+		return notSent(folder)
+	}
+	data, err := archive.Read(ctx, r.archive, folder+last.name(), maxObject)
+	if err != nil && !concernsObject(err) {
+		return err
+	}
+	if c, err := decode(last.span, data); err != nil || !c.records[len(c.records)-1].Ends() {
+		return orrery.Errorf(orrery.NotFound, "the archive lacks the end in %s", folder)
+	}
+	return nil
 }
 
 // concernsObject reports whether an error is about one object, so that others are worth trying.
@@ -152,11 +187,11 @@ func (r *Reader) openListed(
 	if err != nil {
 		return nil, err
 	}
-	var spans []span
+	var spans []rangeName
 	dropped := false
 	for _, o := range objects {
 		dropped = dropped || o.Name == droppedName
-		if s, ok := parseSpan(o.Name); ok {
+		if s, ok := parseRangeName(o.Name); ok {
 			spans = append(spans, s)
 		}
 	}
@@ -182,7 +217,7 @@ type ending struct {
 }
 
 func (r *Reader) download(
-	ctx context.Context, a orrery.AttemptID, in Period, folder string, spans []span, end ending,
+	ctx context.Context, a orrery.AttemptID, in Period, folder string, spans []rangeName, end ending,
 ) (*Output, error) {
 	select {
 	case r.downloads <- struct{}{}:
@@ -190,9 +225,12 @@ func (r *Reader) download(
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	slices.SortFunc(spans, func(a, b span) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to)) })
+	slices.SortStableFunc(spans, func(a, b rangeName) int {
+		return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to))
+	})
 	o, err := r.newCopy(a, folder, func(j *joiner) error {
 		j.period = in
+		j.wanted = in
 		if err := j.join(ctx, spans); err != nil {
 			return err
 		}
@@ -273,6 +311,7 @@ func (r *Reader) cacheIfComplete(o *Output) {
 type joiner struct {
 	*Output
 	file     *bufio.Writer // its first error is reported by Flush
+	wanted   Period        // has the execution of the first object, if no record names one
 	offset   int64         // in the member's file
 	at       time.Time     // of the last record
 	midLine  bool
@@ -282,7 +321,7 @@ type joiner struct {
 }
 
 // join copies each record once, from the first object that has it.
-func (j *joiner) join(ctx context.Context, spans []span) error {
+func (j *joiner) join(ctx context.Context, spans []rangeName) error {
 	var read int64 // damaged and overlapping objects count too: they cost as much
 	for _, s := range spans {
 		if s.to <= j.offset || j.ended {
@@ -301,9 +340,9 @@ func (j *joiner) join(ctx context.Context, spans []span) error {
 		if err != nil && !concernsObject(err) {
 			return err
 		}
-		var records []spool.Record
+		var c content
 		if err == nil {
-			records, err = decode(s, data)
+			c, err = decode(s.span, data)
 		}
 		switch {
 		case orrery.CodeOf(err) == orrery.NotFound:
@@ -312,16 +351,22 @@ func (j *joiner) join(ctx context.Context, spans []span) error {
 			j.unread = append(j.unread, err.Error())
 		case err != nil:
 			j.unread = append(j.unread, fmt.Sprintf("%s in the archive is damaged: %v", name, err))
-		case !j.period.hasAll(records):
+		case !j.wanted.admits(c):
 			j.unread = append(j.unread, name+" in the archive is of another run with this id")
 			j.sawOther = true
-			continue
-		}
-		for _, r := range records {
-			j.add(r)
+		default:
+			j.addAll(c)
 		}
 	}
 	return nil
+}
+
+func (j *joiner) addAll(c content) {
+	j.unmarked = j.unmarked || c.createdNs == 0
+	j.wanted.createdNs = cmp.Or(j.wanted.createdNs, c.createdNs)
+	for _, r := range c.records {
+		j.add(r)
+	}
 }
 
 func (j *joiner) add(r spool.Record) {

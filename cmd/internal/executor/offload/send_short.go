@@ -17,7 +17,13 @@ import (
 
 // addShort has the output of an attempt sent in a pack. Its result has all of it.
 func (s *Sender) addShort(id orrery.AttemptID, r orrery.Result) {
-	wake, err := s.packer.add(id, s.shortOutput(id, r))
+	o := s.shortOutput(id, r)
+	s.mu.Lock()
+	if a := s.attempts[id]; a != nil {
+		o.createdNs = a.createdNs
+	}
+	s.mu.Unlock()
+	wake, err := s.packer.add(id, o)
 	if err != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()

@@ -64,7 +64,8 @@ type attempt struct {
 	gone     bool      // some of it was dropped
 	failures int
 
-	mayBeStored bool // the archive may have the range that is being sent
+	createdNs   int64 // as given to Started
+	mayBeStored bool  // the archive may have the range that is being sent
 }
 
 func (a *attempt) runs() bool { return !a.due.IsZero() }
@@ -99,8 +100,9 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 	return s, cmp.Or(err, packErr)
 }
 
-// Started announces an attempt that runs, since a time that is zero if it is unknown.
-func (s *Sender) Started(id orrery.AttemptID, since time.Time) {
+// Started announces an attempt that runs, since a time that is zero unless it starts only now. createdNs is the first
+// stamp of its execution, or 0.
+func (s *Sender) Started(id orrery.AttemptID, createdNs int64, since time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := since.Add(s.cfg.Every)
@@ -108,9 +110,14 @@ func (s *Sender) Started(id orrery.AttemptID, since time.Time) {
 		s.nextRound = due
 		signal(s.ranges.wake)
 	}
-	if s.attempts[id] == nil {
+	switch former := s.attempts[id]; {
+	case former == nil:
 		s.attempts[id] = &attempt{note: note{id: id}}
+	case !former.runs() && !since.IsZero(): // its offsets are in a file that this start replaces
+		s.drop(former, errors.New("another attempt has its id"))
+		s.attempts[id] = &attempt{note: note{id: id}, file: former.file}
 	}
+	s.attempts[id].createdNs = createdNs
 	s.attempts[id].due = due
 }
 
@@ -318,6 +325,7 @@ func (s *Sender) collect(a attempt, text int) (b batch, err error) {
 		text = maxText
 	}
 	b.span = span{a.sending.from, a.sending.from}
+	b.createdNs = s.cfg.Spool.CreatedNs(a.id)
 	complete := func() bool { return b.full(text) || (b.to > b.from && b.to == a.sending.to) }
 	err = s.cfg.Spool.Stored(a.id, b.from, func(r spool.Record) bool {
 		if !r.Ends() || !a.runs() {

@@ -41,12 +41,12 @@ func TestThePeriodOfAnAttempt(t *testing.T) {
 		AssignedNs: at(0), EndedNs: at(10), Result: &orrerypb.Result{StartedNs: at(-500), FinishedNs: at(-490)},
 	}
 	for name, c := range map[string]struct{ got, want Period }{
-		"a clock that is behind": {PeriodOf(x, behind, true), Period{at(-500), at(10)}},
-		"no other state":         {PeriodOf(x, behind, false), Period{at(-500), 0}},
-		"lost":                   {PeriodOf(x, lost, true), Period{at(-1), at(11)}},
-		"lost, no other state":   {PeriodOf(x, lost, false), Period{at(-60), 0}},
-		"ended by a restore":     {PeriodOf(restored, lost, true), Period{at(-1), 0}},
-		"an earlier attempt":     {PeriodOf(x, nil, true), Period{at(-101), at(101)}},
+		"a clock that is behind": {PeriodOf(x, behind, true), Period{at(-100), at(-500), at(10)}},
+		"no other state":         {PeriodOf(x, behind, false), Period{at(-100), at(-500), 0}},
+		"lost":                   {PeriodOf(x, lost, true), Period{at(-100), at(-1), at(11)}},
+		"lost, no other state":   {PeriodOf(x, lost, false), Period{at(-100), at(-60), 0}},
+		"ended by a restore":     {PeriodOf(restored, lost, true), Period{0, at(-1), 0}},
+		"an earlier attempt":     {PeriodOf(x, nil, true), Period{at(-100), at(-101), at(101)}},
 		"no record":              {PeriodOf(nil, nil, true), Period{}},
 	} {
 		if c.got != c.want {

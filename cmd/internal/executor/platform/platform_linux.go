@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // Current returns the features of this system.
@@ -165,8 +166,8 @@ func parseRunAs(runAs string) ([]User, error) {
 	for text := range strings.SplitSeq(runAs, ",") {
 		text = strings.TrimSpace(text)
 		u, err := findUser("run-as", text)
-		if err == nil && (u.Credential.Uid == 0 || int(u.Credential.Uid) == os.Geteuid()) {
-			err = orrery.Invalidf("run-as %q: jobs could do everything the agent can: expected a user other than root and the agent's own", text)
+		if err == nil && text != placement.Root && (u.Credential.Uid == 0 || int(u.Credential.Uid) == os.Geteuid()) {
+			err = orrery.Invalidf("run-as %q: jobs could do everything the agent can: expected a user other than the agent's own, or else root by that name", text)
 		}
 		all = append(all, u)
 		if err != nil {
@@ -184,6 +185,9 @@ func CheckRunAs(runAs string) error {
 	}
 	if _, err := parseRunAs(runAs); err != nil {
 		return err
+	}
+	if first, _, _ := strings.Cut(runAs, ","); strings.TrimSpace(first) == placement.Root {
+		return orrery.Invalidf("run-as %q: jobs without su would run as root: expected another user first, as in jobs,root", runAs)
 	}
 	var missing []string
 	for _, needed := range []struct {

@@ -30,3 +30,6 @@ func CheckRunAs(runAs string) error {
 
 // CanRun reports whether a user may run a program. Without modes, that is assumed.
 func CanRun(name, program string) bool { return true }
+
+// OnlyUser returns "", as there are no processes here.
+func OnlyUser() string { return "" }

@@ -191,3 +191,11 @@ func commandOutput(program string, args ...string) string {
 	}
 	return string(out)
 }
+
+// OnlyUser returns the name of this process's user if it cannot start processes as another, or else "".
+func OnlyUser() string {
+	if canSetGroups() {
+		return ""
+	}
+	return currentUser().Name
+}

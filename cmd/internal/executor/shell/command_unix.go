@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/option"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -39,7 +39,9 @@ type command struct {
 	resultsLimit int           // in bytes
 	resultsGuard *resultsGuard // nil: no job follows this one
 	items        task.Items
-	itemsFile    itemsFile
+	itemsFile    inputFile
+	scriptFile   inputFile
+	successCodes option.Codes // besides 0
 }
 
 var shellOptions, _ = orrery.ExecutorOptions(orrery.ExecutorShell)
@@ -55,6 +57,7 @@ func parseCommand(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (c command
 	c = command{
 		env: o.Variables("env"), cwd: o.Text("cwd"), su: o.Text("su"), payload: o.Bytes("payload"),
 		timeout: o.Duration("timeout"), memLimit: o.Size("mem_limit"), keep: o.Switch("keep_children"),
+		successCodes: option.SuccessCodes(o),
 	}
 	c.Command, err = task.ReadCommand(run, o)
 	if err != nil {
@@ -71,7 +74,7 @@ func newProgram(c command, u platform.User, run *orrerypb.RunAttempt, s *supervi
 		env.Set(v.Name, v.Value)
 	}
 	for _, v := range c.env {
-		define(env, v)
+		env.Set(v.Name, option.ExpandVariable(v, env.Get))
 	}
 	if c.results != "" {
 		env.Set(orrery.ResultsVariable, string(c.results))
@@ -125,20 +128,6 @@ func baseEnvironment(u platform.User, more []string) *task.Variables {
 	}
 	env.Set("PATH", cmp.Or(env.Get("PATH"), defaultPath))
 	return env
-}
-
-var reference = regexp.MustCompile(`\$(\w+|\{\w+\})`)
-
-// define sets a job's variable. A reference to itself in its value is replaced by the previous
-// value, as in PATH=/opt/bin:$PATH; everything else is literal.
-func define(v *task.Variables, p orrery.Pair) {
-	before := v.Get(p.Name)
-	v.Set(p.Name, reference.ReplaceAllStringFunc(p.Value, func(r string) string {
-		if strings.Trim(r, "${}") == p.Name {
-			return before
-		}
-		return r
-	}))
 }
 
 // findProgram looks for a program as a shell would, in the job's PATH and then the
@@ -212,6 +201,9 @@ func startError(cmd *program, u platform.User, c command, err error) error {
 	}
 	if errors.Is(err, syscall.EPERM) && u.Credential != nil {
 		return orrery.Invalidf("the agent cannot run it as %s: that needs root, or CAP_SETUID and CAP_SETGID", u.Name)
+	}
+	if c.Script != "" && errors.Is(err, fs.ErrNotExist) {
+		return orrery.Invalidf("script: its interpreter %s does not exist on this member", cmd.Path)
 	}
 	if c.Shell && errors.Is(err, fs.ErrNotExist) {
 		if c.Operator != "" {

@@ -126,7 +126,7 @@ func (sh *Executor) planCommand(c command, run *orrerypb.RunAttempt, s *supervis
 	return task.Plan{Timeout: c.timeout, Start: start, CallsBegin: true}, nil
 }
 
-// withFiles returns c with the names of its files for results and items. It fails if the temporary directory hangs.
+// withFiles returns c with the names of its files for results, items and its script. It fails if the temporary directory hangs.
 func (sh *Executor) withFiles(c command, u platform.User, run *orrerypb.RunAttempt) (command, error) {
 	var base string
 	var guard *resultsGuard
@@ -147,7 +147,11 @@ func (sh *Executor) withFiles(c command, u platform.User, run *orrerypb.RunAttem
 		c.results = guard.results
 	}
 	if c.items.Offered {
-		c.itemsFile = itemsFile(base + ".items")
+		c.itemsFile = inputFile(base + ".items")
+	}
+	if c.Script != "" {
+		c.scriptFile = inputFile(base + ".script")
+		c.Args = append(c.Args, string(c.scriptFile))
 	}
 	return c, nil
 }
@@ -168,6 +172,12 @@ func (sh *Executor) removeFile(u platform.User, path string) {
 			return u.Do(func() error { return os.Remove(path) })
 		})
 	}
+}
+
+// removeInput removes the files that an attempt was given to read.
+func (sh *Executor) removeInput(u platform.User, c command) {
+	sh.removeFile(u, string(c.itemsFile))
+	sh.removeFile(u, string(c.scriptFile))
 }
 
 // job is a running shell attempt.
@@ -212,7 +222,7 @@ func (sh *Executor) run(
 	defer func() {
 		if err != nil {
 			pipes.closeParent()
-			sh.removeFile(u, string(c.itemsFile))
+			sh.removeInput(u, c)
 			c.resultsGuard.end()
 		}
 	}()
@@ -221,6 +231,11 @@ func (sh *Executor) run(
 	})
 	if err != nil {
 		return nil, fmt.Errorf("write $%s: %w", jobs.ItemsVariable, err)
+	}
+	if c.Script != "" {
+		if err := sh.prepare(func() error { return c.scriptFile.write(u, []byte(c.Script)) }); err != nil {
+			return nil, fmt.Errorf("write the script to a file: %w", err)
+		}
 	}
 	cmd.Files, err = pipes.open(c.payload != nil, sh.reaper.null)
 	if err != nil {
@@ -258,6 +273,7 @@ func (sh *Executor) run(
 		case status := <-j.group.exited:
 			left = j.cleanUp()
 			e = task.Exit{Code: exitCode(status), Message: cmp.Or(j.reason(), describeExit(status, c.Shell))}
+			e.Accepted = status.Exited() && j.reason() == "" && c.successCodes.Has(e.Code)
 		case <-j.unkillable:
 			j.reaper.each(func(m platform.Process) {
 				if m.PGID == j.group.pgid {
@@ -272,7 +288,7 @@ func (sh *Executor) run(
 		e.Cost = j.cost(left)
 		j.remove(left)
 		lost := c.resultsGuard.check(out) // before the removals free any space
-		sh.removeFile(u, string(c.itemsFile))
+		sh.removeInput(u, c)
 		e.Results, e.BadResults = sh.takeResults(u, c)
 		c.resultsGuard.end()
 		if lost != nil {
@@ -548,8 +564,8 @@ func removeAsOwner(folder string) {
 	if err != nil {
 		return
 	}
-	if owner := info.Sys().(*syscall.Stat_t); owner.Uid != 0 {
-		// Attempts that this process may not end never run as root.
+	owner := info.Sys().(*syscall.Stat_t)
+	if info.IsDir() {
 		_ = platform.User{Credential: &syscall.Credential{Uid: owner.Uid, Gid: owner.Gid}}.Do(func() error {
 			return os.RemoveAll(folder)
 		})

@@ -3,7 +3,11 @@ package spool
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"syscall"
+
+	"github.com/orrery-scheduler/orrery"
 )
 
 // Beyond the total limit, the scope that has most loses its oldest output, so that no team erases another's.
@@ -11,7 +15,8 @@ import (
 // A symbolic link beside a file names its scope, for the next supervisor. Unlike a record in the file, earlier releases
 // ignore it. Where links cannot be made, files count as those of no scope after a restart.
 
-const scopeSuffix = ".scope"
+// Another link has the stamp of its execution. The file's name has only the id, which two states of a cluster can issue.
+const scopeSuffix, createdSuffix = ".scope", ".created"
 
 // holding is the files of ended attempts of one scope.
 type holding struct {
@@ -41,24 +46,48 @@ func (d *Dir) forget(scope string, i int) {
 	}
 }
 
-func markScope(file, scope string) {
+// setLinks gives a new file its links, in place of an earlier one's. Without them, it only loses their protection.
+func setLinks(file, scope string, createdNs int64) {
+	removeLinks(file)
 	if scope != "" {
-		_ = os.Symlink(scope, file+scopeSuffix) // without it, the file only loses its protection
+		_ = os.Symlink(scope, file+scopeSuffix)
 	}
+	if createdNs != 0 {
+		_ = os.Symlink(strconv.FormatInt(createdNs, 10), file+createdSuffix)
+	}
+}
+
+// removeLinks removes the links of a file. If that fails, the next start tries again.
+func removeLinks(file string) {
+	_ = syscall.Unlink(file + scopeSuffix) // os.Remove takes two calls for one that is absent
+	_ = syscall.Unlink(file + createdSuffix)
+}
+
+// CreatedNs returns what [Writer.OfExecution] was given for the output of an attempt, or 0 if that is not known.
+func (s *Spool) CreatedNs(a orrery.AttemptID) int64 {
+	text, _ := os.Readlink(file(s.dir, a) + createdSuffix)
+	ns, _ := strconv.ParseInt(text, 10, 64)
+	return ns
+}
+
+// StampsDiffer reports whether two stamps are known to be of different executions.
+func StampsDiffer(createdNs, otherNs int64) bool {
+	return createdNs != 0 && otherNs != 0 && createdNs != otherNs
 }
 
 // scopesIn returns the scopes of the files in a directory, by name. It deletes the links of files that are gone.
 func scopesIn(dir string, entries []os.DirEntry) map[string]string {
 	scopes := map[string]string{}
 	for _, e := range entries {
-		name, isLink := strings.CutSuffix(e.Name(), scopeSuffix)
-		if !isLink {
+		suffix := filepath.Ext(e.Name())
+		if suffix != scopeSuffix && suffix != createdSuffix {
 			continue
 		}
+		name := strings.TrimSuffix(e.Name(), suffix)
 		if _, err := os.Lstat(filepath.Join(dir, name)); os.IsNotExist(err) {
 			_ = os.Remove(filepath.Join(dir, e.Name())) // the next start tries again
-		} else if scope, err := os.Readlink(filepath.Join(dir, e.Name())); err == nil {
-			scopes[name] = scope
+		} else if suffix == scopeSuffix {
+			scopes[name], _ = os.Readlink(filepath.Join(dir, e.Name())) // or else it has none
 		}
 	}
 	return scopes

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 )
 
@@ -45,4 +46,23 @@ func TestTheScopeWithMostLosesItsOutput(t *testing.T) {
 	d.Limit(limits)
 	write("busy", 6, 7, 8)
 	want("1.0.1 1.0.1.scope 7.0.1 7.0.1.scope 8.0.1 8.0.1.scope")
+}
+
+func TestAStampLastsAsLongAsItsFile(t *testing.T) {
+	path, a := t.TempDir(), orrery.AttemptID{Execution: 1, N: 1}
+	d, err := spool.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, stamp := range []int64{1, 0, 2} {
+		w := d.Writer(a).OfExecution(stamp)
+		w.Write(spool.Stdout, []byte("text"))
+		if _, err := w.Close(); err != nil || d.Reader().CreatedNs(a) != stamp {
+			t.Errorf("the stamp is %d, want %d: %v", d.Reader().CreatedNs(a), stamp, err)
+		}
+	}
+	d.Limit(spool.Limits{Total: 1})
+	if left, _ := os.ReadDir(path); len(left) != 0 {
+		t.Errorf("the spool still has %v", left)
+	}
 }

@@ -301,6 +301,9 @@ const Repeated = "sent again: "
 // Own formats a line from Orrery within an attempt's output.
 func Own(text string) []byte { return []byte(own + text + "\n") }
 
+// IsOwn reports whether a piece of output begins with a line from Orrery.
+func IsOwn(piece []byte) bool { return bytes.HasPrefix(bytes.TrimLeft(piece, "\n"), []byte(own)) }
+
 // Show returns the output for a record, in at most n bytes: the reason of a failure, and as
 // much of the end as fits.
 func (t *Tail) Show(why string, n int) (text []byte, truncated bool) {

@@ -114,9 +114,7 @@ func (d *Dir) Sweep() {
 		}
 		d.forget(scope, busy[scope])
 		_ = os.Remove(path)
-		if scope != "" { // if this fails, the next start finds the file again
-			_ = os.Remove(path + scopeSuffix)
-		}
+		removeLinks(path)
 	}
 }
 
@@ -139,10 +137,11 @@ func (d *Dir) nextToDelete(before time.Time, busy map[string]int) (scope string,
 // Writer writes one attempt's output. It creates the file with the first byte. It is safe for
 // concurrent use.
 type Writer struct {
-	dir     *Dir
-	attempt orrery.AttemptID
-	scope   string
-	limit   int64
+	dir       *Dir
+	attempt   orrery.AttemptID
+	scope     string
+	createdNs int64
+	limit     int64
 
 	mu        sync.Mutex
 	file      *os.File
@@ -171,12 +170,20 @@ func (w *Writer) RemoveStale() {
 	path := file(w.dir.path, w.attempt)
 	if info, err := os.Lstat(path); err == nil && info.Mode().IsRegular() {
 		_ = os.Remove(path) // the first write replaces it too
+		removeLinks(path)
 	}
 }
 
 // InScope says which scope the output counts for, before the first write. It returns w.
 func (w *Writer) InScope(scope string) *Writer {
 	w.scope = scope
+	return w
+}
+
+// OfExecution tells w when the attempt's execution was created, or 0 if that is unknown. Call it before the first
+// write. It returns w.
+func (w *Writer) OfExecution(createdNs int64) *Writer {
+	w.createdNs = createdNs
 	return w
 }
 
@@ -245,13 +252,14 @@ func (w *Writer) append(r Record) bool {
 			return false
 		}
 		write(w.file)
-		markScope(w.file.Name(), w.scope)
+		setLinks(w.file.Name(), w.scope, w.createdNs)
 	}
 	if _, err := w.file.WriteAt(r.Encode(), w.size); err != nil {
 		w.err = err
 		_ = w.file.Truncate(w.size) // the disk is full: shrinking still works
 		if w.size == 0 {            // without a file, readers get the end of the output from the state, and a warning
 			_ = os.Remove(w.file.Name())
+			removeLinks(w.file.Name())
 			_ = w.file.Close()
 			w.file = nil
 		}

@@ -42,6 +42,7 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 		panic("supervisor: a task has succeeded without calling Begin") // after a crash, it would have run twice
 	}
 	refusal := cmp.Or(p.refusal, e.Refusal)
+	isSuccess := e.Code == 0 || e.Accepted
 	switch {
 	case s.finished: // the journal may be closed: the next supervisor finds the result
 	case refusal != "" && (p.reason == "" || p.reason == orrery.ReasonTimeout): // the disk may have used up the timeout
@@ -52,9 +53,9 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 		s.end(p, p.reason, e)
 	case e.Reason != "":
 		s.end(p, e.Reason, e)
-	case e.Code == 0 && e.BadResults != nil:
+	case isSuccess && e.BadResults != nil:
 		s.end(p, orrery.ReasonResults, task.Exit{Message: p.out.Masks.Apply(e.BadResults.Error()), Cost: e.Cost})
-	case e.Code == 0:
+	case isSuccess:
 		s.end(p, orrery.ReasonNone, e)
 	default:
 		s.end(p, orrery.ReasonExit, e)
@@ -79,6 +80,7 @@ func (s *Supervisor) end(p *process, reason orrery.Reason, e task.Exit) {
 	p.result.Reason = reason
 	p.result.ExitCode = e.Code
 	p.result.Cost = e.Cost
+	p.result.RetryAfter = e.RetryAfter
 	p.outputCut = e.OutputCut
 	p.result.Succeeded = reason == orrery.ReasonNone
 	switch {
@@ -184,6 +186,7 @@ func (s *Supervisor) completeResult(p *process) {
 	}
 	s.setResults(p)
 	p.setOutput(p.out.Tail, truncated)
+	p.result.Excerpt = p.excerpt()
 	s.runProcessors(p, truncated)
 }
 

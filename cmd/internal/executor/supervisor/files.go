@@ -38,6 +38,7 @@ const (
 	socketFile  = "socket"
 	journalFile = "journal"
 	logFile     = "log"
+	stderrFile  = "stderr"
 )
 
 // SpoolDir returns the directory for the output of a member's attempts.

@@ -77,7 +77,7 @@ func filled(run *orrerypb.RunAttempt, executor string, secrets map[string]string
 	}
 	config, err := option.FillAllowing(executor, run.GetExecutorConfig(), secrets, withDate, run.GetSlashParams())
 	if err != nil {
-		return nil, err
+		return nil, option.AdviseScope(err, run.GetConfinement().GetScope())
 	}
 	if len(params) == 0 && maps.Equal(config, run.GetExecutorConfig()) {
 		return run, nil

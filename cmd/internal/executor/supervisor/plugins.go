@@ -178,6 +178,7 @@ func (s *Supervisor) runPluginProcessor(p *process, proc processor.Config, trunc
 		p.setOutput(p.out.Tail, truncated)
 		return
 	}
+	p.result.Excerpt = nil // it may have text that the plugin has removed
 	whole := given.Bytes()
 	if !bytes.Equal(returned.Bytes(), whole[max(0, len(whole)-orrery.MaxChainOutput):]) {
 		p.setOutput(returned, truncated)

@@ -55,6 +55,22 @@ func (p *process) setOutput(t *spool.Tail, truncated bool) {
 	}
 }
 
+// excerpt returns the part of the output that explains the failure of p, or nil if the record's output shows it. Call
+// it after setOutput.
+func (p *process) excerpt() []byte {
+	if p.failure == "" {
+		return nil
+	}
+	if p.run.GetExecutor() != orrery.ExecutorHTTP {
+		return p.out.Excerpt()
+	}
+	head := p.out.Head()
+	if !p.result.Truncated && bytes.HasPrefix(spool.Written(p.result.Output), head) {
+		return nil
+	}
+	return head
+}
+
 func unlessSame(text, as []byte) []byte {
 	if len(text) == 0 || bytes.Equal(text, as) {
 		return nil

@@ -400,6 +400,28 @@ func IsRunning(dir string) bool {
 	return lock == nil && err == nil
 }
 
+// CreateStderr creates the file that a new supervisor in dir inherits as its standard error. The file is locked for as
+// long as a process has it open, which [HasProcess] looks for.
+func CreateStderr(dir string) (*os.File, error) {
+	f, err := os.OpenFile(filepath.Join(dir, stderrFile), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err == nil {
+		_ = unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) // a supervisor works without it
+	}
+	return f, err
+}
+
+// HasProcess reports whether the directory has a supervisor that is running, or that is still starting.
+func HasProcess(dir string) bool {
+	f, err := os.Open(filepath.Join(dir, stderrFile))
+	if err != nil {
+		return IsRunning(dir)
+	}
+	defer f.Close()
+	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // see IsRunning
+	return errors.Is(err, unix.EWOULDBLOCK) || IsRunning(dir)
+}
+
 // Kill kills the supervisor in dir, and with it its attempts. It does not wait.
 func Kill(dir string) error { return sendSignal(dir, unix.SIGKILL) }
 

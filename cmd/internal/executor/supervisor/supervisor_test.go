@@ -408,3 +408,15 @@ func TestExpiredPermit(t *testing.T) {
 		})
 	}
 }
+
+func TestTheAdviceForAMissingSecretNamesTheScope(t *testing.T) {
+	for scope, want := range map[string]string{"": "`orrery secret set db`", "shop": "`orrery secret set db` and `--scope shop`"} {
+		run := &orrerypb.RunAttempt{
+			ExecutorConfig: map[string]string{"command": "true", "env": `PW={{secret "db"}}`},
+			Confinement:    &orrerypb.Confinement{Scope: scope},
+		}
+		if _, err := filled(run, orrery.ExecutorShell, nil); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("in scope %q: %v", scope, err)
+		}
+	}
+}

@@ -19,13 +19,22 @@ type Command struct {
 	Args     []string // the program first, by name or path
 	Shell    bool     // Args run a shell that reads the command
 	Operator string   // the shell syntax that made a shell necessary; "": the job asked for one
+	Script   string   // the text of a file whose path is to follow Args; "": there is none
 }
 
-// ReadCommand converts the options command and shell to a call of that shell, or to split words.
+// ReadCommand converts the options command and shell to a call of that shell or of a script's interpreter, or to split
+// words.
 func ReadCommand(run *orrerypb.RunAttempt, o *orrery.OptionValues) (c Command, err error) {
 	text, shell := option.CommandText(o.Text("command")), o.Shell("shell")
 	if strings.TrimSpace(text) == "" {
 		return c, orrery.Invalidf("command: missing")
+	}
+	if shell == option.ShellScript {
+		c = Command{Args: option.Interpreter(text), Script: text}
+		if c.Args == nil {
+			return c, orrery.Invalidf("script: its first line names no interpreter")
+		}
+		return c, nil
 	}
 	if !o.Has("shell") {
 		if operator, ok := orrery.NeedsShellWith(text, slices.Collect(maps.Keys(run.GetParams().GetPlain()))); ok {

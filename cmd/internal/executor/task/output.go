@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 
 	"github.com/orrery-scheduler/orrery"
@@ -33,7 +34,8 @@ type Output struct {
 	mu      sync.Mutex
 	spooler spooler
 	Tail    *spool.Tail
-	Stdout  *spool.Tail                 // of that stream alone
+	Stdout  *spool.Tail // of that stream alone
+	ends    streamEnds
 	maskers [spool.Stderr + 1]masker    // by stream
 	stored  [spool.Stderr + 1]position  // the end of each stream, after masking
 	replays [spool.Stderr + 1]*position // how much of it was written again, see Rewind; nil: all
@@ -69,7 +71,7 @@ func (at position) after(p []byte) position {
 // NewOutput returns the output of an attempt, in which secrets are masked.
 func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, secrets map[string]string) *Output {
 	o := TailOnly(secrets)
-	o.spooler.file = dir.Writer(id).InScope(run.GetConfinement().GetScope())
+	o.spooler.file = dir.Writer(id).InScope(run.GetConfinement().GetScope()).OfExecution(run.GetCreatedNs())
 	o.hasProcessors = len(run.GetProcessors()) > 0
 	return o
 }
@@ -78,7 +80,12 @@ func NewOutput(dir *spool.Dir, id orrery.AttemptID, run *orrerypb.RunAttempt, se
 // SetSecrets.
 func ResumeOutput(dir *spool.Dir, id orrery.AttemptID) *Output {
 	o := TailOnly(nil)
-	o.spooler.file = dir.Resume(id, func(r spool.Record) { o.store(r.Stream, r.Data) })
+	o.spooler.file = dir.Resume(id, func(r spool.Record) {
+		o.store(r.Stream, r.Data)
+		if r.Stream == spool.Stdout || !spool.IsOwn(r.Data) {
+			o.ends.add(r.Stream, r.Data, r.At)
+		}
+	})
 	o.spooler.used = true
 	return o
 }
@@ -131,7 +138,8 @@ func (w streamWriter) Write(p []byte) (int, error) {
 func (o *Output) Write(stream spool.Stream, p []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.store(stream, o.maskers[stream].write(p))
+	added := o.store(stream, o.maskers[stream].write(p))
+	o.ends.add(stream, added, time.Now())
 }
 
 // Flush flushes buffered data after the attempt's last write.
@@ -139,7 +147,8 @@ func (o *Output) Flush() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for stream := range o.maskers {
-		o.store(spool.Stream(stream), o.maskers[stream].flush())
+		added := o.store(spool.Stream(stream), o.maskers[stream].flush())
+		o.ends.add(spool.Stream(stream), added, time.Now())
 	}
 }
 
@@ -150,7 +159,8 @@ func (o *Output) Bytes() []byte {
 	return slices.Clone(o.Tail.Bytes())
 }
 
-func (o *Output) store(stream spool.Stream, p []byte) {
+// store appends masked text to a stream. It returns the part that was not skipped after a Rewind.
+func (o *Output) store(stream spool.Stream, p []byte) (added []byte) {
 	for replay := o.replays[stream]; replay != nil && len(p) > 0; p = p[1:] {
 		*replay = replay.after(p[:1])
 		if replay.offset > o.stored[stream].offset {
@@ -164,6 +174,7 @@ func (o *Output) store(stream spool.Stream, p []byte) {
 		_, _ = o.Stdout.Write(p)
 	}
 	o.spooler.write(stream, p)
+	return p
 }
 
 // WriteAll writes the complete rest of the output. If it is the only output and fits into the
@@ -192,10 +203,9 @@ func (o *Output) recordAll(p []byte) bool {
 // Note adds a line from Orrery to stderr.
 func (o *Output) Note(text string) {
 	o.mu.Lock()
-	line := NoteLine(text, o.Tail)
+	defer o.mu.Unlock()
 	o.replays[spool.Stderr] = nil
-	o.mu.Unlock()
-	o.Write(spool.Stderr, line)
+	o.store(spool.Stderr, o.maskers[spool.Stderr].write(NoteLine(text, o.Tail)))
 }
 
 // NoteLine formats a line from Orrery that follows existing output.

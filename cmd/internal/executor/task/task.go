@@ -65,6 +65,11 @@ type Exit struct {
 	Code    int
 	Message string // why it failed; "": the code says it all
 
+	// Accepted is set if the job counts Code as a success, although it is not 0.
+	Accepted bool
+	// RetryAfter is how long the server of a failed call has asked to be left alone; 0: it has not.
+	RetryAfter time.Duration
+
 	// Reason is set if the task failed without an exit: it could not start, or is lost.
 	Reason orrery.Reason
 	// Refusal is the [MachineCause] of a failure. Set it only if the task has certainly had no effect, and never will:

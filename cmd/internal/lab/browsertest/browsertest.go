@@ -123,12 +123,14 @@ func JS[T any](b *Tab, expression string) T {
 	return v
 }
 
-// Wait waits until a JavaScript condition is true.
+// Wait waits until a JavaScript condition is true. One that throws is not true yet, as its element may still be missing.
 func (b *Tab) Wait(condition string) {
 	b.T.Helper()
-	err := chromedp.Do(b.Ctx, chromedp.Poll[chromedp.Void](condition, chromedp.WithPollingTimeout(*waitTimeout)))
+	guarded := fmt.Sprintf(`(() => { try { return (%s); } catch (thrown) { window.lastThrown = thrown; } })()`, condition)
+	err := chromedp.Do(b.Ctx, chromedp.Poll[chromedp.Void](guarded, chromedp.WithPollingTimeout(*waitTimeout)))
 	if err != nil {
-		text, _ := chromedp.Run(b.Ctx, chromedp.Evaluate[string](`document.body.innerText.slice(0, 3000)`))
+		const state = `document.body.innerText.slice(0, 3000) + "\nlast exception of a condition: " + window.lastThrown`
+		text, _ := chromedp.Run(b.Ctx, chromedp.Evaluate[string](state))
 		b.T.Fatalf("%s did not become true: %v\npage text:\n%s\n%s",
 			condition, err, text, strings.Join(b.Troubles(), "\n"))
 	}

@@ -19,7 +19,7 @@ var hot = strings.Fields(`
 	Entry Ticket Command Author Answer PutJob JobBase Fire FireItem Decision FireTime Place
 	Assign AssignItem SlotAssignment Finish FinishItem AttemptRef Result Cost
 
-	StateMeta ClusterConfig HistoryCut Job Retry Notify JobRecord JobState Spans FiredSpan
+	StateMeta ClusterConfig ConfiguredSettings HistoryCut Job Retry Notify JobRecord JobState Spans FiredSpan
 	ExecutionRecord SlotRecord AttemptRecord Progress Watch Values DayCount RequestRecord AuditRecord Event
 	ArchiveState ArchiveLocation ArchiveIdentity ArchiveFile ArchiveRow
 

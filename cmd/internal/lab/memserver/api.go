@@ -26,7 +26,8 @@ func Serve(t testing.TB) (url string) {
 	}
 	member := backend{server: Start(t, state, store.Version, nil)}
 	web := httptest.NewUnstartedServer(nil)
-	web.Config = httpapi.Server(httpapi.New(member, httpapi.Options{Vault: vault.New(bytes.Repeat([]byte{7}, 32))}))
+	options := httpapi.Options{Vault: vault.New(bytes.Repeat([]byte{7}, 32)), Notifier: noReceivers{}}
+	web.Config = httpapi.Server(httpapi.New(member, options))
 	web.Start()
 	t.Cleanup(func() {
 		web.CloseClientConnections()
@@ -34,6 +35,13 @@ func Serve(t testing.TB) (url string) {
 	})
 	return web.URL
 }
+
+// noReceivers is the notifier of a cluster whose configuration names no receiver.
+type noReceivers struct {
+	httpapi.Notifier // nil, so a test of a receiver fails
+}
+
+func (noReceivers) Receivers(context.Context) ([]api.Receiver, error) { return nil, nil }
 
 // SoleLeader has the methods of [httpapi.Backend] that are the same for every healthy cluster of one server. Embed it,
 // and add the methods that a test needs.

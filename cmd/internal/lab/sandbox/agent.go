@@ -377,6 +377,7 @@ func (a *agent) gossipArgs() []string {
 			"--bootstrap-expect",
 			fmt.Sprint(cmp.Or(a.machine.cluster.engine.expect, s.Members.Servers)),
 		)
+		args = append(args, a.receiverArgs()...)
 	}
 	return args
 }

@@ -134,8 +134,8 @@ func (e *Engine) Check(s *scenario.Scenario) error {
 // maxMembers is limited by the memory of a typical machine.
 const maxMembers = 32
 
-// ownKnobs are implemented by the simulated world, whatever the engine.
-var ownKnobs = map[string]bool{"canary": true, "forget-sync": true}
+// ownKnobs are implemented by the simulated world, and not by the agent.
+var ownKnobs = map[string]bool{"canary": true, "forget-sync": true, knobAddressPerServer: true}
 
 // Ports of every member, and of the receivers of webhooks.
 const (
@@ -154,7 +154,7 @@ type cluster struct {
 	site      *sim.Site
 	machines  map[string]*machine
 	clients   map[string]*client
-	receiver  *outside.Receiver // of webhooks
+	receivers []*outside.Receiver // of webhooks
 	hosts     []host
 	named     map[string]int    // index in hosts, by name
 	secrets   []string          // cluster secrets, oldest first; "": no encryption
@@ -179,6 +179,7 @@ func (e *Engine) Open(site *sim.Site) (sim.Cluster, error) {
 	}
 	c.secrets = []string{firstSecret(site.Stream("secret"), c.needsToken())}
 	c.openReceiver()
+	c.openIncidentReceivers()
 	site.OverAPI()
 	return c, nil
 }
@@ -329,7 +330,9 @@ func (c *cluster) Close() {
 			client.http.Abandon()
 		}
 	}
-	c.receiver.Abandon()
+	for _, r := range c.receivers {
+		r.Abandon()
+	}
 }
 
 // receiverName is the host name of the webhook receivers, also in jobs that clients write.
@@ -370,33 +373,56 @@ func (c *cluster) Receive(name, from string, tag byte, body []byte) {
 	}
 }
 
-// openReceiver starts the webhook receivers. They are slow, and sometimes fail, report a failure although they
-// succeeded, or never answer. The final heal ends these faults too.
+// openReceiver starts the receiver of the webhooks for events.
 func (c *cluster) openReceiver() {
-	sockets := c.stack(receiverName)
-	c.clients[receiverName] = &client{sockets: sockets}
-	c.join(receiverName, "10.0.2.1")
 	chance := c.site.Stream("notify")
-	now := func(what string) bool { return !c.site.Healed() && c.site.Chance(what) }
-	var err error
-	c.receiver, err = outside.Receive(sockets, httpPort, func(n outside.Notification, answer func(status int)) {
-		c.site.After(netsim.Between(chance, time.Millisecond, 50*time.Millisecond), func() {
-			status := http.StatusOK
-			if now("notify-fails") {
-				status = http.StatusServiceUnavailable
-			}
+	got := func(n outside.Notification, answer func(status int)) {
+		c.serve(chance, answer, func(had, confirmed bool) {
 			c.site.Notified(promise.Effect{
-				Had: status == http.StatusOK || now("notify-fails-late"),
-				ID:  n.ID, Execution: n.Execution, Job: n.Job(), Kind: n.Kind, Own: n.Own, Corrects: n.Corrects,
+				Had: had, Failed: !confirmed,
+				ID: n.ID, Execution: n.Execution, Job: n.Job(), Kind: n.Kind, Own: n.Own, Corrects: n.Corrects,
 			})
-			if !now("notify-hangs") {
-				answer(status)
-			}
 		})
-	}, func(from socket.Address, err error) {
-		c.site.Bug(fmt.Sprintf("the webhook receiver got an invalid notification from %s: %v", from.Host, err))
-	})
-	if err != nil {
-		panic("sandbox: " + err.Error()) // unreachable: nothing else listens on that port
 	}
+	c.keep(outside.Receive(c.outsideHost(receiverName, "10.0.2.1"), httpPort, got, c.refused))
+}
+
+// outsideHost adds a host that only answers, and returns its sockets.
+func (c *cluster) outsideHost(name, ip string) *socket.Stack {
+	sockets := c.stack(name)
+	c.clients[name] = &client{sockets: sockets}
+	c.join(name, ip)
+	return sockets
+}
+
+// keep adds a receiver that was just started.
+func (c *cluster) keep(r *outside.Receiver, err error) {
+	if err != nil {
+		panic("sandbox: " + err.Error()) // unreachable: nothing else listens on its port
+	}
+	c.receivers = append(c.receivers, r)
+}
+
+// serve handles a request as all receivers do. They are slow, and sometimes fail, report a failure although they
+// succeeded, or never answer. The final heal ends these faults too. record learns whether the receiver had the message,
+// and whether it said so.
+func (c *cluster) serve(chance *rand.Rand, answer func(status int), record func(had, confirmed bool)) {
+	now := func(what string) bool { return !c.site.Healed() && c.site.Chance(what) }
+	c.site.After(netsim.Between(chance, time.Millisecond, 50*time.Millisecond), func() {
+		fails := now("notify-fails")
+		had := !fails || now("notify-fails-late")
+		hangs := now("notify-hangs")
+		record(had, !fails && !hangs)
+		switch {
+		case hangs:
+		case fails:
+			answer(http.StatusServiceUnavailable)
+		default:
+			answer(http.StatusOK)
+		}
+	})
+}
+
+func (c *cluster) refused(from socket.Address, err error) {
+	c.site.Bug(fmt.Sprintf("the webhook receiver got an invalid notification from %s: %v", from.Host, err))
 }

@@ -42,11 +42,14 @@ var plant = sync.OnceValues(func() (*kernel.Program, error) {
 })
 
 // evidence returns all violations of no-panic.
-func (r finished) evidence() string {
+func (r finished) evidence() string { return r.evidenceAgainst("no-panic") }
+
+// evidenceAgainst returns all violations of a promise.
+func (r finished) evidenceAgainst(promise string) string {
 	var b strings.Builder
 	for _, v := range r.Verdicts {
 		for _, e := range v.Evidence {
-			if v.Promise == "no-panic" {
+			if v.Promise == promise {
 				b.WriteString(e.Text + "\n")
 			}
 		}

@@ -166,6 +166,7 @@ func (r *Run) addStep(l *Life, s *recording.Step) (isNew bool) {
 		r.orders[m.GetAttempt().GetFence()] = m
 	case *orrerypb.Heartbeat:
 		r.member(m.GetMember()).Slots = int(m.GetSlots())
+		r.member(m.GetMember()).HasSpare = m.GetDenseCalls()
 		if !l.hasLed && slices.ContainsFunc(s.Acts, grants) {
 			r.gained(l, l.from, m.GetTerm())
 		}

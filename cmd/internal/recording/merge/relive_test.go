@@ -90,8 +90,8 @@ func rounded(s *scenario.Scenario) string {
 const later = `
 members 3 servers, 1 agent
 seeds 1..50
-lasts 3m39s
-starts 2026-01-05T00:01:11Z
+lasts 3m46s
+starts 2026-01-05T00:01:04Z
 
 tag m4 disk=fast
 slots m4 2
@@ -101,11 +101,11 @@ job b every 7s delivery exclusive disabled
 job c every 1h delivery exclusive
 job d every 20s takes 3s delivery exclusive on disk=fast
 
-at 1m9s run d
-at 9s pause m4 for 5s
-at 28s partition m4 | rest for 16s
-at 59s transfer-leader
-at 1m19s crash m1 for 10s
+at 1m15s run d
+at 15s pause m4 for 5s
+at 34s partition m4 | rest for 16s
+at 1m5s transfer-leader
+at 1m25s crash m1 for 10s
 `
 
 // A scenario's recording yields that scenario, and a later start yields its remainder. A fault spans from the last
@@ -131,7 +131,7 @@ func TestTheScenarioOfARecording(t *testing.T) {
 	for _, v := range r.Judge().Verdicts { // on the available data
 		want := uncheckable[v.Promise]
 		if uncheckable[v.Promise] == "" {
-			want = "the log before 00:01:26"
+			want = "the log before 00:01:19"
 		}
 		if n := len(v.Notes); n == 0 || fraction.ReplaceAllString(v.Notes[n-1], "$1") != want {
 			t.Errorf("%s has the notes %q, want %s", v.Promise, v.Notes, want)

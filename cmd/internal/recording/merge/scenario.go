@@ -126,7 +126,7 @@ func (w *writer) cluster() {
 			w.s.Remotes = append(w.s.Remotes, remote)
 		}
 		if m.Slots > 0 {
-			w.s.Slots = append(w.s.Slots, scenario.Slots{Member: name, N: m.Slots})
+			w.s.Slots = append(w.s.Slots, scenario.Slots{Member: name, N: m.Slots, Default: m.HasSpare})
 		}
 	}
 	usual, c := orrery.ClusterConfig{}.WithDefaults(), w.history.Config.WithDefaults()

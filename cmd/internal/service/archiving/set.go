@@ -43,13 +43,16 @@ func Set(c *gateway.Client, members Members, to api.ArchiveLocation, takeOver bo
 // that it refuses.
 func (r *request) prepare(c *gateway.Client, members Members) (d decision, _ error) {
 	settings, err := c.ArchiveSettings()
-	if err != nil {
+	if err := cmp.Or(err, settings.CheckNoDrill()); err != nil {
 		return d, err
 	}
 	r.state = settings.Archive
 	r.upgraded = settings.Has(feature.ArchiveID)
 	if r.at.Addressing != "" && !r.upgraded {
 		return d, orrery.Errorf(orrery.Conflict, "addressing: needs this release on all servers: upgrade them first")
+	}
+	if r.at.SSE != "" && !settings.Has(feature.SSE) {
+		return d, orrery.Errorf(orrery.Conflict, "sse: needs this release on all servers: upgrade them first")
 	}
 	servers, err := serversOf(c, members, r.at)
 	if err != nil {
@@ -86,6 +89,8 @@ func (r *request) command(d decision) *orrerypb.SetArchive {
 		return &orrerypb.SetArchive{Location: location}
 	}
 	location.Addressing = r.at.Addressing
+	location.Sse = r.at.SSE
+	location.SseKmsKeyId = r.at.SSEKMSKeyID
 	location.Identity = d.identity.Proto()
 	return &orrerypb.SetArchive{Location: location, Moved: d.moved, LastFile: r.found.LastFile, LastRow: r.found.LastRow}
 }

@@ -31,11 +31,14 @@ func Lines(w api.Why) []string {
 	if w.Place != "" {
 		lines = append(lines, w.Place)
 	}
-	if w.Output != "" {
+	switch {
+	case w.IsResponse:
+		lines = append(lines, "The response begins with:")
+	case w.Output != "":
 		lines = append(lines, "Its output ends with:")
-		for line := range strings.Lines(w.Output) {
-			lines = append(lines, "  "+strings.TrimRight(line, "\r\n"))
-		}
+	}
+	for line := range strings.Lines(w.Output) {
+		lines = append(lines, "  "+strings.TrimRight(line, "\r\n"))
 	}
 	for _, m := range w.Members {
 		if m.Against != "" {
@@ -110,6 +113,8 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 		w.Text = fmt.Sprintf(
 			"It never started, because a user had cancelled %s, which finished before the cancel could reach it. "+
 				"To continue the chain: orrery execution retry %d.", work.CancelledParent(r).GetJob(), r.GetId())
+	case len(r.GetSlots()) == 0 && orrery.Reason(r.GetReason()) == orrery.ReasonRestored:
+		w.Text = "No start of it is known" + because(r.GetReason(), "") + "."
 	case len(r.GetSlots()) == 0:
 		w.Text = "It never started" + because(r.GetReason(), "") + "."
 		decided = ruleForReason(orrery.Reason(r.GetReason()), job)
@@ -668,6 +673,10 @@ func describeFailure(a *orrerypb.AttemptRecord, job orrery.Job) string {
 		return "failed on " + a.GetMember() + " before its call was sent"
 	case work.CallUnanswered(a):
 		return "failed on " + a.GetMember() + " without a response to its call"
+	case api.HTTPStatus(a) != "":
+		return "failed on " + a.GetMember() + " with " + api.WrongResponse(a)
+	case api.WrongResponse(a) != "":
+		return "failed on " + a.GetMember() + " because the " + api.WrongResponse(a)
 	case orrery.Reason(a.GetReason()) == orrery.ReasonExit:
 		return fmt.Sprintf("failed on %s with exit code %d", a.GetMember(), a.GetResult().GetExitCode())
 	case orrery.Reason(a.GetReason()) == orrery.ReasonTimeout:

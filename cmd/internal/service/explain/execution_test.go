@@ -360,7 +360,9 @@ func TestLastLinesOfAFailure(t *testing.T) {
 		},
 		"exit status 3": {part(orrery.OutcomeFailed, orrery.ReasonTimeout, "exit status 3")},
 		"exit status 4": {part(orrery.OutcomeFailed, orrery.ReasonExit, "exit status 4")},
-		"2\n3\n4\n5\n6": {part(orrery.OutcomeLost, orrery.ReasonSilent, "1\n2\n3\n4\n5\n6\n")},
+		strings.Repeat("a\n", maxOutputLines-1) + "z": {
+			part(orrery.OutcomeLost, orrery.ReasonSilent, strings.Repeat("a\n", maxOutputLines)+"z\n"),
+		},
 	} {
 		if got := LastLines(&orrerypb.ExecutionRecord{Slots: parts}, orrery.Job{}); got != want {
 			t.Errorf("%q, want %q", got, want)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
-	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -117,7 +116,7 @@ func (c Cluster) markedExecution(r *orrerypb.ExecutionRecord) (api.Why, error) {
 		why.Text += aboutPause(c.Pauses, job, wire.Time(r.GetDueNs()))
 	}
 	why.Text += c.aboutStuck(r)
-	why.Output = LastLines(r, job)
+	setOutput(&why, explainedSlot(r, job), job)
 	return why, nil
 }
 
@@ -242,40 +241,6 @@ func (c Cluster) cancelledBy(x *orrerypb.ExecutionRecord) string {
 		return ""
 	}
 	return " It was cancelled by " + who + " at " + formatTime(wire.Time(row.GetAtNs())) + "."
-}
-
-// maxOutputLines is the number of output lines shown to explain a failure.
-const maxOutputLines = 5
-
-// LastLines returns the end of the output of the first unsuccessful slot, or "" if there is none. It uses the output
-// kept in the state, which any caller with the role read may see. job is zero if it is unknown.
-func LastLines(x *orrerypb.ExecutionRecord, job orrery.Job) string {
-	for _, part := range x.GetSlots() {
-		if text := lastLines(part, job); text != "" {
-			return text
-		}
-	}
-	return ""
-}
-
-func lastLines(part *orrerypb.SlotRecord, job orrery.Job) string {
-	if len(part.GetAttempts()) == 0 {
-		return "" // it never started
-	}
-	last := part.GetAttempts()[len(part.GetAttempts())-1]
-	if !slices.Contains([]orrery.Outcome{orrery.OutcomeFailed, orrery.OutcomeLost}, orrery.Outcome(last.GetOutcome())) {
-		return ""
-	}
-	if isAllSaid(last, job) {
-		return ""
-	}
-	text := strings.TrimSpace(strings.ToValidUTF8(string(spool.Written(last.GetResult().GetOutput())), "?"))
-	if orrery.Reason(last.GetReason()) == orrery.ReasonExit &&
-		text == fmt.Sprintf("exit status %d", last.GetResult().GetExitCode()) {
-		return "" // the explanation already has the exit code
-	}
-	lines := strings.Split(text, "\n")
-	return strings.Join(lines[max(0, len(lines)-maxOutputLines):], "\n")
 }
 
 // maxNamed is how many of a list a sentence names.

@@ -135,7 +135,8 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 		s = r.GetSlots()[slot]
 	}
 	job := JobThen(view, r)
-	w := api.Why{Execution: x.ID, JobName: x.JobName, State: x.State, Wait: x.Wait, Output: lastLines(s, job)}
+	w := api.Why{Execution: x.ID, JobName: x.JobName, State: x.State, Wait: x.Wait}
+	setOutput(&w, s, job)
 	var decided rule
 	switch outcome := orrery.Outcome(s.GetOutcome()); {
 	case s == nil:

@@ -30,8 +30,8 @@ func Defects(c *gateway.Client, scope *orrery.Scope, members []orrery.Candidate)
 		return nil
 	}
 	job := orrery.Job{Executor: orrery.ExecutorShell}
-	// A lost connection needs another cure.
-	members = slices.DeleteFunc(slices.Concat(members, c.Disconnected()), func(m orrery.Candidate) bool {
+	// A member that is down, or has lost its connection, needs another cure.
+	members = slices.DeleteFunc(slices.Concat(members, c.Failed()), func(m orrery.Candidate) bool {
 		return gateway.IsRemote(m) && m.Remote.Scope != scope.Name && m.Remote.Scope != orrery.AllScopes
 	})
 	members = gateway.AsOrdinary(members) // its jobs may name the remaining workers

@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/check"
@@ -81,15 +82,10 @@ func (c Cluster) roomsOf(r *orrerypb.ExecutionRecord, job orrery.Job) (all []roo
 	if jobs.TakesSlot(&job) {
 		slots.perItem = max(slots.perItem, 1)
 	}
-	where := c.placement(job)
-	for _, m := range c.Members {
-		_, paused := c.Pauses.OfMember(m.Tags).At(c.Now)
-		atHome := len(r.GetSeenBy()) == 0 || slices.Contains(r.GetSeenBy(), m.Member)
-		if m.Slots > 0 && !paused && atHome && where.Suits(m) {
-			req.SlotsOf = append(req.SlotsOf, m.Member)
-			slots.size += int64(m.Slots)
-			slots.headroom += queue.Headroom(int64(m.Slots))
-		}
+	for _, m := range c.membersFor(r, job) {
+		req.SlotsOf = append(req.SlotsOf, m.Member)
+		slots.size += int64(m.Slots)
+		slots.headroom += queue.Headroom(int64(m.Slots))
 	}
 	uses, _ := c.State.ResourceUse(req) // the explanation is correct without them
 	for _, use := range uses {
@@ -105,6 +101,64 @@ func (c Cluster) roomsOf(r *orrerypb.ExecutionRecord, job orrery.Job) (all []roo
 		}
 	}
 	return all
+}
+
+// membersFor returns the members with a limited number of slots that could run an execution now. r may be nil.
+func (c Cluster) membersFor(r *orrerypb.ExecutionRecord, job orrery.Job) (all []orrery.Candidate) {
+	where := c.placement(job)
+	for _, m := range c.Members {
+		_, paused := c.Pauses.OfMember(m.Tags).At(c.Now)
+		atHome := len(r.GetSeenBy()) == 0 || slices.Contains(r.GetSeenBy(), m.Member)
+		if m.Slots > 0 && !paused && atHome && where.Suits(m) {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// Fillers finds the job that fills the slots which other jobs wait for. It reads the state once for each set of members.
+// The zero value is ready to use.
+type Fillers struct {
+	byMembers map[string]string
+}
+
+// Of returns a clause such as "sync holds 7 of the 8 slots of db1" if the members that could run a job are full, and one job
+// holds more than half of their slots. Otherwise it returns "".
+func (f *Fillers) Of(c Cluster, job orrery.Job) string {
+	var names []string
+	var size int64
+	for _, m := range c.membersFor(nil, job) {
+		names = append(names, m.Member)
+		size += int64(m.Slots)
+	}
+	key := strings.Join(names, " ")
+	if clause, isKnown := f.byMembers[key]; isKnown || names == nil {
+		return clause
+	}
+	if f.byMembers == nil {
+		f.byMembers = map[string]string{}
+	}
+	f.byMembers[key] = c.fillerOf(names, size)
+	return f.byMembers[key]
+}
+
+// fillerOf is [Fillers.Of] for some members, which have size slots together.
+func (c Cluster) fillerOf(members []string, size int64) string {
+	uses, _ := c.State.ResourceUse(&orrerypb.ResourceUseRequest{SlotsOf: members}) // without it, no job is named
+	if len(uses) == 0 || uses[0].GetUsed() < size {
+		return ""
+	}
+	held := map[string]int64{}
+	for _, h := range uses[0].GetHolders() {
+		held[h.GetJob()] += h.GetAmount()
+	}
+	for job, n := range held {
+		if 2*n > uses[0].GetUsed() {
+			return fmt.Sprintf("%s holds %d of the %s of %s",
+				job, min(n, size), check.Plural(int(size), "slot"), firstOf(members, len(members)))
+		}
+	}
+	return ""
 }
 
 // aboutLargestHolder says how the list that holds most of some room keeps another execution waiting, if it does.

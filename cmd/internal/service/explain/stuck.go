@@ -26,6 +26,11 @@ func Stuck(why *orrerypb.Stuck, now time.Time) string {
 	} else if usual := time.Duration(why.GetUsualNs()); usual > 0 {
 		text += ", and usually takes at most " + api.Ago(now, now.Add(max(usual, time.Second)))
 	}
+	if why.GetFills() != "" {
+		text += fmt.Sprintf("; it and %d more of its executions fill the slots of %s", why.GetBeside(), why.GetFills())
+	} else if why.GetBeside() > 0 {
+		text += fmt.Sprintf("; executions running beside it: %d", why.GetBeside())
+	}
 	if why.GetSkips() > 0 {
 		text += fmt.Sprintf("; runs skipped behind it: %d", why.GetSkips())
 	}
@@ -49,14 +54,17 @@ func (c Cluster) aboutStuck(r *orrerypb.ExecutionRecord) string {
 	for _, k := range all {
 		behind := k.GetUid() == r.GetUid() && k.GetStuck().GetQueue() && gate.WaitOf(r) == gate.ForOverlap
 		if id := k.GetExecution(); k.GetStuck() != nil && (id == r.GetId() || id == r.GetBlocker() || behind) {
-			return " " + StuckAndCure(k.GetStuck(), c.Now)
+			return " " + StuckAndCure(k.GetJob(), k.GetStuck(), c.Now)
 		}
 	}
 	return ""
 }
 
 // StuckAndCure is [Stuck] in sentences, with what to do.
-func StuckAndCure(why *orrerypb.Stuck, now time.Time) string {
-	return fmt.Sprintf("The job is stuck: %s. To end that, run orrery execution cancel %d.",
-		Stuck(why, now), why.GetExecution())
+func StuckAndCure(job string, why *orrerypb.Stuck, now time.Time) string {
+	cancelled := fmt.Sprint(why.GetExecution())
+	if why.GetBeside() > 0 {
+		cancelled = job + " --all"
+	}
+	return fmt.Sprintf("The job is stuck: %s. To end that, run orrery execution cancel %s.", Stuck(why, now), cancelled)
 }

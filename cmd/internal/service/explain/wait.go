@@ -108,17 +108,34 @@ func (w Wait) Of(r *orrerypb.ExecutionRecord) Wait {
 // LastingShortfall returns why none of the members could run a job even after their pauses and drains. It returns "" if
 // one could, or none is known.
 func (c Cluster) LastingShortfall(job orrery.Job) string {
-	p := c.placement(job)
+	p, refusal := c.placement(job), ""
 	for _, m := range c.Members {
 		m.Drains = false
-		if p.Suits(m) {
+		if !p.Suits(m) {
+			continue
+		}
+		against := RefusalOfUser(job, m)
+		if against == "" {
 			return ""
 		}
+		refusal = cmp.Or(refusal, against)
 	}
-	if why := NotConnected(p, c.Disconnected); why != "" || len(c.Members) == 0 {
+	if refusal != "" {
+		return "no matching member can run it: " + refusal
+	}
+	if why := cmp.Or(NotConnected(p, c.Disconnected), OnlyFailed(p, c.Members, c.Failed)); why != "" || len(c.Members) == 0 {
 		return why
 	}
 	return p.Shortfall(c.Members)
+}
+
+// RefusalOfUser returns a clause if a member would get the attempts of a job, and fail them because of its su. Otherwise it
+// returns "".
+func RefusalOfUser(job orrery.Job, m orrery.Candidate) string {
+	if against := placement.AgainstSu(strings.TrimSpace(job.ExecutorConfig["su"]), m); against != "" && job.Executor == orrery.ExecutorShell {
+		return m.Member + " " + against
+	}
+	return ""
 }
 
 func (c Cluster) shortfall(job orrery.Job) string {

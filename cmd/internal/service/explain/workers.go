@@ -15,18 +15,18 @@ func (c Cluster) lacksWorker(p orrery.Placement) string {
 	if slices.ContainsFunc(c.Members, p.Suits) {
 		return ""
 	}
-	return cmp.Or(NotConnected(p, c.Disconnected), c.onlyFailed(p))
+	return cmp.Or(NotConnected(p, c.Disconnected), OnlyFailed(p, c.Members, c.Failed))
 }
 
-// onlyFailed returns a clause if only failed members have the tags that a placement asks for. Otherwise it returns "".
-func (c Cluster) onlyFailed(p orrery.Placement) string {
+// OnlyFailed returns a clause if only failed members have the tags that a placement asks for. Otherwise it returns "".
+func OnlyFailed(p orrery.Placement, alive, failed []orrery.Candidate) string {
 	var names []string
-	for _, m := range c.Failed {
+	for _, m := range failed {
 		if p.Suits(m) {
 			names = append(names, m.Member)
 		}
 	}
-	if names == nil || slices.ContainsFunc(c.Members, func(m orrery.Candidate) bool { return p.Matches(m.Tags) }) {
+	if names == nil || slices.ContainsFunc(alive, func(m orrery.Candidate) bool { return p.Matches(m.Tags) }) {
 		return ""
 	}
 	return "no matching member answers: " + api.ListNames(names)

@@ -12,9 +12,11 @@ import (
 // Concerns returns what the state knows about jobs that need attention: about all, or about one and those before and
 // after it. cut reports that there are more. A server of an older release only tells which jobs have failed.
 func (c *Client) Concerns(job string, now time.Time) (all []*orrerypb.Concern, cut bool, err error) {
-	response, err := c.read(&orrerypb.Request{
-		Body: &orrerypb.Request_Attention{Attention: &orrerypb.AttentionRequest{Job: job, NowNs: wire.Nanos(now)}},
-	})
+	request := &orrerypb.AttentionRequest{Job: job, NowNs: wire.Nanos(now), Slots: map[string]int64{}}
+	for _, m := range c.gateway.member.Members() {
+		request.Slots[m.Name] = int64(m.Slots)
+	}
+	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: request}})
 	if !isUnknownKind(err) {
 		return response.GetConcerns(), response.GetCut(), err
 	}

@@ -101,8 +101,9 @@ type Request struct {
 	// that were added later, such as "rules" and "approval".
 	OldClient bool
 
-	// DropsLatestOnly is set for the command lines and Go clients of release 1.2 or earlier, which lack that job key.
-	DropsLatestOnly bool
+	// DropsVersion9Keys is set for the command lines and Go clients of release 1.2 or earlier. They do not know the
+	// job keys that were added later, such as "latest_only".
+	DropsVersion9Keys bool
 
 	// MayBeOfDkron is set unless the client shows that it was written for Orrery.
 	MayBeOfDkron bool
@@ -153,8 +154,8 @@ func (c *Client) Context() context.Context { return c.ctx }
 // IsOld returns [Request.OldClient].
 func (c *Client) IsOld() bool { return c.request.OldClient }
 
-// DropsLatestOnly returns [Request.DropsLatestOnly].
-func (c *Client) DropsLatestOnly() bool { return c.request.DropsLatestOnly }
+// DropsVersion9Keys returns [Request.DropsVersion9Keys].
+func (c *Client) DropsVersion9Keys() bool { return c.request.DropsVersion9Keys }
 
 // MayBeOfDkron returns [Request.MayBeOfDkron].
 func (c *Client) MayBeOfDkron() bool { return c.request.MayBeOfDkron }

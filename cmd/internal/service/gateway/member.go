@@ -77,7 +77,7 @@ type Standing struct {
 	// OtherCredentials says that a server reaches the archive with other credentials than it is configured for.
 	OtherCredentials bool
 
-	// SnapshotError says, on the leader, why the daily snapshot cannot be stored in the archive, and SnapshotFailing
+	// SnapshotError says, on the leader, why a snapshot cannot be stored in the archive, and SnapshotFailing
 	// since when. "": it can.
 	SnapshotError   string
 	SnapshotFailing time.Time
@@ -114,9 +114,10 @@ type Standing struct {
 	Undelivered func() []Undelivered
 }
 
-// Undelivered is the latest notification of a job that a receiver did not take.
+// Undelivered is the latest notification of a job, or the latest incident, that a receiver did not take.
 type Undelivered struct {
-	Job      string
+	Job      string    // "": it is an incident
+	Scope    string    // whose receiver of incidents it is; "": the cluster's
 	Receiver string    // its name in the list of receivers; "": the job's own webhook
 	Made     time.Time // when the notification was made
 	Since    time.Time // of the first failure in a row
@@ -132,6 +133,7 @@ func (c *Client) Members() []api.Member {
 		r := reports[m.Name]
 		members[i].Resources = r.Resources
 		members[i].RunAs = r.RunAs
+		members[i].OnlySu = r.OnlySu
 		members[i].Outdated = r.NoParams
 		members[i].Sick = r.Sick && m.Status == api.MemberAlive
 		members[i].Missing = placement.FeatureNames(r.Missing)
@@ -153,6 +155,28 @@ func (c *Client) MembersWithFeatures() []api.Member {
 	}
 	for i, m := range members {
 		members[i].Missing, members[i].Outdated = reported[m.Name].Missing, reported[m.Name].Outdated
+	}
+	return members
+}
+
+// MembersAsReported is [Client.Members], with what only the leader knows of them if it can be asked.
+func (c *Client) MembersAsReported() []api.Member {
+	if c.gateway.leaderMembers == nil {
+		return c.Members()
+	}
+	return c.gateway.leaderMembers(c)
+}
+
+// WithPauses sets PausedBy in some members, and returns them. Without the state it sets nothing.
+func (c *Client) WithPauses(members []api.Member) []api.Member {
+	if c.gateway.member.Leader() == "" { // a read may wait for one
+		return members
+	}
+	k, _ := c.Catalog()
+	for i, m := range members {
+		if window, isPaused := k.Pauses.OfMember(m.Tags).At(time.Now()); isPaused {
+			members[i].PausedBy = window.Pause
+		}
 	}
 	return members
 }
@@ -208,6 +232,7 @@ func candidateOf(m api.Member) orrery.Candidate {
 		NoParams:     m.Outdated,
 		Missing:      placement.ParseFeatures(m.Missing),
 		RunAs:        m.RunAs,
+		OnlySu:       m.OnlySu,
 		UsersUnknown: m.Resources == nil && m.RunAs == "",
 	}
 }

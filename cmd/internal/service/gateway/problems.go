@@ -1,6 +1,8 @@
 package gateway
 
 import (
+	"time"
+
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -51,4 +53,11 @@ func (c *Client) ReportStuck(why *orrerypb.Stuck) error {
 func (c *Client) CountCalls(n *orrerypb.CountCalls) error {
 	_, err := c.AsMember().commit(&orrerypb.Request{Body: &orrerypb.Request_CountCalls{CountCalls: n}})
 	return err
+}
+
+// SlowRuns returns a concern for each enabled job with an open execution that was reported as slow.
+func (c *Client) SlowRuns(now time.Time) ([]*orrerypb.Concern, error) {
+	request := &orrerypb.AttentionRequest{Slow: true, NowNs: now.UnixNano()}
+	response, err := c.read(&orrerypb.Request{Body: &orrerypb.Request_Attention{Attention: request}})
+	return response.GetConcerns(), err
 }

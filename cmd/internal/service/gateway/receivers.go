@@ -1,6 +1,9 @@
 package gateway
 
 import (
+	"cmp"
+	"strings"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/feature"
@@ -17,23 +20,42 @@ func (c *Client) CheckReceivers() error {
 	return err
 }
 
-// PutReceiver creates a receiver, or replaces its address. The error is Conflict if the name is that of another
-// service, or if there are too many.
+// PutReceiver creates a receiver, or replaces its address and whether it gets incidents. The error is Conflict if the name is
+// that of another service, or if there are too many.
 func (c *Client) PutReceiver(id receiver.ID, address string) error {
-	if err := c.CheckReceivers(); err != nil {
+	if err := cmp.Or(c.CheckReceivers(), c.checkService(id.Service)); err != nil {
 		return err
 	}
 	all, err := c.receivers()
-	switch former, exists := all[id.Name]; {
+	former, exists := all[id.Name]
+	base := func(id receiver.ID) string { return strings.TrimSuffix(id.Service, receiver.IncidentsSuffix) }
+	switch {
 	case err != nil:
 		return err
-	case exists && former != id:
+	case exists && base(former) != base(id):
 		return orrery.Errorf(orrery.Conflict, "receiver %s is for %s: delete it first, or choose another name",
-			id.Name, former.Service)
+			id.Name, base(former))
 	case !exists && len(all) >= receiver.Max:
 		return orrery.Errorf(orrery.Conflict, "the cluster has %d receivers, the maximum: delete one", len(all))
+	case exists && former != id: // the option is part of the secret's name
+		if err := c.Part("/former").RemoveSecret(former.SecretName(), false); err != nil {
+			return err
+		}
 	}
 	return c.PutSecret(id.SecretName(), api.SecretValue{Value: address, Admin: true, Scope: orrery.AllScopes})
+}
+
+// checkService fails with Conflict while a server may run a release that would ignore a service.
+func (c *Client) checkService(service string) error {
+	if !receiver.IsNew(service) {
+		return nil
+	}
+	knows := func(s Settings) bool { return s.Has(feature.Incidents) }
+	s, err := c.Settings()
+	if err == nil && !knows(s) && !knows(c.awaitSettings(knows)) {
+		return orrery.Errorf(orrery.Conflict, "the service %s can be used once all servers run this release", service)
+	}
+	return err
 }
 
 // DeleteReceiver deletes a stored receiver.

@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -26,6 +27,8 @@ type Settings struct {
 
 	Archive *orrerypb.ArchiveState // its location is nil unless there is an archive
 
+	Restored *orrerypb.Restored // of the latest restore; nil: there was none, or the server has an earlier release
+
 	version uint32 // of the state
 	stored  *orrerypb.ClusterConfig
 	readAt  time.Time
@@ -42,6 +45,7 @@ func settingsOf(r *orrerypb.Response, err error) (Settings, error) {
 		Scoped:         r.GetScoped(),
 		Revision:       r.GetRevision(),
 		Archive:        r.GetArchive(),
+		Restored:       r.GetRestored(),
 		version:        r.GetVersion(),
 		stored:         r.GetConfig(),
 		readAt:         time.Now(),
@@ -56,6 +60,14 @@ func settingsOf(r *orrerypb.Response, err error) (Settings, error) {
 func (s Settings) CheckWrites() error {
 	if s.WritesPaused {
 		return ErrWritesPaused
+	}
+	return nil
+}
+
+// CheckNoDrill returns [restore.ErrDrill] during a drill. It guards what reaches out without a command to the state.
+func (s Settings) CheckNoDrill() error {
+	if s.Restored.GetDrill() {
+		return restore.ErrDrill
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func TestEachEarlierCheckHasACommand(t *testing.T) {
 // The leader computes the commands of these requests, and an older leader would ignore a new field.
 func TestNoComputedRequestGainsAFieldUnchecked(t *testing.T) {
 	for request, want := range map[proto.Message]int{
-		&orrerypb.PutJobRequest{}:        5,
+		&orrerypb.PutJobRequest{}:        6, // the last one matters only to a leader that knows version 9
 		&orrerypb.WriteJobsRequest{}:     3,
 		&orrerypb.JobRequest{}:           2,
 		&orrerypb.ToggleRequest{}:        4,

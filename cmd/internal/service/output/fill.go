@@ -42,7 +42,7 @@ func (r *Reader) FillList(c *gateway.Client, all []api.Execution, limit int) {
 			filled++
 			n := min(limit, maxOutput)
 			text, err := r.member.Spool().Tail(latestAttempt(x), spool.Any, n)
-			if err == nil && endsAsStored(x, string(text), n) && ownsID(c, x) {
+			if err == nil && endsAsStored(x, string(text), n) && r.ownsFile(c, x) {
 				replaceOutput(x, string(text), n)
 			}
 		}
@@ -55,6 +55,10 @@ func (r *Reader) tail(c *gateway.Client, p Part, x *api.Execution, a Attempt, n 
 	p, err := p.checkID(c)
 	if err != nil {
 		return nil, err
+	}
+	if copied := r.wholeCopy(c, p, a, n); copied != nil {
+		defer copied.Close()
+		return copied.Tail(a.ID, spool.Any, n)
 	}
 	if !p.lostID && !r.spoolHasOther(c.Context(), p, a) {
 		if text, err := r.spooledTail(c, x, a, n); err == nil {
@@ -72,6 +76,8 @@ func (r *Reader) spooledTail(c *gateway.Client, x *api.Execution, a Attempt, n i
 			return nil, err
 		}
 		return r.peers.TailOnWorker(c.Context(), a, n)
+	case x.NodeName == r.self && IsOfOther(r.member.Spool(), a.ID, a.CreatedNs):
+		return nil, ErrRemoved
 	case x.NodeName == r.self:
 		return r.member.Spool().Tail(a.ID, spool.Any, n)
 	}

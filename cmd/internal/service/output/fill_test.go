@@ -103,3 +103,5 @@ func TestListsReadOnlyTruncatedOutputs(t *testing.T) {
 		t.Errorf("%d files are read, want %d", len(files.read), maxFilled)
 	}
 }
+
+func (*tails) CreatedNs(orrery.AttemptID) int64 { return 0 }

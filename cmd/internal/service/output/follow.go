@@ -9,6 +9,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/restore"
@@ -59,6 +60,10 @@ func (r *Reader) Follow(c *gateway.Client, p Part, q Query, from Position, to Ev
 		return err
 	}
 	f := &follower{reader: r, client: c, to: to, stream: q.Stream, from: from, part: p, attempt: a, notes: a.notes}
+	if copied := r.wholeCopy(c, p, a, 0); copied != nil {
+		f.endFromCopy(copied)
+		return nil
+	}
 	switch r.sourceOf(c.Context(), p, a) {
 	case noAttempt:
 		f.end(api.EndEvent{})
@@ -133,6 +138,9 @@ func (f *follower) followOwnSpool() error {
 	}
 	files := f.reader.member.Spool()
 	return f.follow(func(ctx context.Context, offset int64, each func(spool.Record) error) (spool.End, error) {
+		if IsOfOther(files, f.attempt.ID, f.attempt.CreatedNs) { // the attempt has ended without replacing it
+			return spool.End{Next: offset}, ErrRemoved
+		}
 		return files.Follow(ctx, f.attempt.ID, f.stream, offset, each)
 	})
 }
@@ -223,9 +231,14 @@ func (f *follower) endFromArchive(why error) {
 		f.endFromState(err)
 		return
 	}
+	f.endFromCopy(copied)
+}
+
+// endFromCopy sends the rest from the archive's copy, and closes that.
+func (f *follower) endFromCopy(copied *offload.Output) {
 	defer copied.Close()
 	var last api.EndEvent
-	f.notes = append(f.notes, copied.Missing())
+	f.notes = append(f.notes, missingIn(f.client, f.attempt, copied))
 	// After a gap, the offsets of the copy differ from those of the member's file, which the caller's position is in.
 	if copied.Missing() == "" || f.from.Offset <= copied.Intact {
 		events := &recordEvents{to: f.to, skip: f.from.Skip}

@@ -4,6 +4,8 @@
 //  2. the archive, if that member cannot be reached or has deleted the output;
 //  3. the state, which has the end of an output or all of a short one, but neither streams nor times.
 //
+// The connection to a remote worker may be slow, so a long output that the archive has in full is read from there.
+//
 // A caller that may read an execution may read its output. If an output is incomplete, the caller learns why. Errors
 // have the codes of package orrery: NotFound if the output is gone, and Unavailable if a later request may get it.
 package output
@@ -12,6 +14,7 @@ import (
 	"cmp"
 	"context"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
@@ -19,6 +22,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/runs"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -40,6 +44,7 @@ type Spool interface {
 	) (spool.End, error)
 	Tail(a orrery.AttemptID, stream spool.Stream, n int) ([]byte, error)
 	Text(a orrery.AttemptID, stream spool.Stream) (*spool.Text, error)
+	CreatedNs(a orrery.AttemptID) int64
 }
 
 // Peers reads the spools of other members. For a remote worker, the error is [ErrRemoved] or [Attempt.Unavailable].
@@ -63,6 +68,8 @@ type Reader struct {
 	peers   Peers
 	archive *offload.Reader
 	finder  runs.Finder
+
+	archiveFailed atomic.Int64 // when [Reader.wholeCopy] last found the archive away, in Unix nanoseconds
 }
 
 // NewReader returns the reader of a member. If archived is nil, it does not use the archive.
@@ -110,6 +117,9 @@ type Attempt struct {
 	ID     orrery.AttemptID
 	Record *orrerypb.AttemptRecord // nil: there is no such attempt, or the state no longer has it
 
+	// CreatedNs is the first stamp of its execution; 0: that has no record.
+	CreatedNs int64
+
 	inArchive bool     // only the archive knows it
 	notes     []string // what the caller must know about where its output is from
 }
@@ -155,7 +165,7 @@ func (p Part) attempt(number string) (Attempt, error) {
 func attemptIn(execution *orrerypb.ExecutionRecord, id orrery.AttemptID) Attempt {
 	for _, record := range execution.GetSlots()[id.Slot].GetAttempts() {
 		if int(record.GetN()) == id.N {
-			return Attempt{ID: id, Record: record}
+			return Attempt{ID: id, Record: record, CreatedNs: restore.FirstCreatedNs(execution)}
 		}
 	}
 	return Attempt{ID: id}

@@ -15,6 +15,9 @@ type Query struct {
 	Attempt string       // the attempt's number, as the caller wrote it; "": the latest
 	Stream  spool.Stream // ignored for output from the state, which does not separate the streams
 	Tail    int          // only this many bytes from the end; 0: all. [Reader.Follow] ignores it
+
+	// Search says that only matching lines are sent, which a remote worker finds itself.
+	Search bool
 }
 
 // Text is an output as it was when it was opened. Its methods are those of [spool.Text].
@@ -61,6 +64,12 @@ func (r *Reader) Read(c *gateway.Client, p Part, q Query, to Response) error {
 		return err
 	}
 	c.Warn("", a.notes...)
+	if !q.Search {
+		if copied := r.wholeCopy(c, p, a, q.Tail); copied != nil {
+			defer copied.Close()
+			return ReadSpool(copied, a.ID, q, to)
+		}
+	}
 	var why error // the reason that the attempt's member cannot provide the output
 	switch r.sourceOf(c.Context(), p, a) {
 	case noAttempt:
@@ -126,7 +135,7 @@ func (r *Reader) readArchived(c *gateway.Client, p Part, a Attempt, q Query, to 
 		return readStored(c, a, q, to, err)
 	}
 	defer copied.Close()
-	if missing := copied.Missing(); missing != "" {
+	if missing := missingIn(c, a, copied); missing != "" {
 		c.Warn("", "the output is incomplete: "+missing)
 	}
 	return ReadSpool(copied, a.ID, q, to)

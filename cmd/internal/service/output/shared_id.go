@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
@@ -15,7 +16,14 @@ import (
 )
 
 // Spools and the archive name an output by its attempt. After a take-over or a rollback, a run of another team may have
-// the same id, and no record. So the times of an output decide whose it is.
+// the same id, and no record. So an output also has the first stamp of its execution. Where an earlier release has left
+// that out, the times of the output decide whose it is.
+
+// IsOfOther reports whether a spool has marked the output of an attempt as that of another execution than the one with
+// a first stamp, which may be 0.
+func IsOfOther(files Spool, id orrery.AttemptID, createdNs int64) bool {
+	return createdNs != 0 && spool.StampsDiffer(files.CreatedNs(id), createdNs)
+}
 
 // checkID returns the part with what is known of other executions with its id.
 func (p Part) checkID(c *gateway.Client) (_ Part, err error) {
@@ -37,10 +45,16 @@ func (p Part) periodOf(a Attempt) offload.Period {
 // errEnough ends the reading of a spool.
 var errEnough = errors.New("no more output is needed")
 
-// spoolHasOther reports whether this member or a remote worker has output of another time in the place of an ended
-// attempt's. Other members check their own spools.
+// spoolHasOther reports whether this member or a remote worker has other output in the place of an ended attempt's.
+// Other members check their own spools.
 func (r *Reader) spoolHasOther(ctx context.Context, p Part, a Attempt) (other bool) {
-	if !p.mayShareID || !a.hasEnded() {
+	isOwn := a.Record.GetAdmission() == 0 && a.Record.GetMember() == r.self
+	switch {
+	case !a.hasEnded():
+		return false
+	case isOwn && IsOfOther(r.member.Spool(), a.ID, a.CreatedNs):
+		return true
+	case !p.mayShareID:
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
@@ -50,10 +64,10 @@ func (r *Reader) spoolHasOther(ctx context.Context, p Part, a Attempt) (other bo
 		return errEnough
 	}
 	// Errors recur when the output is read.
-	switch isRemote := a.Record.GetAdmission() != 0; {
-	case isRemote && r.checkWorker(a) == nil:
+	switch {
+	case a.Record.GetAdmission() != 0 && r.checkWorker(a) == nil:
 		_, _ = r.peers.FollowOnWorker(ctx, a, spool.Any, 0, check)
-	case !isRemote && a.Record.GetMember() == r.self:
+	case isOwn:
 		_, _ = r.member.Spool().Follow(ctx, a.ID, spool.Any, 0, check)
 	}
 	return other
@@ -64,6 +78,9 @@ func (r *Reader) spoolHasOther(ctx context.Context, p Part, a Attempt) (other bo
 func (r *Reader) hasLeftover(a Attempt) bool {
 	if a.Record.GetAssignedNs() == 0 || a.hasEnded() {
 		return false
+	}
+	if IsOfOther(r.member.Spool(), a.ID, a.CreatedNs) {
+		return true
 	}
 	text, err := r.member.Spool().Text(a.ID, spool.Any)
 	if err != nil {
@@ -76,7 +93,7 @@ func (r *Reader) hasLeftover(a Attempt) bool {
 // mayBeOfOther reports whether another execution, of any scope, had an attempt with the id and the member of a while a
 // copy was written. It is true if the state cannot be asked.
 func (p Part) mayBeOfOther(c *gateway.Client, a Attempt, copied *offload.Output) bool {
-	if !p.mayShareID {
+	if !p.mayShareID || copied.NamesExecution() {
 		return false
 	}
 	member := c.AsMember()
@@ -93,6 +110,19 @@ func (p Part) mayBeOfOther(c *gateway.Client, a Attempt, copied *offload.Output)
 		other := attemptIn(x, a.ID).Record
 		return originOf(other) == originOf(a.Record) && copied.Touches(offload.PeriodOf(x, other, true))
 	})
+}
+
+// ownsFile reports whether the output with the id of x on this member is surely that of x.
+func (r *Reader) ownsFile(c *gateway.Client, x *api.Execution) bool {
+	stamp := r.member.Spool().CreatedNs(latestAttempt(x))
+	if stamp == 0 {
+		return ownsID(c, x)
+	}
+	if stamp == wire.Nanos(x.CreatedAt) {
+		return true
+	}
+	kept, err := c.PeekExecution(uint64(x.Group)) // a step of the cluster's time may have moved CreatedAt
+	return err == nil && wire.Time(kept.GetCreatedNs()).Equal(x.CreatedAt) && restore.FirstCreatedNs(kept) == stamp
 }
 
 // ownsID reports whether the members surely know no other execution by the id of x. It does not read the archive.

@@ -77,6 +77,32 @@ func formerMemberError(name string) error {
 	return orrery.Errorf(orrery.NotFound, "the output was on %s, which is no longer a member", name)
 }
 
+// unsentOn says that the remote worker of an attempt has given up unsent output, or returns "".
+func unsentOn(c *gateway.Client, a Attempt) string {
+	if a.Record.GetAdmission() == 0 {
+		return ""
+	}
+	settings, _ := c.Settings() // without them, the caller learns only that output is missing
+	for _, u := range settings.Archive.GetUnsent() {
+		if u.Admission == a.Record.GetAdmission() {
+			return u.Member + " shut down for good before it had sent all its output"
+		}
+	}
+	return ""
+}
+
+// missingIn says what the copy of an attempt's output lacks, or returns "".
+func missingIn(c *gateway.Client, a Attempt, copied *offload.Output) string {
+	missing := copied.Missing()
+	if missing == "" {
+		return ""
+	}
+	if unsent := unsentOn(c, a); unsent != "" {
+		return unsent + ", and " + missing
+	}
+	return missing
+}
+
 func originOf(a *orrerypb.AttemptRecord) offload.Origin {
 	return offload.Origin{Member: a.GetMember(), Admission: a.GetAdmission()}
 }
@@ -90,6 +116,9 @@ const shortTimeout = 3 * time.Second
 func (r *Reader) archived(c *gateway.Client, p Part, a Attempt, why error) (*offload.Output, error) {
 	if r.archive == nil || a.Record == nil {
 		return nil, why
+	}
+	if unsent := unsentOn(c, a); unsent != "" {
+		why = orrery.Errorf(orrery.NotFound, "%s", unsent)
 	}
 	ctx, period := c.Context(), p.periodOf(a)
 	var copied *offload.Output
@@ -119,6 +148,40 @@ func (r *Reader) archived(c *gateway.Client, p Part, a Attempt, why error) (*off
 		return nil, orrery.Errorf(orrery.CodeOf(why), "%v, and %v", why, err)
 	}
 	return nil, orrery.Errorf(orrery.Unavailable, "%v, and the archive cannot be read: %v", why, err)
+}
+
+const (
+	// shortTail is the end of an output that is left to a remote worker, as the archive's copy is read whole. It takes a
+	// second at 64 kbit/s.
+	shortTail = 8 << 10
+
+	// archivePause is how long remote workers are asked first after the archive has failed, so that one that hangs does
+	// not hold up every read.
+	archivePause = time.Minute
+)
+
+// wholeCopy opens the archive's copy of a long output of a remote worker, if that is complete. Otherwise it returns nil.
+// tail is as in [Query].
+func (r *Reader) wholeCopy(c *gateway.Client, p Part, a Attempt, tail int) *offload.Output {
+	isLong := a.Record.GetResult().GetTruncated() && (tail == 0 || tail > shortTail)
+	paused := time.Since(time.Unix(0, r.archiveFailed.Load())).Abs() < archivePause
+	if r.archive == nil || !isLong || paused || a.Record.GetAdmission() == 0 || r.checkWorker(a) != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(c.Context(), shortTimeout)
+	defer cancel()
+	if err := r.archive.HasEnd(ctx, originOf(a.Record), a.ID, p.periodOf(a)); err != nil {
+		if orrery.CodeOf(err) != orrery.NotFound && !errors.Is(err, archive.ErrNoArchive) && c.Context().Err() == nil {
+			r.archiveFailed.Store(time.Now().UnixNano())
+		}
+		return nil
+	}
+	copied, err := r.archived(c, p, a, ErrRemoved)
+	if err == nil && copied.Missing() != "" {
+		copied.Close()
+		return nil
+	}
+	return copied
 }
 
 // stored returns the output that the state has. why is the reason that no other source provides it. missing is nil if

@@ -81,8 +81,20 @@ func TestTheFirstSourceThatHasAnOutputProvidesIt(t *testing.T) {
 			situation: situation{member: "near", result: long, spooled: true, archive: full},
 			text:      "member's end",
 		},
-		"a remote worker comes before the archive": {
+		"the archive comes before a remote worker, but for a short end": {
 			situation: situation{member: "edge", admission: 7, result: long, archive: full},
+			text:      "archive's end", filled: "worker's end",
+		},
+		"a remote worker comes before an empty archive": {
+			situation: situation{member: "edge", admission: 7, result: long, archive: empty},
+			text:      "worker's end",
+		},
+		"and before a damaged copy": {
+			situation: situation{member: "edge", admission: 7, result: long, archive: damaged},
+			text:      "worker's end",
+		},
+		"and before an archive that is away": {
+			situation: situation{member: "edge", admission: 7, result: long, archive: broken},
 			text:      "worker's end",
 		},
 		"a run elsewhere is only in the state": {
@@ -203,4 +215,24 @@ func TestTheFirstSourceThatHasAnOutputProvidesIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestARemoteWorkerSearchesItselfAndComesFirstAfterTheArchiveHasFailed(t *testing.T) {
+	b := bucketWith(t, "archive's end")
+	s := situation{member: "edge", admission: 7, result: &orrerypb.Result{Truncated: true}, archive: b}
+	reader, client, part, _ := s.open(t)
+	want := func(q Query, text string) {
+		t.Helper()
+		to := &caller{}
+		if err := reader.Read(client, part, q, to); err != nil || to.text != text {
+			t.Errorf("%+v: got %q, %v; want %q", q, to.text, err, text)
+		}
+	}
+	want(Query{Search: true}, "worker's end")
+	b.err = errors.New("timeout")
+	want(Query{}, "worker's end")
+	b.err = nil
+	want(Query{}, "worker's end")
+	reader.archiveFailed.Add(-int64(archivePause))
+	want(Query{Tail: shortTail + 1}, "archive's end")
 }

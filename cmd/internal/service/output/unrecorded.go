@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/offload"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -177,7 +178,7 @@ func (r *Reader) findArchived(c *gateway.Client, p Part, n int) (a Attempt, _ er
 
 // attemptOn returns an ended attempt with a record that says only where it ran.
 func (p Part) attemptOn(on offload.Origin, id orrery.AttemptID) Attempt {
-	return Attempt{ID: id, Record: &orrerypb.AttemptRecord{
+	return Attempt{ID: id, CreatedNs: restore.FirstCreatedNs(p.Execution), Record: &orrerypb.AttemptRecord{
 		N: uint32(id.N), Member: on.Member, Admission: on.Admission, EndedNs: max(1, p.Execution.GetCreatedNs()),
 	}}
 }

@@ -26,6 +26,9 @@ import (
 // theAttempt is the only attempt of a world.
 var theAttempt = orrery.AttemptID{Execution: 7, N: 1}
 
+// theStamp marks all output of a world.
+const theStamp = 1000
+
 // world is a cluster with one execution, as the member "self" sees it. It implements [Member] and [Peers].
 //
 // Of the other members, "near" answers, "far" does not, and "gone" has left. Of the remote workers, all with admission
@@ -131,7 +134,7 @@ func spoolWith(t *testing.T, text string) *spool.Spool {
 		t.Fatal(err)
 	}
 	if text != "" {
-		w := dir.Writer(theAttempt)
+		w := dir.Writer(theAttempt).OfExecution(theStamp)
 		w.Write(spool.Stdout, []byte(text))
 		if _, err := w.Close(); err != nil {
 			t.Fatal(err)
@@ -163,6 +166,8 @@ func (b *bucket) List(context.Context, string) (all []archive.Object, err error)
 	}
 	return all, b.err
 }
+
+func (b *bucket) Walk(context.Context, string, string) ([]archive.Object, error) { return nil, b.err }
 
 // bucketWith returns an archive to which a member has sent the output of theAttempt.
 func bucketWith(t *testing.T, text string) *bucket {

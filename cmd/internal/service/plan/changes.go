@@ -108,6 +108,7 @@ func (l *List) describe(j *listedJob) api.Change {
 		textWarnings(read), warnings, ch.warnings, useWarnings(l.catalog, job),
 		api.ChainWarnings(job, cfg, l.now, l.jobAfter), agenda.PauseWarnings(l.catalog, ch.job),
 		l.withheld.Warnings(l.client, ch.job),
+		fitWarnings(l.members, l.catalog, ch.job),
 		scopeWarnings(l.members, l.catalog, ch.job), workerWarnings(l.members, l.catalog, ch.job))
 	shown.Cautions = read.RespellAll(shown.Cautions)
 	shown.Warnings = read.RespellAll(shown.Warnings)

@@ -57,7 +57,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	}
 	if err != nil {
 		mistakes := mistakesOf(read, problemsOf(members, &read.Job, k.Config, err))
-		return j, invalidJob(read.Job.Name, errors.New(read.Respell(err.Error())), check.FieldOf(err), mistakes)
+		return j, invalidJob(read.Job.Name, errors.New(read.RespellError(err)), check.FieldOf(err), mistakes)
 	}
 	c.Warn(j.Name, slices.Concat(
 		read.RespellAll(warnings), useWarnings(k, j.Job),
@@ -72,6 +72,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	}
 	c.Warn(j.Name, read.RespellAll(cautions(stored, &read.Job, j.Job, k.Config))...)
 	c.Warn(j.Name, skipWarnings(k, stored.view, j.Job, time.Now())...)
+	c.Warn(j.Name, fitWarnings(members, k, j.Job)...)
 	c.Warn(j.Name, slices.Concat(scopeWarnings(members, k, j.Job), workerWarnings(members, k, j.Job))...)
 	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, members.alive).Warnings(c, j.Job)...)
 	return j, nil
@@ -109,6 +110,8 @@ func (j Job) Put(
 		RunOnCreate:  run,
 		Tally:        j.tally,
 		KnowsRules:   !c.IsOld(), // for an old client, the leader adds the newer keys from the latest version
+
+		KnowsVersion9: !c.DropsVersion9Keys(),
 	}
 	switch features := gateway.FeaturesOf(j.Job, j.tally); {
 	case invalid != nil && j.Name == "":

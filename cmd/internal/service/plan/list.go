@@ -199,6 +199,8 @@ func (l *List) addJob(read *definition.Definition, position int) error {
 		l.addErrors(read, problemsOf(l.members, &read.Job, l.catalog.Config, err)...)
 	case l.wanted.byName[job.Name] != nil:
 		l.addErrors(read, errListedTwice)
+	case l.checkOrigin(read.Job) != nil:
+		l.addErrors(read, l.checkOrigin(read.Job))
 	default:
 		j, err := l.wanted.add(job, position, read.Source.Compact())
 		if err != nil {
@@ -217,6 +219,21 @@ func (l *List) addJob(read *definition.Definition, position int) error {
 		}
 	}
 	return l.checkErrorLimit()
+}
+
+// checkOrigin rejects an imported job that would replace one which was imported from something else, such as the crontab of
+// another machine.
+func (l *List) checkOrigin(job api.Job) error {
+	existing := l.existing[job.Name]
+	if job.Metadata[api.OriginKey] == "" || existing == nil {
+		return nil
+	}
+	stored := api.FromDomain(gateway.DefinitionOf(existing.view()))
+	if !api.Displaces(job, stored) {
+		return nil
+	}
+	return orrery.Invalidf("is from %s, and would replace the job from %s: import it with --prefix, or rename it. "+
+		"To replace that job, remove %s from the metadata", api.OriginOf(job.Metadata), api.OriginOf(stored.Metadata), api.OriginKey)
 }
 
 var errListedTwice = errors.New("is in the list twice")

@@ -54,7 +54,8 @@ func TestUnmatchedTags(t *testing.T) {
 	}{
 		"no tags":                  {orrery.Job{Name: "any", Executor: "shell"}, ""},
 		"they match":               {onRack("07"), ""},
-		"no alive member has them": {onRack("8"), "no member has rack=8; db1 has rack=07"},
+		"no alive member has them": {onRack("8"), "no matching member answers: db2"},
+		"no member has them":       {onRack("9"), "no member has rack=9; db1 has rack=07"},
 		// Reported elsewhere.
 		"only the executor is missing": {
 			orrery.Job{Name: "x", Executor: "kafka", Tags: map[string]string{"rack": "07"}}, "",

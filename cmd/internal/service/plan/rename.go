@@ -72,7 +72,7 @@ func renameWarnings(view *orrerypb.JobView, from string) (all []string) {
 	}
 	if store.TroubleOf(state) != 0 {
 		all = append(all, fmt.Sprintf(
-			"its recovery will be sent under the new name: close the open alerts for %s yourself",
+			"its recovery will be sent under the new name: at receivers of events, close the alerts for %s yourself",
 			from,
 		))
 	}

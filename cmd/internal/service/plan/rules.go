@@ -40,15 +40,15 @@ func (w writer) complete(j *api.Job, stored *storedJob) error {
 		if w.client.IsOld() {
 			job = jobs.WithNewerKeys(job, gateway.DefinitionOf(stored.view()))
 		}
-		if w.client.DropsLatestOnly() && gateway.DefinitionOf(stored.view()).LatestOnly {
-			job.LatestOnly = true
+		if w.client.DropsVersion9Keys() {
+			job = jobs.WithVersion9Keys(job, gateway.DefinitionOf(stored.view()))
 		}
 		if stored.passesOnLegacy && !job.Legacy {
 			job.Legacy = jobs.InheritsLegacy(job, gateway.DefinitionOf(stored.view()))
 		}
 		job.Rules = w.rulesOf(job, stored)
-		inherits := job.Legacy != sent.Legacy || job.Rules != sent.Rules || job.LatestOnly != sent.LatestOnly
-		return job, w.client.IsOld() || inherits
+		inherits := job.Legacy != sent.Legacy || job.Rules != sent.Rules
+		return job, w.client.IsOld() || w.client.DropsVersion9Keys() || inherits
 	})
 	return stored.err
 }

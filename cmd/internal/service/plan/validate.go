@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -22,12 +23,22 @@ type roster struct {
 	alive        []orrery.Candidate
 	asOrdinary   []orrery.Candidate // the same, as if remote workers took any job
 	disconnected []orrery.Candidate // remote workers
+	failed       []orrery.Candidate // other members that do not answer
+
+	// reported returns the alive members with their users and resources. That may take a request to the leader.
+	reported func() []orrery.Candidate
 }
 
 func rosterOf(c *gateway.Client) roster {
 	members := c.MembersWithFeatures()
 	alive := gateway.CandidatesOf(members)
-	return roster{alive, gateway.AsOrdinary(alive), gateway.DisconnectedOf(members)}
+	return roster{
+		alive:        alive,
+		asOrdinary:   gateway.AsOrdinary(alive),
+		disconnected: gateway.DisconnectedOf(members),
+		failed:       gateway.WithoutRemote(c.Failed()),
+		reported:     sync.OnceValue(func() []orrery.Candidate { return gateway.CandidatesOf(c.MembersAsReported()) }),
+	}
 }
 
 // validateJob converts a job and checks it against the cluster. It returns warnings about valid but probably
@@ -145,7 +156,44 @@ func shortfall(members roster, job orrery.Job, cfg orrery.ClusterConfig) string 
 	if slices.ContainsFunc(members.asOrdinary, p.Suits) {
 		return ""
 	}
-	return cmp.Or(explain.NotConnected(p, gateway.AsOrdinary(members.disconnected)), p.Shortfall(members.asOrdinary))
+	return cmp.Or(
+		explain.NotConnected(p, gateway.AsOrdinary(members.disconnected)),
+		explain.OnlyFailed(p, members.asOrdinary, members.failed),
+		p.Shortfall(members.asOrdinary),
+	)
+}
+
+// fitWarnings reports what keeps a job from the members that have its tags and its executor: its user, its scope, or what it
+// uses of a member. Other checks report a job that has no such members.
+func fitWarnings(r roster, k gateway.Catalog, job orrery.Job) []string {
+	isConfined := k.Scope(job.Scope()) != nil
+	if job.Elsewhere() || (job.ExecutorConfig["su"] == "" && len(job.Uses) == 0 && !isConfined) {
+		return nil
+	}
+	p := job.Placement(k.Config)
+	p.Uses = nil
+	matching := slices.DeleteFunc(slices.Clone(r.reported()), func(m orrery.Candidate) bool { return !p.Suits(m) })
+	if len(matching) == 0 || slices.ContainsFunc(matching, func(m orrery.Candidate) bool { return m.UsersUnknown }) {
+		return nil
+	}
+	p.Uses = maps.Clone(job.Uses)
+	maps.DeleteFunc(p.Uses, func(name string, _ int64) bool { return !orrery.BuiltinResource(name) }) // see useWarnings
+	if isConfined {
+		p.Confinement = k.Confine(&job)
+	}
+	if !slices.ContainsFunc(matching, p.Suits) {
+		return []string{"waits: " + p.Shortfall(matching)}
+	}
+	var refusals []string
+	for _, m := range matching {
+		if refusal := explain.RefusalOfUser(job, m); refusal != "" && p.Suits(m) {
+			refusals = append(refusals, refusal)
+		}
+	}
+	if refusals == nil {
+		return nil
+	}
+	return []string{"fails to start: " + api.ListNames(refusals)}
 }
 
 // checkExecutor reports whether an alive member offers an executor. An executor that no member offers is an
@@ -207,8 +255,11 @@ func missingSecrets(c *gateway.Client, job orrery.Job) (warnings []string) {
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(known, func(s *orrerypb.SecretView) bool { return s.GetName() == name }) {
-			warnings = append(warnings,
-				"secret "+name+" is not set, so runs will fail: set it with orrery secret set "+name)
+			warning := "secret " + name + " is not set, so runs will fail: set it with orrery secret set " + name
+			if scope := job.Scope(); scope != "" {
+				warning += " --scope " + scope
+			}
+			warnings = append(warnings, warning)
 		}
 	}
 	return warnings

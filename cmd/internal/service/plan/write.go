@@ -68,7 +68,8 @@ func (ch change) write(c *gateway.Client) (gateway.Written, error) {
 		Tally:        ch.tally,
 		// Unless the write is tied to a version, the job may have changed since this member read it. The leader must
 		// then fill in the keys that an old client drops.
-		KnowsRules: ch.version != 0 || !c.IsOld(),
+		KnowsRules:    ch.version != 0 || !c.IsOld(),
+		KnowsVersion9: ch.version != 0 || !c.DropsVersion9Keys(),
 	})
 }
 
@@ -84,10 +85,11 @@ func (e *entry) add(ch change) {
 	one := &orrerypb.WriteJobsRequest{}
 	if ch.writes() {
 		one.Puts = append(one.Puts, &orrerypb.PutJobRequest{
-			Job:          wire.FromJob(ch.job),
-			CheckVersion: cmp.Or(ch.version, wire.NoJob),
-			Tally:        ch.tally,
-			KnowsRules:   true,
+			Job:           wire.FromJob(ch.job),
+			CheckVersion:  cmp.Or(ch.version, wire.NoJob),
+			Tally:         ch.tally,
+			KnowsRules:    true,
+			KnowsVersion9: true,
 		})
 	} else {
 		one.Deletes = append(one.Deletes, &orrerypb.JobRequest{Name: ch.name, CheckVersion: ch.version})

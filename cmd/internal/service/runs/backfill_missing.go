@@ -157,7 +157,11 @@ func readPastRuns(c *gateway.Client, part *orrerypb.Backfill) (pastRuns, error) 
 }
 
 // wasPassedOver reports whether an execution was skipped or cancelled before it started, and nobody has dismissed it.
+// What a restore has left in doubt may have started elsewhere.
 func wasPassedOver(x *orrerypb.ExecutionRecord) bool {
+	if orrery.Reason(x.Reason) == orrery.ReasonRestored && x.Missed {
+		return false
+	}
 	outcome := orrery.Outcome(x.Outcome)
 	hasStarted := len(x.Slots) > 0 || x.Progress.GetStarted() > 0
 	return (outcome == orrery.OutcomeSkipped || outcome == orrery.OutcomeCancelled) && !hasStarted && !x.Dismissed

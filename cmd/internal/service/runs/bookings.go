@@ -10,6 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -21,14 +22,25 @@ type Booking struct {
 	At     string // see [api.ParseWhen]; "": now
 	Key    string // "": a random one
 	Values Values
+	Wish   Wish
 }
 
 // Book books a run. done is set whenever the booking was made, even with an error.
 func Book(c *gateway.Client, b Booking) (booking api.Booking, done gateway.Written, err error) {
-	request, invalid := b.request(c)
+	var request *orrerypb.BookRequest
+	var v verdict
+	view, invalid := c.LatestJob(b.Job)
+	if invalid == nil {
+		request, invalid = b.request(c, view)
+	}
+	if invalid == nil && view.GetState().GetUndone()+view.GetState().GetOpen() > 0 {
+		run := &orrerypb.Manual{Job: b.Job, Values: request.Values}
+		v, invalid = b.Wish.ask(c, work.Booking, &orrerypb.WorkRequest{Run: run, Booked: true})
+	}
 	if done, err = c.Unless(invalid).Book(request); err != nil {
 		return booking, gateway.Written{}, err
 	}
+	v.warn(c)
 	booking, err = FindBooking(c, b.Job, done.GetKey()) // a retry has made another random key
 	if orrery.CodeOf(err) == orrery.NotFound {          // it was cancelled since, or its job deleted
 		return fromBooking(b.Job, &orrerypb.Booking{
@@ -45,11 +57,7 @@ func Book(c *gateway.Client, b Booking) (booking api.Booking, done gateway.Writt
 }
 
 // request checks a booking against the latest definition of its job.
-func (b Booking) request(c *gateway.Client) (*orrerypb.BookRequest, error) {
-	view, err := c.LatestJob(b.Job)
-	if err != nil {
-		return nil, err
-	}
+func (b Booking) request(c *gateway.Client, view *orrerypb.JobView) (*orrerypb.BookRequest, error) {
 	k, err := c.RecentCatalog()
 	if err != nil {
 		return nil, err
@@ -70,6 +78,7 @@ func (b Booking) request(c *gateway.Client) (*orrerypb.BookRequest, error) {
 		Key:    cmp.Or(b.Key, rand.Text()),
 		AtNs:   wire.Nanos(at),
 		Values: values,
+		IsNew:  b.Key == "",
 	}, err
 }
 
@@ -95,6 +104,7 @@ func BookCall(c *gateway.Client, call Call) (execution uint64, err error) {
 		Uid:    call.Job.GetState().GetUid(),
 		Key:    "call:" + cmp.Or(call.ID, rand.Text()),
 		Source: orrery.TriggerCall,
+		IsNew:  call.ID == "",
 	}
 	if orrery.CheckBookingKey(book.Key) != nil {
 		book.Key = fmt.Sprintf("call:%x", sha256.Sum256([]byte(call.ID)))

@@ -24,7 +24,7 @@ type Mark struct {
 	Results   map[string]string // for chosen items, those of each
 	Skip      bool              // the chosen items are let go, and no job follows them
 	Force     bool              // no warnings about the results; it implies Confirmed
-	Confirmed bool              // a person accepts what askOfMark would ask about
+	Confirmed bool              // a person accepts what [work.Decide] would ask about
 }
 
 // MarkDone records a success in the place of a target, and returns what [Retry] does. It warns of items that have never
@@ -38,13 +38,7 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 	var mismatches []string
 	if mayRepair(old, r) && !m.Skip {
 		splitLater(c, old, r, m.Results) // each value is a result too
-		mark := &orrerypb.Repair{Execution: old.Id, Done: true, Items: r.Items, Later: r.Later}
-		standing, _ := c.Linearizable().Work(&orrerypb.WorkRequest{Retry: mark}) // the write reports a failure
-		adoptResults(c, old, standing, r)
-		mismatches, invalid = prepareResults(c, old, r)
-		if invalid == nil && !m.Force && !m.Confirmed {
-			invalid = askOfMark(c, old, standing, r)
-		}
+		mismatches, invalid = m.prepare(c, old, r)
 	}
 	if orrery.CodeOf(invalid) == orrery.NotFound && old != nil { // the leader says that its job is gone
 		invalid = nil
@@ -68,37 +62,43 @@ func MarkDone(c *gateway.Client, t Target, m Mark) (parts []api.Execution, done 
 	return parts, done, nil
 }
 
+// prepare completes the results of the mark r of old, and decides whether r may be written. It returns the warnings of
+// [prepareResults].
+func (m Mark) prepare(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair) ([]string, error) {
+	mark := &orrerypb.Repair{Execution: old.Id, Done: true, Items: r.Items, Later: r.Later, Archived: r.Archived}
+	standing, err := latestStanding(c, &orrerypb.WorkRequest{Retry: mark})
+	if err != nil {
+		return nil, err
+	}
+	if err := adoptResults(c, old, standing, r); err != nil {
+		return nil, err
+	}
+	mismatches, err := prepareResults(c, old, r)
+	if err != nil {
+		return nil, err
+	}
+	request := work.Request{Way: work.Mark, Confirmed: m.Force || m.Confirmed}
+	if written := unfinishedResults(old, r); len(written) > 0 && isTakenLater(c, old, written) {
+		request.Unfinished = slices.Sorted(maps.Keys(written))
+	}
+	return mismatches, decide(standing, request)
+}
+
 // adoptResults adds to the mark r the results of the execution that has done the work of old, if there is one. The chain
 // then continues with what was really done. Results that a person has given come first.
-func adoptResults(c *gateway.Client, old *orrerypb.ExecutionRecord, standing *orrerypb.Standing, r *orrerypb.Repair) {
+func adoptResults(c *gateway.Client, old *orrerypb.ExecutionRecord, standing *orrerypb.Standing, r *orrerypb.Repair) error {
 	if work.StateOf(standing) != work.Done || standing.By == 0 || items.HasRows(old) {
-		return
+		return nil
 	}
 	success, err := c.PeekExecution(standing.By)
-	if err != nil { // the warnings then say what the next jobs lack
-		return
+	if orrery.CodeOf(err) == orrery.NotFound { // the warnings then say what the next jobs lack
+		return nil
+	} else if err != nil {
+		return err
 	}
 	results, _ := store.ResultsOf(success)
 	r.Results = orrery.Given{Values: results}.With(orrery.Given{Values: r.Results}).Values
-}
-
-// askOfMark returns a [gateway.Refusal] if the mark r would continue the chain of old with doubtful values, or if
-// another execution is doing the work. standing may be nil.
-func askOfMark(c *gateway.Client, old *orrerypb.ExecutionRecord, standing *orrerypb.Standing, r *orrerypb.Repair) error {
-	reasons := work.Warnings(&orrerypb.Standing{Later: standing.GetLater()}, true)
-	if work.StateOf(standing) == work.UnderWay {
-		reasons = append(reasons, fmt.Sprintf("execution %d is doing the same work, and would not stop", standing.By))
-	}
-	if work.Doubt(standing.GetDoubt()) == work.LaterJobRan {
-		reasons = append(reasons, work.Warnings(standing, true)[0])
-	}
-	if written := unfinishedResults(old, r); len(written) > 0 && isTakenLater(c, old, written) {
-		reasons = append(reasons, fmt.Sprintf(
-			"the jobs that follow would get what an unsuccessful attempt has written for %s, "+
-				"so give the true results with -p",
-			api.ListNames(slices.Sorted(maps.Keys(written)))))
-	}
-	return needsConfirmation(reasons)
+	return nil
 }
 
 // unfinishedResults returns what the unsuccessful attempts that the mark r covers have written, by name. It leaves out
@@ -113,11 +113,17 @@ func unfinishedResults(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) map[st
 			maps.Copy(written, slot.Attempts[n-1].Result.GetResults())
 		}
 	}
-	maps.DeleteFunc(written, func(name, _ string) bool {
+	return withoutReplaced(written, r)
+}
+
+// withoutReplaced returns a copy of results without those that the mark r replaces.
+func withoutReplaced(results map[string]string, r *orrerypb.Repair) map[string]string {
+	results = maps.Clone(results)
+	maps.DeleteFunc(results, func(name, _ string) bool {
 		_, isReplaced := r.Results[name]
 		return isReplaced
 	})
-	return written
+	return results
 }
 
 // isTakenLater reports whether an enabled job that needs the job of old may read any of these results, for example as a
@@ -213,6 +219,10 @@ func describeMismatch(child orrery.Job, parent orrery.Parent, root orrery.Given)
 		if err := alone.CheckParent(parent, root); err != nil {
 			causes, flags = append(causes, err.Error()), append(flags, "-p "+name+"=VALUE")
 		}
+	}
+	if result, isOwn := strings.CutPrefix(child.Each.From, parent.Job+"."); causes == nil && isOwn {
+		return fmt.Sprintf("the results do not fit job %q, which follows: %v; it needs the result %s, which -p gives; "+
+			"without that, run its items with orrery job run %[1]s --item NAME", child.Name, first, result)
 	}
 	if causes == nil { // its list of items, which a retry cannot be given
 		return fmt.Sprintf("the results do not fit job %q, which follows: %v; to give it its items, run %s again",

@@ -21,8 +21,7 @@ import (
 // which items or members have none. Those of the repair replace them. It returns "" if there is nothing to say.
 func describeTakenOver(old *orrerypb.ExecutionRecord, r *orrerypb.Repair) string {
 	results, _ := store.ResultsOf(old)
-	results = maps.Clone(results)
-	maps.DeleteFunc(results, func(name, _ string) bool { _, replaced := r.Results[name]; return replaced })
+	results = withoutReplaced(results, r)
 	if len(results) == 0 || (len(old.GetDoneElsewhere()) > 0 && len(rowsOfRepair(old, r.Items)) == 0) {
 		return ""
 	}
@@ -90,10 +89,11 @@ func describeDefaults(child orrery.Job, parent orrery.Parent, root orrery.Given)
 		child.Name, api.ListNames(names))
 }
 
-// warnOfUnstarted names the items that a repair has marked as done although they never had an attempt.
+// warnOfUnstarted names the items that a repair has marked as done although they never had an attempt. It says
+// nothing about an execution that a restore has left in doubt, because attempts of that one may be unknown.
 func warnOfUnstarted(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair) {
 	rows := slices.DeleteFunc(rowsOfRepair(old, r.Items), func(row *orrerypb.ItemRow) bool { return row.Member != "" })
-	if len(rows) == 0 || r.Skip {
+	if len(rows) == 0 || r.Skip || orrery.Reason(old.GetReason()) == orrery.ReasonRestored {
 		return
 	}
 	c.Warn("", fmt.Sprintf(

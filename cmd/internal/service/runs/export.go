@@ -40,6 +40,7 @@ func collectPages(
 		}
 		for _, x := range page.Executions {
 			x.Output, x.Results = "", nil
+			x.Excerpt = ""
 			for _, v := range x.Values {
 				size += len(v.Name) + len(v.Text)
 			}

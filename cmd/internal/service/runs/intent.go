@@ -21,32 +21,48 @@ type Wish struct {
 // verdict is what [Wish.ask] has found out about a start.
 type verdict struct {
 	standing *orrerypb.Standing
-	isRetry  bool
+	request  work.Request
 }
 
-// ask looks up the work that a start would do, before anything is written. The error is a [gateway.Refusal] with an
-// Override if the wish does not allow the start. A missing job or execution is left for the write to report.
-func (w Wish) ask(c *gateway.Client, request *orrerypb.WorkRequest) (verdict, error) {
-	v := verdict{isRetry: request.Retry != nil}
-	mayRefuse := w.Intent == work.Finish || v.isRetry // otherwise the answer only serves a warning
-	if mayRefuse {
-		c = c.Linearizable()
-	}
+// ask looks up the work that a start would do, before anything is written, and decides about the start. The error is a
+// [gateway.Refusal] with an Override if the wish does not allow it. A missing job or execution is left for the write to
+// report.
+func (w Wish) ask(c *gateway.Client, way work.Way, question *orrerypb.WorkRequest) (verdict, error) {
+	var standing *orrerypb.Standing
 	var err error
-	v.standing, err = c.Work(request)
-	if err != nil && mayRefuse && orrery.CodeOf(err) != orrery.NotFound {
+	if w.Intent == work.Finish || way == work.Retry {
+		standing, err = latestStanding(c, question)
+	} else {
+		standing, _ = c.Work(question) // it only serves a warning
+	}
+	if err != nil {
 		return verdict{}, err
 	}
-	err = work.Decide(v.standing, work.Request{Intent: w.Intent, Confirmed: w.Confirmed, IsRetry: v.isRetry})
-	refusal, isRefused := errors.AsType[*work.Refusal](err)
+	v := verdict{standing, work.Request{Way: way, Intent: w.Intent, Confirmed: w.Confirmed}}
+	return v, decide(v.standing, v.request)
+}
+
+// latestStanding reads where work stands after all confirmed writes. The standing is nil if nothing is known about the
+// work, as for a missing job or execution.
+func latestStanding(c *gateway.Client, question *orrerypb.WorkRequest) (*orrerypb.Standing, error) {
+	standing, err := c.Linearizable().Work(question)
+	if orrery.CodeOf(err) == orrery.NotFound {
+		return nil, nil
+	}
+	return standing, err
+}
+
+// decide is [work.Decide], with a refusal that tells clients how to override it.
+func decide(standing *orrerypb.Standing, request work.Request) error {
+	refusal, isRefused := errors.AsType[*work.Refusal](work.Decide(standing, request))
 	if !isRefused {
-		return v, nil
+		return nil
 	}
 	override := api.OverrideConfirmed
 	if refusal.NeedsAgain {
 		override = api.OverrideAgain
 	}
-	return v, &gateway.Refusal{Cause: orrery.Errorf(orrery.Conflict, "%v", refusal), Override: override}
+	return &gateway.Refusal{Cause: orrery.Errorf(orrery.Conflict, "%v", refusal), Override: override}
 }
 
 // addTo adds the wish to a command, so that the state can decide again when it applies the command.
@@ -57,8 +73,8 @@ func (w Wish) addTo(r *orrerypb.Repair) {
 
 // askOfRetry is ask for the retry r of the execution id, to which a person has given the changed values.
 func (w Wish) askOfRetry(c *gateway.Client, id uint64, r *orrerypb.Repair, changed map[string]string) (verdict, error) {
-	retry := &orrerypb.Repair{Execution: id, Values: r.Values, Items: r.Items, Later: r.Later}
-	return w.ask(c, &orrerypb.WorkRequest{Retry: retry, Changed: changed})
+	retry := &orrerypb.Repair{Execution: id, Values: r.Values, Items: r.Items, Later: r.Later, Archived: r.Archived}
+	return w.ask(c, work.Retry, &orrerypb.WorkRequest{Retry: retry, Changed: changed})
 }
 
 // selectByValues returns the target that a retry of t with the changed values is for. That is another execution if the
@@ -78,20 +94,11 @@ func selectByValues(c *gateway.Client, t Target, changed map[string]string) Targ
 }
 
 // warn tells a caller who has not been asked what its start repeats or changes.
-func (v verdict) warn(c *gateway.Client, w Wish) {
-	if w.Confirmed {
+func (v verdict) warn(c *gateway.Client) {
+	if v.request.Confirmed {
 		return
 	}
-	for _, clause := range work.Warnings(v.standing, v.isRetry) {
+	for _, clause := range work.Warnings(v.standing, v.request) {
 		c.Warn("", strings.ToUpper(clause[:1])+clause[1:]+".")
 	}
-}
-
-// needsConfirmation returns a [gateway.Refusal] that a confirmation overrides, or nil if there is no reason for one.
-func needsConfirmation(reasons []string) error {
-	if len(reasons) == 0 {
-		return nil
-	}
-	cause := orrery.Errorf(orrery.Conflict, "%s", strings.Join(reasons, "; "))
-	return &gateway.Refusal{Cause: cause, Override: api.OverrideConfirmed}
 }

@@ -1,8 +1,6 @@
 package runs
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
@@ -33,23 +31,21 @@ func Redo(
 	return parts, done, t.explainArchived(c, err)
 }
 
-// askOfRedo returns a [gateway.Refusal] if the redo r of old would run with edited values, or would undo what a person
-// has decided in a repair of this or a later job.
+// askOfRedo gathers the facts about the unconfirmed redo r of old, and returns what [decide] makes of them.
 func askOfRedo(c *gateway.Client, old *orrerypb.ExecutionRecord, r *orrerypb.Repair) error {
-	standing, err := c.Linearizable().Work(&orrerypb.WorkRequest{Retry: r})
+	standing, err := latestStanding(c, &orrerypb.WorkRequest{Retry: r})
 	if err != nil || standing == nil { // without a standing, the write is refused too
 		return err
 	}
-	var reasons []string
-	if work.ChangesValues(standing) {
-		reasons = work.Warnings(standing, true)
+	reverted, err := revertedBy(c, old)
+	if err != nil {
+		return err
 	}
-	undone, err := decisionsUndoneBy(c, old)
-	return cmp.Or(err, needsConfirmation(append(reasons, undone...)))
+	return decide(standing, work.Request{Way: work.Redo, Reverted: reverted})
 }
 
-// decisionsUndoneBy says which skipped items a redo of old would run, and which corrected values it would drop.
-func decisionsUndoneBy(c *gateway.Client, old *orrerypb.ExecutionRecord) (clauses []string, err error) {
+// revertedBy returns the skipped items that a redo of old would run, and the corrections that it would drop.
+func revertedBy(c *gateway.Client, old *orrerypb.ExecutionRecord) (all []work.Reverted, err error) {
 	view, err := latestJobOf(c, old)
 	if err != nil {
 		return nil, err
@@ -65,13 +61,15 @@ func decisionsUndoneBy(c *gateway.Client, old *orrerypb.ExecutionRecord) (clause
 		x, _ := c.PeekExecution(listed.Id) // it may have left the history just now
 		isSkippedHere := func(row *orrerypb.ItemRow) bool { return row.Execution == listed.Id }
 		if skipped := items.Filter(items.Rows(x), items.Skipped.Is); slices.ContainsFunc(skipped, isSkippedHere) {
-			clauses = append(clauses,
-				fmt.Sprintf("%s would also run the items that were skipped: %s", x.JobName, api.ListItems(skipped)))
+			decision := work.Reverted{Job: x.JobName, Execution: x.Id}
+			for _, row := range skipped {
+				decision.Skipped = append(decision.Skipped, row.Text)
+			}
+			all = append(all, decision)
 		}
 		if x.GetGiven() != nil && x.StartedNs != 0 && (x.SharedGiven != nil || x.Uid != old.Uid) {
-			clauses = append(clauses,
-				fmt.Sprintf("%s would not keep the values that were corrected in execution %d", x.JobName, x.Id))
+			all = append(all, work.Reverted{Job: x.JobName, Execution: x.Id})
 		}
 	}
-	return clauses, nil
+	return all, nil
 }

@@ -31,6 +31,9 @@ func Retry(
 	case len(changed) > 0:
 		r.Values = &orrerypb.Values{} // the leader says why it cannot have any
 	}
+	if invalid == nil {
+		invalid = askOfParents(r)
+	}
 	var v verdict
 	if invalid == nil && old != nil && old.RepairedBy == 0 {
 		v, invalid = wish.askOfRetry(c, old.Id, r, t.selecting(changed))
@@ -39,7 +42,7 @@ func Retry(
 	if err != nil {
 		return parts, done, t.explainArchived(c, err)
 	}
-	v.warn(c, wish)
+	v.warn(c)
 	if mayRepair(old, r) && len(r.Items) == 0 {
 		warnOfItems(c, old, changed)
 	}
@@ -69,6 +72,9 @@ func RetryBooking(
 		Outcome: b.GetOutcome(),
 		Given:   b.GetValues(),
 	}
+	if b.GetHeld() { // a restore has ended the execution that stands for it
+		last.Id, last.Outcome = b.Continues, uint32(orrery.OutcomeCancelled)
+	}
 	if invalid == nil && needsRepair(last) {
 		r.Values, invalid = valuesOfBooking(c, b, last, r, changed)
 	}
@@ -78,7 +84,7 @@ func RetryBooking(
 	}
 	parts, done, err = repair(c.Unless(invalid), r)
 	if err == nil {
-		v.warn(c, wish)
+		v.warn(c)
 	}
 	return parts, done, err
 }

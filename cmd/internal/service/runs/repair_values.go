@@ -66,7 +66,7 @@ func splitLater(
 	if old == nil || len(changed) == 0 {
 		return changed
 	}
-	retry := &orrerypb.Repair{Execution: old.Id, Done: r.Done, Redo: r.Redo}
+	retry := &orrerypb.Repair{Execution: old.Id, Done: r.Done, Redo: r.Redo, Archived: r.Archived}
 	standing, _ := c.Linearizable().Work(&orrerypb.WorkRequest{Retry: retry}) // the next question reports a failure
 	if len(standing.GetLater()) == 0 {
 		return changed

@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -59,7 +60,7 @@ func Start(c *gateway.Client, r Request) (done gateway.Written, before *orrerypb
 	if err != nil {
 		return done, before, err
 	}
-	v.warn(c, r.Wish)
+	v.warn(c)
 	if before.GetState().GetOpen() > 0 {
 		warnIfSkipped(c, done.GetExecution())
 	}
@@ -87,7 +88,7 @@ func askOfRun(c *gateway.Client, view *orrerypb.JobView, run *orrerypb.RunReques
 	today := gateway.DefinitionOf(view).DateAt(k.Config, time.Now())
 	manual := &orrerypb.Manual{Job: run.Name, Date: cmp.Or(run.Date, int32(today)), Values: run.Values, Items: run.Items}
 	manual.OwnDate = manual.Date != int32(today)
-	return wish.ask(c, &orrerypb.WorkRequest{Run: manual})
+	return wish.ask(c, work.NewRun, &orrerypb.WorkRequest{Run: manual})
 }
 
 func seal(c *gateway.Client, params orrery.Params, read Values) (*orrerypb.Values, error) {

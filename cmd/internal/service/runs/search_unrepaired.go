@@ -31,8 +31,8 @@ func (u *unrepaired) has(r *orrerypb.ExecutionRecord) bool {
 	return u.ids[r.GetId()] || (isBooking && u.bookings[r.GetUid()] && r.GetRepairedBy() == 0 && !r.GetDismissed())
 }
 
-// searchUnrepaired is [Query.search] for [api.StateUnrepaired]. It leaves out the archive, whose executions cannot be
-// repaired.
+// searchUnrepaired is [Query.search] for [api.StateUnrepaired]. It leaves out the archive, which does not know what
+// needs attention.
 func (q Query) searchUnrepaired(c *gateway.Client) (api.ExecutionList, error) {
 	if len(q.States) > 1 {
 		return api.ExecutionList{}, orrery.Invalidf("state %s: expected no other state with it", api.StateUnrepaired)

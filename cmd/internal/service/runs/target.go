@@ -78,7 +78,7 @@ func (t Target) resolve(c *gateway.Client) (execution uint64, names []string, er
 }
 
 // prepare sets the execution and the items of a repair, and returns the execution that it replaces: with items, the
-// latest of their run. That is nil if it is gone, which the leader reports.
+// latest of their run. If the history no longer has it, see [readArchived].
 func (t Target) prepare(c *gateway.Client, r *orrerypb.Repair) (old *orrerypb.ExecutionRecord, err error) {
 	r.Execution, r.Items, err = t.resolve(c)
 	if err != nil {
@@ -89,7 +89,7 @@ func (t Target) prepare(c *gateway.Client, r *orrerypb.Repair) (old *orrerypb.Ex
 		old, err = c.LatestExecution(old.GetRepairedBy())
 	}
 	if orrery.CodeOf(err) == orrery.NotFound {
-		return nil, nil
+		return readArchived(c, r)
 	}
 	return old, err
 }
@@ -112,7 +112,8 @@ func (t Target) explainArchived(c *gateway.Client, refusal error) error {
 		command += " --date " + orrery.Date(record.GetDate()).String()
 	}
 	return orrery.Errorf(orrery.NotFound,
-		"execution %d is only in the archive, so it cannot be retried or marked as done; to repeat its work, "+
+		"execution %d is only in the archive, so it can only be retried or marked as done as a whole, "+
+			"while its job exists and all servers run this release; to repeat its work, "+
 			"use %s, with the values that orrery execution get %[1]d shows", id, command)
 }
 

@@ -35,7 +35,7 @@ type Test struct {
 // confines the run.
 func NewTest(c *gateway.Client, k gateway.Catalog, job orrery.Job, values map[string]string) (*Test, error) {
 	job = job.WithDefaults(k.Config)
-	if err := cmp.Or(c.Caller().Rights.Check(orrery.RoleWrite, job.Scope()), k.CheckJob(job)); err != nil {
+	if err := cmp.Or(c.Caller().Rights.Check(orrery.RoleWrite, job.Scope()), k.CheckJob(job), k.CheckNoDrill()); err != nil {
 		return nil, err
 	}
 	if err := checkNoApproval(c, job); err != nil {

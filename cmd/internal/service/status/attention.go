@@ -42,6 +42,10 @@ type concern struct {
 	acknowledged *orrerypb.Acknowledgement // nil: it is not
 	stranded     []*concern                // others with the same cure
 	folded       bool                      // it is among the stranded of another
+	under        string                    // the id of the finding that it is below; "": it is an entry by itself
+	absent       string                    // the member that its pod waits for
+	unwatched    bool                      // it is about triggers that no member could watch
+	sighted      bool                      // its start is when a leader first saw it
 }
 
 // survey is what needs attention at one time.
@@ -52,6 +56,10 @@ type survey struct {
 	cluster  explain.Cluster
 	concerns []*concern // most urgent first
 	cut      bool       // there are more
+	memory   memory
+	members  []api.Member      // all, including those that gossip has forgotten
+	causes   map[string]*cause // that concerns are below, by id
+	fillers  explain.Fillers
 }
 
 // Attention returns why jobs need attention, most urgent first, including what has been acknowledged. With a job, it
@@ -109,6 +117,20 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 	}
 	s.zone = k.Config.Zone
 	s.cluster = explain.Of(c, k, c.Candidates())
+	s.memory, err = recall(c)
+	if err != nil {
+		return s, err
+	}
+	forgotten, err := r.forgottenMembers(c, s.memory)
+	if err != nil {
+		return s, err
+	}
+	s.members = slices.Concat(r.member.Members(), forgotten)
+	for _, m := range forgotten {
+		s.cluster.Failed = append(s.cluster.Failed, orrery.Candidate{
+			Member: m.Name, Tags: m.Tags, Executors: m.Executors, UsersUnknown: true,
+		})
+	}
 	checked := 0
 	for _, one := range found {
 		next := &concern{Concern: one, open: one.Kind == attention.Waiting, noMember: one.Kind == attention.Unplaced}
@@ -127,16 +149,22 @@ func (r *Reporter) survey(c *gateway.Client, job string) (s survey, err error) {
 	s.addPods(r, job)
 	standing := r.member.Standing()
 	s.addTriggers(standing, job)
+	if r.knowsLittle() {
+		s.addRecordedTriggers(job)
+	}
 	s.cut = cut
 	if standing.Undelivered != nil {
 		s.addUndelivered(standing.Undelivered(), job)
 	}
 	for _, k := range s.concerns {
 		if k.SinceNs == 0 {
-			k.SinceNs = wire.Nanos(r.startOf(k.Concern, s.now))
+			k.sighted = true
+			k.SinceNs = wire.Nanos(r.starts.see(keyOf(k.Concern), s.memory.startOf(keyOf(k.Concern)), s.now))
 		}
 	}
+	s.traceCauses()
 	s.arrange()
+	s.keepCauses(job == "" && c.Sees(orrery.AllScopes))
 	return s, nil
 }
 
@@ -151,9 +179,14 @@ func (s *survey) confirm(k *concern) bool {
 	job := gateway.DefinitionOf(view)
 	if k.Kind == attention.Unplaced {
 		k.why = cmp.Or(cluster.WaitOf(job).Shortfall, cluster.OnlySick(job))
-		if k.why == "" {
-			k.Kind = attention.Missed
-			k.why = "all members were unavailable or full; one is available now"
+		if k.why != "" {
+			return true
+		}
+		k.Kind = attention.Missed
+		k.why = "all members were unavailable or full; one is available now"
+		if filler := s.fillers.Of(cluster, job); filler != "" {
+			k.Kind = attention.Waiting
+			k.why = "no slot is free: " + filler
 		}
 		return true
 	}
@@ -175,6 +208,8 @@ func (s *survey) confirm(k *concern) bool {
 	k.why = wait.String()
 	if wait.Shortfall != "" {
 		k.Kind = attention.Unplaced
+	} else if filler := s.fillers.Of(cluster, job); filler != "" && !wait.InLine() {
+		k.why = "no slot is free: " + filler
 	}
 	return !wait.InLine() || s.now.Sub(wire.Time(k.SinceNs)) > attention.LongInLine
 }
@@ -243,16 +278,41 @@ func (s *survey) addTriggers(standing gateway.Standing, only string) {
 		if view == nil {
 			continue
 		}
-		if why == "" {
+		unwatched := why == ""
+		if unwatched {
 			if why = s.cluster.Unwatched(gateway.DefinitionOf(view)); why == "" {
 				continue // a member is about to take them
 			}
 			why = "no member watches its triggers: " + why
 		}
 		s.concerns = append(s.concerns, &concern{
-			Concern: store.ConcernOf(view.GetState(), attention.Trigger, s.now),
-			why:     why,
+			Concern:   store.ConcernOf(view.GetState(), attention.Trigger, s.now),
+			why:       why,
+			unwatched: unwatched,
 		})
+	}
+}
+
+// addRecordedTriggers adds the broken triggers that the former leader knew, and that no member has reported again yet.
+func (s *survey) addRecordedTriggers(only string) {
+	reported := map[string]bool{}
+	for _, k := range s.concerns {
+		if k.Kind == attention.Trigger && k.RefusedCalls == 0 {
+			reported[k.Job] = true
+		}
+	}
+	for _, seen := range s.memory.sightings() {
+		if seen.Job == "" || reported[seen.Job] {
+			continue
+		}
+		view := s.watched(seen.Job, only)
+		if view == nil || len(gateway.DefinitionOf(view).Triggers) == 0 {
+			continue
+		}
+		k := &concern{Concern: store.ConcernOf(view.GetState(), attention.Trigger, s.now), why: seen.Text}
+		if keyOf(k.Concern) == seen.Id { // and not another job that has taken the name
+			s.concerns = append(s.concerns, k)
+		}
 	}
 }
 
@@ -319,6 +379,10 @@ func (s *survey) arrange() {
 		if lead.acknowledged != nil && !attention.Reaches(lead.acknowledged, k.Scope) {
 			continue
 		}
+		if cause := s.causes[lead.under]; cause != nil && !cause.reaches(k) {
+			continue
+		}
+		k.under = lead.under
 		k.acknowledged = cmp.Or(k.acknowledged, lead.acknowledged)
 		k.folded = true
 		if lead.Job != k.Job {

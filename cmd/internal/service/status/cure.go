@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kballard/go-shellquote"
@@ -13,6 +14,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/explain"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/items"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/work"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -62,7 +64,7 @@ const maxStranded = 20
 func (s *survey) describe(k *concern, details bool) api.Attention {
 	a := api.Attention{
 		Job: k.Job, Scope: k.Scope, Kind: k.Kind, Since: wire.Time(k.SinceNs), At: wire.Time(k.AtNs),
-		Execution: api.FormatID(k.Execution), Failing: api.FromStreak(k.Streak), Cure: cureOf(k),
+		Execution: api.FormatID(k.Execution), Failing: api.FromStreak(k.Streak), Cure: cureOf(k), Under: k.under,
 	}
 	if by := k.acknowledged; by != nil {
 		a.Acknowledged = fromAcknowledgement(by)
@@ -88,7 +90,10 @@ func (s *survey) describe(k *concern, details bool) api.Attention {
 		a.Cure.Advice = cmp.Or(a.Cure.Advice, cautionForValues(x))
 	}
 	if details && a.Cure.Advice == "" && k.Stuck == nil {
-		a.Cure.Advice = cmp.Or(s.cautionForBookings(k), s.cautionFor(k, job, x), cautionForDoubt(k.Standing))
+		a.Cure.Advice = withDoubts(cmp.Or(s.cautionForBookings(k), s.cautionFor(k, job, x)), k.Standing)
+	}
+	if k.Kind == attention.Held {
+		a.Cure.Advice = cmp.Or(s.adviceForHeld(k), a.Cure.Advice)
 	}
 	a.Owner = job.Owner
 	a.Cause = cmp.Or(whyItemsAreLeft(k, x), whyForgotten(k), s.causeOf(k, job, x), wordings[k.Kind].cause)
@@ -112,8 +117,11 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 		return "wait for " + losses.Away + ", which may come back with the result; only if it cannot, retry"
 	case losses.Succeeded.Attempt != nil:
 		return fmt.Sprintf("a lost attempt has succeeded: if that was all, run orrery execution done %d; or else retry", x.GetId())
+	case orrery.Reason(x.GetReason()) == orrery.ReasonRestored && items.HasRows(x):
+		return fmt.Sprintf("its items may have run before the restore: mark each that has with "+
+			"orrery execution done %d --item NAME, which says how to go on; if none has, retry", x.GetId())
 	case orrery.Reason(x.GetReason()) == orrery.ReasonRestored:
-		return "it may have run before the restore; only if it has not, retry"
+		return fmt.Sprintf("if it has run before the restore, run orrery execution done %d; or else retry", x.GetId())
 	case cautionForPods(job, x) != "":
 		return cautionForPods(job, x)
 	case endedInSilence(x):
@@ -136,13 +144,22 @@ func (s *survey) cautionFor(k *concern, job orrery.Job, x *orrerypb.ExecutionRec
 	return ""
 }
 
-// cautionForDoubt words the doubt for which the state would refuse a retry, or returns "". It covers the doubts that an
-// execution has inherited from those that it repairs.
-func cautionForDoubt(s *orrerypb.Standing) string {
-	if work.StateOf(s) != work.InDoubt || work.Doubt(s.Doubt) == work.SameValues { // the cure keeps the former values
-		return ""
+// withDoubts adds to a caution about how an execution has ended, which may be "", the other doubts for which the state
+// would refuse a retry. That includes a doubt that the execution has inherited from those that it repairs.
+func withDoubts(caution string, s *orrerypb.Standing) string {
+	var clauses []string
+	for _, d := range s.GetDoubts() {
+		switch kind := work.Doubt(d.Kind); {
+		case kind == work.SameValues: // the cure keeps the former values
+		case kind.IsAboutEnd() && caution != "":
+		default:
+			clauses = append(clauses, work.DescribeDoubt(s, d))
+		}
 	}
-	return work.Warnings(s, true)[0] + "; check that before you retry"
+	if len(clauses) == 0 {
+		return caution
+	}
+	return strings.Join(append(clauses, cmp.Or(caution, "check that before you retry")), "; ")
 }
 
 // endedInSilence reports whether an execution has ended because a member stopped responding. If the execution was being
@@ -303,8 +320,13 @@ func cureOf(k *concern) api.Cure {
 	broken := api.FormatID(k.Broken)
 	switch {
 	case k.Kind == attention.Held:
-		const advice = "discard those that have run, and release the others"
+		const advice = "mark those that have run as done, and retry or dismiss the others"
 		return cure(api.CureReleaseBookings, k.Job, 0, advice, "booking", "list", k.Job, "--held")
+	case k.Kind == attention.Stuck && k.Stuck.GetBeside() > 0:
+		const advice = "cancel them all, and give the job a timeout so that they do not pile up again"
+		all := cure(api.CureCancel, k.Job, k.Execution, advice, "execution", "cancel", k.Job, "--all")
+		all.All = true
+		return all
 	case k.Kind == attention.Stuck:
 		id, advice := api.FormatID(k.Execution), ""
 		if k.Stuck.GetAwaited() != "" {
@@ -419,7 +441,7 @@ func cautionForRenames(s *orrerypb.Standing) string {
 // isUnwanted reports whether a retry is probably not what anybody wants: a person has let the work go, or a later run has
 // replaced it.
 func isUnwanted(s *orrerypb.Standing) bool {
-	return work.StateOf(s) == work.LetGo || work.Doubt(s.GetDoubt()) == work.Overtaken
+	return work.StateOf(s) == work.LetGo || work.HasDoubt(s, work.Overtaken)
 }
 
 // cureOfUnwanted returns the cure for a concern whose execution to repair [isUnwanted].

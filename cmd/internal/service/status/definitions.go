@@ -23,7 +23,7 @@ func addCatalog(c *gateway.Client, s *api.Status) error {
 	s.Pauses = k.Windows(k.ShownPauses(), now, now.Add(1), 1)
 	s.SchedulePaused = k.SchedulePaused
 	s.WritesPaused = k.WritesPaused
-	if s.SchedulePaused {
+	if s.SchedulePaused && !k.Restored.GetDrill() { // addRestore says how a drill ends
 		pausedSchedule.report(s, subject{}, "the schedule is paused: run orrery resume to continue")
 	}
 	if s.WritesPaused {

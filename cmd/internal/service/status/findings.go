@@ -41,11 +41,13 @@ var (
 	noQuorum     = declare(topic{name: "quorum", worst: true})
 	quorumAtRisk = declare(topic{name: "quorum-at-risk", worst: true})
 	overdue      = declare(topic{name: "overdue"})
+	outage       = declare(topic{name: "outage"})
 	bugs         = declare(topic{name: "bugs"})
 	unknownState = declare(topic{name: "state-unknown"})
 	splitStates  = declare(topic{name: "states-split", worst: true})
 	diverged     = declare(topic{name: "diverged", worst: true})
 	rebuilt      = declare(topic{name: "rebuilt"})
+	drill        = declare(topic{name: "drill", worst: true})
 
 	silentMember  = declare(topic{name: "member"})
 	absentWorker  = declare(topic{name: "worker", kind: api.KindWorker})
@@ -61,12 +63,14 @@ var (
 	wrongClock    = declare(topic{name: "clock"})
 	wrongClocks   = declare(topic{name: "clocks"})
 
-	failingArchive = declare(topic{name: "archive"})
-	rolledBack     = declare(topic{name: "rollback"})
-	unsentSnapshot = declare(topic{name: "snapshot"})
-	unsentOutput   = declare(topic{name: "output", more: "more members have output that waits to be archived"})
-	fullTable      = declare(topic{name: "full"})
-	fullShare      = declare(topic{name: "share", more: "more shares of scopes are full"})
+	failingArchive   = declare(topic{name: "archive"})
+	undecidedArchive = declare(topic{name: "archive-off"})
+	unreadArchive    = declare(topic{name: "archive-unread"})
+	rolledBack       = declare(topic{name: "rollback"})
+	unsentSnapshot   = declare(topic{name: "snapshot"})
+	unsentOutput     = declare(topic{name: "output", more: "more members have output that waits to be archived"})
+	fullTable        = declare(topic{name: "full"})
+	fullShare        = declare(topic{name: "share", more: "more shares of scopes are full"})
 
 	pausedSchedule   = declare(topic{name: "schedule-paused", kind: api.KindPause})
 	pausedWrites     = declare(topic{name: "writes-paused", kind: api.KindPause})
@@ -96,10 +100,13 @@ type subject struct {
 	since time.Time // when the problem began; zero: unknown
 }
 
+// id returns that of the topic's finding about a subject, which may be "".
+func (t topic) id(subject string) string { return strings.TrimSuffix(t.name+":"+subject, ":") }
+
 // report adds a finding to a status.
 func (t topic) report(s *api.Status, about subject, format string, args ...any) {
 	f := api.Finding{
-		ID:    strings.TrimSuffix(t.name+":"+about.name, ":"),
+		ID:    t.id(about.name),
 		Kind:  cmp.Or(t.kind, api.KindCluster),
 		Text:  fmt.Sprintf(format, args...),
 		Since: about.since,
@@ -122,17 +129,17 @@ func topicOf(f api.Finding) (topic, string) {
 
 // settle completes the findings of a status, and adds their sentences. Without the state, none is acknowledged.
 func (r *Reporter) settle(c *gateway.Client, s *api.Status) {
-	var known map[string]*orrerypb.KnownProblem
+	var m memory
 	if len(s.Findings) > 0 && !s.JobsUnknown {
-		known, _ = c.KnownProblems()
+		m, _ = recall(c)
 	}
 	now := time.Now()
 	for i := range s.Findings {
 		f := &s.Findings[i]
-		p := known[f.ID]
-		if a := p.GetAcknowledgement(); a.GetScope() == f.Scope && now.UnixNano() < a.GetUntilNs() {
+		f.Since = cmp.Or(f.Since, m.startOf(f.ID))
+		if a := m.acknowledgement(f.ID, f.Scope, now); a != nil {
 			f.Acknowledged = fromAcknowledgement(a)
-			f.Since = cmp.Or(f.Since, wire.Time(p.GetSinceNs()))
+			f.Since = cmp.Or(f.Since, wire.Time(m.known[f.ID].GetSinceNs()))
 		}
 		f.Since = r.starts.see(f.ID, f.Since, now)
 		if !c.Sees(f.Scope) {
@@ -142,11 +149,14 @@ func (r *Reporter) settle(c *gateway.Client, s *api.Status) {
 	word(s)
 }
 
+// concealedAuthor stands for the author of an acknowledgement in a scope that the caller may not read.
+const concealedAuthor = "its owners"
+
 // conceal removes from a finding what belongs to a scope that the caller may not read.
 func conceal(f *api.Finding) {
 	f.Scope = ""
 	if f.Acknowledged != nil {
-		f.Acknowledged.By = "its owners"
+		f.Acknowledged.By = concealedAuthor
 		f.Acknowledged.Note = ""
 	}
 }
@@ -162,21 +172,30 @@ func fromAcknowledgement(a *orrerypb.Acknowledgement) *api.Acknowledgement {
 }
 
 // word puts sentences about the findings that nobody has acknowledged around those about attention, counts both, and
-// shortens the list of findings.
+// shortens the list of findings. A finding with jobs is never merged or left out, and their sentences follow its own.
 func word(s *api.Status) {
 	s.AllProblems = s.AllAttention
 	open := map[topic][]string{} // the names of the subjects
 	for _, f := range s.Findings {
-		if f.Acknowledged == nil {
+		if f.Acknowledged != nil {
+			continue
+		}
+		s.AllProblems++
+		s.AllEntries++
+		if f.Jobs == 0 {
 			t, name := topicOf(f)
 			open[t] = append(open[t], name)
-			s.AllProblems++
 		}
 	}
 	var before, after api.Status
 	var listed []api.Finding
 	said, known := map[topic]int{}, map[topic]int{}
 	for _, f := range s.Findings {
+		if f.Jobs > 0 {
+			listed = append(listed, f)
+			sayCause(&before, f)
+			continue
+		}
 		t, _ := topicOf(f)
 		to, count := &before, said
 		if f.Kind == api.KindJob || f.Kind == api.KindScope {
@@ -195,7 +214,23 @@ func word(s *api.Status) {
 	s.Findings = listed
 	s.Problems = append(slices.Insert(s.Problems, 0, before.Problems...), after.Problems...)
 	s.ProblemKinds = append(slices.Insert(s.ProblemKinds, 0, before.ProblemKinds...), after.ProblemKinds...)
-	s.OtherProblems = slices.Concat(before.Problems, after.Problems)
+	s.OtherProblems = slices.Concat(before.OtherProblems, after.OtherProblems)
+	if before.ProblemsUnder != nil {
+		s.ProblemsUnder = append(before.ProblemsUnder, make([]string, len(s.Problems)-len(before.ProblemsUnder))...)
+	}
+}
+
+// sayCause adds the sentences of a finding and of the jobs below it, unless the finding is acknowledged.
+func sayCause(s *api.Status, f api.Finding) {
+	if f.Acknowledged != nil {
+		return
+	}
+	s.ProblemOf(f.Kind, "%s", f.Text)
+	s.ProblemsUnder = append(s.ProblemsUnder, make([]string, len(s.Problems)-len(s.ProblemsUnder))...)
+	for _, sentence := range f.Below {
+		s.AttentionProblem(api.KindJob, "%s", sentence)
+		s.ProblemsUnder = append(s.ProblemsUnder, f.ID)
+	}
 }
 
 // sentence returns what to say for the i-th finding about some subjects, or "" if an earlier sentence covers it.

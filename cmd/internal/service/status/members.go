@@ -16,9 +16,11 @@ import (
 // lagThreshold is the number of missing log entries from which a server is reported: a few seconds of a busy cluster.
 const lagThreshold = 5000
 
-// addMembers adds the members other than remote workers.
-func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string, withPods map[string]bool) {
-	members := slices.DeleteFunc(slices.Clone(r.member.Members()), func(m api.Member) bool {
+// addMembers adds the members other than remote workers, including the absent ones that gossip has forgotten.
+func (r *Reporter) addMembers(
+	c *gateway.Client, s *api.Status, forgotten []api.Member, tooOld []string, withPods map[string]bool,
+) {
+	members := slices.DeleteFunc(slices.Concat(r.member.Members(), forgotten), func(m api.Member) bool {
 		return m.Status == api.MemberLeft || m.Remote != nil
 	})
 	silent, health := r.probeMembers(c, members)
@@ -54,6 +56,10 @@ func (r *Reporter) addMembers(c *gateway.Client, s *api.Status, tooOld []string,
 				role, m.Name)
 		case silent[i] && withPods[m.Name]:
 			silentMember.report(s, about, "%s %s does not answer; %s", role, m.Name, explain.PodsContinue(m.Name))
+		case slices.ContainsFunc(forgotten, func(f api.Member) bool { return f.Name == m.Name }):
+			silentMember.report(s, about,
+				"%s %s does not answer, and is no longer listed: if it is gone for good, run orrery member delete %[2]s",
+				role, m.Name)
 		case silent[i]:
 			silentMember.report(s, about, "%s %s does not answer", role, m.Name)
 		case m.Draining && r.member.Leaves(m.Name):

@@ -31,6 +31,7 @@ func (r *Reporter) addOutbox(c *gateway.Client, s *api.Status) error {
 		state.FailingNs = wire.Nanos(standing.ArchiveFailing)
 	}
 	reportOutbox(s, state, c.Sees(orrery.AllScopes), time.Now())
+	reportGivenUp(c, s, state.GetUnsent())
 	return err
 }
 

@@ -44,6 +44,7 @@ func (r *Reporter) Overview(c *gateway.Client) (api.Overview, error) {
 		}
 		r.completeOlder(shared, &o.Status, true)
 		o.AllProblems = o.CountProblems()
+		o.AllEntries = o.CountEntries()
 		o.Well = len(o.Problems) == 0
 		return o
 	})

@@ -57,7 +57,7 @@ func (s *survey) addPods(r *Reporter, only string) {
 	var found []*concern
 	absent := podMembers(members, api.MemberFailed)
 	for _, m := range absent[:min(len(absent), maxAbsent)] {
-		since := r.starts.see("pods of "+m.Name, time.Time{}, s.now)
+		since := r.starts.see("pods of "+m.Name, s.memory.startOf(causeOfMember(m, m.Remote != nil).id()), s.now)
 		if s.now.Sub(since) >= attention.LongWait {
 			found = append(found, s.unattendedPods(m.Name, since, only)...)
 		}
@@ -130,6 +130,7 @@ func runningOn(c *gateway.Client, member, only string) iter.Seq[*orrerypb.Execut
 func (s *survey) unattendedPods(member string, since time.Time, only string) (all []*concern) {
 	for x := range runningOn(s.c, member, only) {
 		if k, job := s.podConcern(x, since); k != nil && job.OnLost == orrery.OnLostWait {
+			k.absent = member
 			k.why = "its pod continues, but " + member + " does not respond, so the result is not collected"
 			k.advice = "bring " + member + " back; if it is gone for good, " + explain.DeleteWithPods(member)
 			all = append(all, k)

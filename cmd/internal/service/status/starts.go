@@ -47,5 +47,8 @@ func (s *starts) forget(before time.Time) {
 
 // startOf returns since when this member has seen a concern.
 func (r *Reporter) startOf(k *orrerypb.Concern, now time.Time) time.Time {
-	return r.starts.see(fmt.Sprintf("%d %s", k.GetUid(), k.GetKind()), time.Time{}, now)
+	return r.starts.see(keyOf(k), time.Time{}, now)
 }
+
+// keyOf returns the id under which the start of a concern is kept. It is stored, and is never that of a finding.
+func keyOf(k *orrerypb.Concern) string { return fmt.Sprintf("%d %s", k.GetUid(), k.GetKind()) }

@@ -3,7 +3,9 @@
 // (definitions.go), of its limits and quotas (fills.go), and what only deserves a warning (scopes.go, suspects.go). An
 // overview adds counts for the first page of the web interface. findings.go dates and acknowledges the problems that
 // are not in a job's attention, and monitor.go looks for problems while nobody asks. overdue.go notices that
-// scheduling has stopped, and links.go that two members cannot connect.
+// scheduling has stopped, and links.go that two members cannot connect. causes.go puts jobs below the member or the
+// outage that has caused their problems, and memory.go hands problems on to the next leader.
+// incidents.go lists it all for the receivers of alerts, and fates.go says why an alert has ended.
 package status
 
 import (
@@ -101,6 +103,7 @@ func (r *Reporter) Status(c *gateway.Client) (s api.Status) {
 	}
 	r.completeOlder(c, &s, false)
 	s.AllProblems = s.CountProblems()
+	s.AllEntries = s.CountEntries()
 	s.Well = len(s.Problems) == 0
 	return s
 }
@@ -158,11 +161,19 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 		bugs.report(&s, subject{}, "%s", standing.Bugs)
 	}
 	var withPods map[string]bool
+	var recalled memory
+	var forgotten []api.Member
+	var unread error
 	if s.Leader != "" { // otherwise a read may wait for one
 		withPods = absentWithPods(c)
+		recalled, unread = recall(c)
 	}
-	r.addMembers(c, &s, standing.TooOld, withPods)
+	if unread == nil {
+		forgotten, unread = r.forgottenMembers(c, recalled)
+	}
+	r.addMembers(c, &s, forgotten, standing.TooOld, withPods)
 	r.addLinks(&s)
+	r.addRecordedLinks(&s, recalled)
 	var heard []complaint
 	if complaints != nil {
 		heard = <-complaints
@@ -170,8 +181,9 @@ func (r *Reporter) collect(c *gateway.Client, complaints <-chan []complaint, mor
 	addWorkers(&s, c.Members(), heard, withPods)
 	checkSnapshot(&s, standing, c.Sees(orrery.AllScopes))
 	checks := []check{
-		addCatalog, addDropped, addUnreadable, addResources, addFills, r.addOutbox, r.addNext,
-		addOpen, addOrphans, addEarly, addBothSides, r.addScopes, addDisplaced,
+		func(*gateway.Client, *api.Status) error { return unread }, // or else the monitor would end absences
+		addCatalog, addRestore, addDropped, addUnreadable, addResources, addFills, r.addOutbox, r.addNext,
+		addOpen, addOrphans, addEarly, addBothSides, r.addScopes, addDisplaced, r.addReceivers,
 	}
 	for _, add := range append(checks, more...) {
 		if err := add(c, &s); err != nil {

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -80,34 +81,47 @@ func (r *Reporter) completeOlder(c *gateway.Client, s *api.Status, forOverview b
 	}
 }
 
-// firstOfEachKind returns the concerns of at most limit jobs for each kind, and of as many acknowledged ones. Of one
-// job and kind it returns the first few, and the first of these counts the others.
+// firstOfEachKind returns the concerns of at most limit jobs for each kind, and of as many acknowledged ones. Each cause
+// has room for twice as many jobs of any kind, until five causes are full. Of one job and kind it returns the first
+// few, and the first of these counts the others.
 func (s *survey) firstOfEachKind(limit int) (listed []*concern) {
 	type group struct {
-		kind         attention.Kind
+		kindOrCause  string
 		acknowledged bool
 	}
-	type ofJob struct {
-		group
-		job string
-	}
-	jobs, shown := map[group]int{}, map[ofJob][]*concern{}
+	jobs, shown := map[group]int{}, map[series][]*concern{}
+	leftBelow := 5 * 2 * limit
 	for _, k := range s.concerns {
-		key := ofJob{group{k.Kind, k.acknowledged != nil}, k.Job}
+		key, in := seriesOf(k), group{cmp.Or(k.under, k.Kind), k.acknowledged != nil}
+		isFull := jobs[in] == limit
+		if k.under != "" {
+			isFull = jobs[in] == 2*limit || leftBelow == 0
+		}
 		switch own := shown[key]; {
-		case k.folded, len(own) == 0 && jobs[key.group] == limit:
+		case k.folded, len(own) == 0 && isFull:
 			continue
 		case len(own) == maxOfOneJob:
 			own[0].More += 1 + k.More
 			continue
 		case len(own) == 0:
-			jobs[key.group]++
+			jobs[in]++
+			if k.under != "" {
+				leftBelow--
+			}
 		}
 		shown[key] = append(shown[key], k)
 		listed = append(listed, k)
 	}
 	return listed
 }
+
+// series identifies the concerns of which a summary has at most maxOfOneJob entries.
+type series struct {
+	job, kind, under string
+	acknowledged     bool
+}
+
+func seriesOf(k *concern) series { return series{k.Job, k.Kind, k.under, k.acknowledged != nil} }
 
 func viewsOf(concerns []*concern) (views []*orrerypb.JobView) {
 	for _, k := range concerns {
@@ -150,12 +164,17 @@ func addToLists(s *api.Status, k *concern, a api.Attention) {
 	}
 }
 
-// addTotals counts the jobs.
+// addTotals counts the jobs, and the entries that they would have in a summary without limits.
 func (s *survey) addTotals(to *api.Status) {
 	open, acknowledged := map[string]bool{}, map[string]bool{}
 	failing := map[string]bool{}
 	to.AttentionKinds = map[string]int{}
+	entries := map[series]int{}
 	for _, k := range s.concerns {
+		if k.acknowledged == nil && !k.folded && k.under == "" && entries[seriesOf(k)] < maxOfOneJob {
+			entries[seriesOf(k)]++
+			to.AllEntries++
+		}
 		switch {
 		case k.acknowledged != nil:
 			acknowledged[k.Job] = true
@@ -174,21 +193,23 @@ func (s *survey) addTotals(to *api.Status) {
 	to.AllAcknowledged = len(acknowledged)
 }
 
-// addProblems adds a sentence for the first jobs of each kind, and one with the number of the others.
+// addProblems adds a sentence for the first jobs of each kind, and one with the number of the others. The jobs that
+// have a cause go below its finding, which is added if the status lacks it.
 func (s *survey) addProblems(to *api.Status) {
+	s.addCauses(to)
 	all := map[attention.Kind]map[string]bool{}
 	for _, k := range s.concerns {
 		if all[k.Kind] == nil {
 			all[k.Kind] = map[string]bool{}
 		}
-		if k.acknowledged == nil && !k.folded {
+		if k.acknowledged == nil && !k.folded && k.under == "" {
 			all[k.Kind][k.Job] = true
 		}
 	}
 	for _, kind := range attention.Kinds {
 		said := map[string]bool{}
 		for _, a := range to.Attention {
-			if a.Kind == kind && (said[a.Job] || len(said) < maxItems) {
+			if a.Kind == kind && a.Under == "" && (said[a.Job] || len(said) < maxItems) {
 				said[a.Job] = true
 				to.AttentionProblem(api.KindJob, "%s", s.sentence(a))
 			}

@@ -2,10 +2,13 @@ package status
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // outputPatience is how long output or a snapshot may wait for the archive before that is a problem: longer than a
@@ -37,12 +40,28 @@ func checkOutput(s *api.Status, members []api.Member, health []api.Health) {
 	}
 }
 
-// checkSnapshot reports that the daily snapshot is not stored. The cause names the archive, and is not for everybody.
+// givenUpReportedFor is as long as a member reports the output that it has dropped.
+const givenUpReportedFor = 24 * time.Hour
+
+// reportGivenUp warns of the output that remote workers have given up with their keys.
+func reportGivenUp(c *gateway.Client, s *api.Status, all []*orrerypb.UnsentOutput) {
+	var lines []string
+	for _, u := range slices.Backward(all) {
+		worker := api.Member{Remote: &api.RemoteWorker{Scope: u.Scope}}
+		if time.Since(wire.Time(u.AtNs)) < givenUpReportedFor && c.SeesMember(worker) {
+			lines = append(lines, fmt.Sprintf("%s shut down before it had sent its output to the archive "+
+				"(attempts: %d): that is lost; on a slow line, raise stop-timeout", u.Member, u.Attempts))
+		}
+	}
+	s.Warnings = append(s.Warnings, first(lines)...)
+}
+
+// checkSnapshot reports that a snapshot is not stored. The cause names the archive, and is not for everybody.
 func checkSnapshot(s *api.Status, standing gateway.Standing, withCause bool) {
 	if standing.SnapshotError == "" || time.Since(standing.SnapshotFailing) < outputPatience {
 		return
 	}
-	problem := "the daily snapshot has not reached the archive for " + api.Ago(standing.SnapshotFailing, time.Now())
+	problem := "the latest snapshot has not reached the archive for " + api.Ago(standing.SnapshotFailing, time.Now())
 	if withCause {
 		problem += ": " + standing.SnapshotError
 	}

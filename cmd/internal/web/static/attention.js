@@ -111,7 +111,9 @@ export function cureButton(a, o = {}) {
     case "run":
       return button("Run", () => run(job, a.cure));
     case "cancel":
-      return button("Cancel", async () => (await cures()).cancel(job, execution, Boolean(a.running)));
+      return a.cure.all
+        ? button("Cancel all", async () => (await cures()).cancelAll(job))
+        : button("Cancel", async () => (await cures()).cancel(job, execution, Boolean(a.running)));
     case "enable":
       return button("Enable", async () => (await cures()).setDisabled(job, false), "write");
     case "set_secret":

@@ -1,6 +1,6 @@
 // The dialogs that end what needs attention, other than by a repair.
 
-import {jobPath, post} from "./api.js";
+import {get, jobPath, post} from "./api.js";
 import {sentence} from "./attention.js";
 import {confirm, toast} from "./dialog.js";
 import {h} from "./dom.js";
@@ -50,6 +50,27 @@ export async function cancel(job, id, started) {
     `Cancel execution ${id} of ${job}?`, effect, "Cancel the execution", { danger: true, stay: "Go back" });
   if (!sure) return;
   await post(jobPath(job, `/executions/${encodeURIComponent(id)}/cancel`));
+  toast("Cancelling.");
+}
+
+/**
+ * cancelAll asks, and cancels all open executions of a job. It begins with the newest, so that one which waits does not
+ * start in the place of one that is cancelled.
+ * @param {string} job
+ */
+export async function cancelAll(job) {
+  const sure = await confirm(`Cancel all executions of ${job}?`,
+    "Those that run are stopped, and those that wait will not start. The job is not changed.", "Cancel them",
+    { danger: true, stay: "Go back" });
+  if (!sure) return;
+  /** @type {import("../api").Execution[][]} */
+  const open = await Promise.all(
+    ["queued", "backoff", "running"].map((state) => get(jobPath(job, "/executions"), { state, output_size_limit: 1 })));
+  for (const id of new Set(open.flat().map((x) => x.group).sort((a, b) => b - a))) {
+    await post(jobPath(job, `/executions/${id}/cancel`)).catch((error) => {
+      if (error.status !== 404 && error.status !== 409) throw error; // else it has ended
+    });
+  }
   toast("Cancelling.");
 }
 

@@ -38,7 +38,7 @@ export const main = h("main", {id: "main", tabindex: -1});
  */
 export function mark(open) {
   manual.href = `manual/${location.hash}`; // its script opens the fitting page
-  const troubles = cluster.overview?.all_problems ?? 0;
+  const troubles = cluster.overview?.all_entries ?? 0;
   show(nav,
     parts.map(
       ([part, name, address, path]) => h("a", { href: address, "aria-current": part === open ? "page" : null },

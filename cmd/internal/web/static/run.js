@@ -149,7 +149,7 @@ async function start(job, { values, date, items }) {
  */
 async function book(job, values, query) {
   /** @type {import("../api").Booking} */
-  const { at, execution, state } = await post(jobPath(job, "/bookings"), values, query);
+  const { at, execution, state } = (await startOnce(jobPath(job, "/bookings"), values, query)).data;
   if (!execution && state !== "waiting") {
     const link = h("a", { href: jobAddress(job, `?${new URLSearchParams({ booking: query.key })}`) }, query.key);
     toast(["Nothing was booked: the booking ", link, state === "held" ? " is held by a restore." : ` was ${state}.`],

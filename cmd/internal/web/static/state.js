@@ -146,12 +146,6 @@ export function hindrance(role, scope = subject.scope ?? (team() || undefined)) 
   return "";
 }
 
-/**
- * others are the problems that are not about jobs which need attention: those have their own place on the page.
- * @param {Overview} o
- */
-export const others = (o) => (o.attention ? o.other_problems ?? [] : o.problems);
-
 /** @param {Overview} o */
 const pausesOf = (o) => o.pauses?.map((window) => window.pause).join() ?? "";
 

@@ -53,11 +53,13 @@ func addCommands(root *cobra.Command) {
 		jobcmd.Command(importcmd.JobCommand(config.NamespaceTag)),
 		executioncmd.Command(),
 		logscmd.Command(),
-		bookingcmd.Command(),
 		statuscmd.UpcomingCommand(),
-		rehearsecmd.Command(),
 		namedcmd.PauseCommand(),
 		namedcmd.ResumeCommand(),
+	)
+	under("More ways to schedule",
+		bookingcmd.Command(),
+		rehearsecmd.Command(),
 		namedcmd.CalendarCommand(),
 		namedcmd.ResourceCommand(),
 	)

@@ -23,6 +23,9 @@ type Source struct {
 	Home func(user string) string // home directory of a user, "" being the owner; returns "" if unknown
 	Tags map[string]string        // tags of the members that should run the jobs; nil: any
 
+	Origin api.Origin // of its jobs, without the user and the command; zero: none is recorded
+	MailTo string     // who gets the output of lines without MAILTO; "": their user
+
 	Prefix string // of new names, such as the machine's name and a dash
 	Watch  bool   // the jobs stay with cron
 }
@@ -37,6 +40,12 @@ func Jobs(entries []Entry, from Source, taken map[string]bool) (jobs []api.Job, 
 	for i, name := range from.names(entries, taken) {
 		e := &entries[i]
 		job, notes := convert(name, e)
+		if origin := from.Origin; origin != (api.Origin{}) {
+			origin.User = cmp.Or(e.User, from.User)
+			origin.Command = api.Fingerprint(e.Command)
+			origin.Line = fingerprints(job)
+			origin.SetIn(&job)
+		}
 		if e.Job != "" && e.Job != name {
 			notes = append(notes, VarJob+"="+e.Job+" already names another line")
 		}
@@ -70,6 +79,12 @@ func (s Source) job(name string, e *Entry) (job api.Job, notes []string) {
 	if user != "" {
 		config["su"] = user
 	}
+	if !e.HasMailTo() {
+		job.OwnerEmail = cmp.Or(s.MailTo, mailboxOf(user))
+	}
+	if job.OwnerEmail != "" {
+		job.Notify = &api.Notify{Output: true}
+	}
 	if e.Input != "" {
 		config["payload"] = base64.StdEncoding.EncodeToString([]byte(e.Input))
 		notes = append(notes, fmt.Sprintf(`its command ends at the first %%, as in cron, and is %q; what follows is its input. Write \%% for a percent sign`, e.Command))
@@ -88,6 +103,20 @@ func (s Source) job(name string, e *Entry) (job api.Job, notes []string) {
 	return job, notes
 }
 
+// HasMailTo reports whether the variable MAILTO applies to a line, even if it is empty.
+func (e Entry) HasMailTo() bool {
+	return slices.ContainsFunc(e.Env, func(v Variable) bool { return v.Name == "MAILTO" })
+}
+
+// mailboxOf returns the address to which cron mails the output of a user's commands, or "" if the name is none.
+func mailboxOf(user string) string {
+	name, _, _ := strings.Cut(user, ":")
+	if _, err := orrery.MailAddresses(name); err != nil {
+		return ""
+	}
+	return name
+}
+
 // setVariables applies the variables of a crontab as cron does. notes are differences that the user should check.
 func setVariables(job *api.Job, all []Variable) (notes []string) {
 	config, env := job.ExecutorConfig, map[string]any{}
@@ -96,6 +125,7 @@ func setVariables(job *api.Job, all []Variable) (notes []string) {
 		case "SHELL":
 			if v.Value != "/bin/sh" {
 				config["shell"] = v.Value
+				env[v.Name] = v.Value // programs such as flock -c start the shell that it names
 			}
 		case "MAILTO":
 			if _, err := orrery.MailAddresses(v.Value); err != nil {

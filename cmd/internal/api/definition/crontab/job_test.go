@@ -52,6 +52,7 @@ func TestJobsDoWhatCronDoes(t *testing.T) {
 		"of another user": {
 			text: "0 3 * * * backup", owner: "www-data",
 			want: api.Job{Name: "backup", Schedule: "0 3 * * *", Timezone: "Europe/Berlin", Executor: "shell",
+				OwnerEmail: "www-data", Notify: &api.Notify{Output: true},
 				ExecutorConfig: map[string]string{
 					"command": "backup",
 					"shell":   "true",
@@ -62,9 +63,11 @@ func TestJobsDoWhatCronDoes(t *testing.T) {
 		"of a system": {
 			text: "SHELL=/bin/bash\n@hourly www-data cd /srv && ./tick", system: true,
 			want: api.Job{Name: "tick", Schedule: "@hourly", Timezone: "Europe/Berlin", Executor: "shell",
+				OwnerEmail: "www-data", Notify: &api.Notify{Output: true},
 				ExecutorConfig: map[string]string{
 					"command": "cd /srv && ./tick",
 					"shell":   "/bin/bash",
+					"env":     "SHELL=/bin/bash",
 					"su":      "www-data",
 				}},
 		},
@@ -93,6 +96,7 @@ func TestJobsDoWhatCronDoes(t *testing.T) {
 				Schedule:       "@daily",
 				Timezone:       "Europe/Berlin",
 				OwnerEmail:     "ops@example.org",
+				Notify:         &api.Notify{Output: true},
 				Executor:       "shell",
 				ExecutorConfig: map[string]string{"command": "x && y 2>&1", "shell": "true", "cwd": "/home/me"},
 			},

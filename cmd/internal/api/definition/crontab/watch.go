@@ -56,6 +56,12 @@ func (s Source) watchedJob(name string, e *Entry) (job api.Job, notes []string) 
 		OwnerEmail:  moved.OwnerEmail,
 		Executor:    orrery.ExecutorElsewhere,
 	}
+	if !e.HasMailTo() {
+		job.OwnerEmail = s.MailTo // the user still gets cron's own mail
+	}
+	if job.OwnerEmail != "" { // or each success would be mailed
+		job.Notify = &api.Notify{When: api.Words{"failure", "recovery", "missed", "late"}}
+	}
 	if e.Schedule == "@reboot" {
 		job.Schedule = "@manually"
 		notes = append(notes, "runs at boot: its runs are recorded, but none is expected")

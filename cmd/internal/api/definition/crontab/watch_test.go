@@ -57,6 +57,9 @@ ORRERY_JOB=""
 		{Name: "warm-up", Schedule: "@manually", Executor: "elsewhere", OwnerEmail: "ops@example.com"},
 		{Name: "tick", Schedule: "@hourly", Executor: "elsewhere", OwnerEmail: "ops@example.com"},
 	}
+	for i := range wantJobs { // no success is mailed
+		wantJobs[i].Notify = &api.Notify{When: api.Words{"failure", "recovery", "missed", "late"}}
+	}
 	if diff := cmp.Diff(wantJobs, jobs); diff != "" {
 		t.Error(diff)
 	}

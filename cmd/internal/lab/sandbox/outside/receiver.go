@@ -64,10 +64,18 @@ func (n Notification) Job() string {
 // Receiver receives webhooks.
 type Receiver struct {
 	listener *socket.Listener
-	got      func(n Notification, answer func(status int))
+	got      func(request) error // an error refuses the request
 	refused  func(from socket.Address, err error)
 	scratch  []byte
 	open     []*serverConn // oldest first
+}
+
+// request is a complete request, with the function that answers it.
+type request struct {
+	from   socket.Address
+	head   *http.Request
+	body   []byte
+	answer func(status int)
 }
 
 // Receive starts a receiver on a port of an endpoint. The caller must pass incoming segments to
@@ -80,6 +88,18 @@ func Receive(
 	port uint16,
 	got func(n Notification, answer func(status int)),
 	refused func(from socket.Address, err error),
+) (*Receiver, error) {
+	return listen(stack, port, refused, func(r request) error {
+		n, err := notification(r.head, r.body)
+		if err == nil {
+			got(n, r.answer)
+		}
+		return err
+	})
+}
+
+func listen(
+	stack *socket.Stack, port uint16, refused func(from socket.Address, err error), got func(request) error,
 ) (*Receiver, error) {
 	l, err := stack.Listen(port)
 	if err != nil {
@@ -191,18 +211,15 @@ func (l *serverConn) handle(err error) {
 	}
 	l.seq++
 	l.waiting = true
-	var n Notification
+	seq := l.seq
 	if err == nil {
-		n, err = notification(l.head, l.body)
+		err = l.receiver.got(request{l.conn.Remote(), l.head, l.body, func(status int) { l.answer(seq, status) }})
 	}
 	if err != nil {
 		l.last = true
-		l.answer(l.seq, http.StatusBadRequest)
+		l.answer(seq, http.StatusBadRequest)
 		l.receiver.refused(l.conn.Remote(), err)
-		return
 	}
-	seq := l.seq
-	l.receiver.got(n, func(status int) { l.answer(seq, status) })
 }
 
 // answer answers a request and continues with the next.

@@ -17,6 +17,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/question"
 	"github.com/orrery-scheduler/orrery/cmd/internal/notify"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	"github.com/orrery-scheduler/orrery/netsim/socket"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -239,7 +240,7 @@ func TestReceivesFromRealSender(t *testing.T) {
 		"members: ends":   {"after", nil, Notification{ID: 7, Execution: 42, Kind: "after", Path: MembersAfter}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			network, delivered := &tap{}, make(chan actors.NotifyDone, 1)
+			network, delivered := &tap{}, make(chan any, 1)
 			sender := notify.New(notify.Config{
 				Self: "m1", Network: network, Log: slog.New(slog.DiscardHandler),
 				Hooks: notify.Hooks{
@@ -249,11 +250,17 @@ func TestReceivesFromRealSender(t *testing.T) {
 				Ask: func(context.Context, *orrerypb.Request) (*orrerypb.Response, error) {
 					return &orrerypb.Response{Answer: &orrerypb.Answer{Code: string(orrery.NotFound)}}, nil
 				},
-				Deliver: func(msg any) { delivered <- msg.(actors.NotifyDone) },
+				Deliver: func(msg any) { delivered <- msg },
 			})
 			defer sender.Close()
-			sender.Notify(&orrerypb.Notification{Id: 7, Kind: test.kind, Job: "a", Execution: 42, Webhook: test.hook})
-			if done := <-delivered; done.Err != "" {
+			n := &orrerypb.Notification{Id: 7, Kind: test.kind, Job: "a", Execution: 42, Webhook: test.hook}
+			if test.hook == nil {
+				sender.Notify(n)
+				routed := (<-delivered).(message.Routed)
+				n.Delivery = &orrerypb.Delivery{Receiver: routed.Routes[0].Receiver}
+			}
+			sender.Notify(n)
+			if done := (<-delivered).(actors.NotifyDone); done.Err != "" {
 				t.Fatal(done.Err)
 			}
 			d := newInbox(t, 200)

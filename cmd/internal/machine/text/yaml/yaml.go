@@ -92,6 +92,21 @@ func (v *Value) Only(selected func(name string) bool) *Value {
 	return part
 }
 
+// PutBelow turns a scalar into a map that has it under a name. It leaves any other value, null and nil unchanged.
+func (v *Value) PutBelow(name string) {
+	if v != nil && v.Kind == Scalar && !v.None() {
+		key := Value{Position: v.Position, Kind: Scalar, Quoted: true, Text: name}
+		*v = Value{Position: v.Position, Kind: Map, items: []Value{key, *v}}
+	}
+}
+
+// PutInList turns a scalar into a list of that one item. It leaves any other value, and null, unchanged.
+func (v *Value) PutInList() {
+	if v.Kind == Scalar && !v.None() {
+		*v = Value{Position: v.Position, Kind: List, items: []Value{*v}}
+	}
+}
+
 // Len returns the number of items or pairs.
 func (v *Value) Len() int {
 	if v.Kind == Map {

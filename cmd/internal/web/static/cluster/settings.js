@@ -2,7 +2,7 @@
 
 import {get, request} from "../api.js";
 import {loadDefaults, seconds} from "../defaults.js";
-import {openDialog, toast} from "../dialog.js";
+import {confirm, openDialog, toast} from "../dialog.js";
 import {h, show} from "../dom.js";
 import {choice} from "../form.js";
 import {triggers} from "../notifications.js";
@@ -38,8 +38,7 @@ const known = /** @type {[string, string, Kind, string][]} */ ([
   ["notify_after", "Webhooks at end", "ends", "call them when it ends"],
   [
     "notify_when", "Notify people of", "list",
-    "unless a job or its scope chooses other events. Only a job can turn off “late”. " +
-      "Stuck executions are reported only with the default choice"
+    "unless a job or its scope chooses other events. Only a job can turn off “late” and “stuck”"
   ],
 ]);
 
@@ -124,8 +123,9 @@ function form(before, close) {
         const version = now.headers.get("ETag")?.replace("W/", "") ?? "*"; // a proxy that compresses weakens it
         const changed = changes(before, given);
         if (changed.notify_when?.join() === (await loadDefaults()).notify_when_unset.join()) changed.notify_when = [];
-        await request(
-          "PUT", "v1/cluster/config", { body: {...now.data, ...changed }, headers: { "If-Match": version } });
+        const body = {...now.data, ...changed };
+        if (!await accepted(body)) return;
+        await request("PUT", "v1/cluster/config", { body, headers: { "If-Match": version } });
         close(true);
       } catch (error) {
         show(trouble, /** @type {Error} */ (error).message);
@@ -140,6 +140,17 @@ function form(before, close) {
     trouble,
     h("footer", null, h("button", { type: "button", onclick: () => close() }, "Cancel"),
       h("button", { type: "submit", class: "primary" }, "Save")));
+}
+
+/**
+ * accepted asks first if the settings would delete history or move jobs.
+ * @param {Config} body
+ */
+async function accepted(body) {
+  /** @type {import("../../api").SettingsPlan} */
+  const { effects } = (await request("POST", "v1/cluster/config:plan", { body })).data;
+  const lines = effects.map((line) => h("p", { class: "setting-effect" }, line));
+  return !lines.length || confirm("Change the settings?", lines, "Change anyway", { danger: true });
 }
 
 /**

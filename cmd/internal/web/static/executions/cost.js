@@ -5,14 +5,14 @@ import {span} from "../time.js";
 /** @typedef {import("../../api").Cost} Cost */
 
 /**
- * memoryText is the size of the largest process. It is rounded up, so that a
- * bound stays one.
+ * memoryText is the size of the largest process. A process that was too small to measure has
+ * only the size of the supervisor that started it, which is not shown.
  * @param {Cost} cost
  */
 export function memoryText(cost) {
   const mib = Math.ceil(cost.memory_bytes / (1 << 20));
-  const size = mib < 1024 ? `${mib} MiB` : `${Math.ceil(10 * mib / 1024) / 10} GiB`;
-  return cost.memory_at_most ? `≤ ${size}` : size;
+  if (cost.memory_at_most) return "little memory";
+  return mib < 1024 ? `${mib} MiB` : `${Math.ceil(10 * mib / 1024) / 10} GiB`;
 }
 
 /**

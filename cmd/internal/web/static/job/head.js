@@ -123,7 +123,7 @@ const describeApproval = ({ role, second_person: second, within }) => [`approved
  * @param {Summary["failing"]} failing
  */
 function lastOutput(x, failing) {
-  const own = x.output.split("\n").slice(x.output_has_reason ? 1 : 0);
+  const own = x.excerpt?.split("\n") ?? x.output.split("\n").slice(x.output_has_reason ? 1 : 0);
   const lines = own.map((line) => plain(line).slice(0, lineLength)).filter((line) => line.trim()).slice(-lastLines);
   return h("section", { class: "failure", "data-key": "failure", "aria-label": "The latest failure" },
     h("header", null, h("b", null, failing ? ["Failing ", streak(failing)] : "The latest failure"),

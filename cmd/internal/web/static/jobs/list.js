@@ -201,8 +201,10 @@ function about(job) {
   const labels = Object.entries(job.labels ?? {}).slice(0, labelled);
   const called = job.displayname && job.displayname !== job.name ? job.displayname : "";
   const scope = !team() && scopeOf(job);
-  return (scope || called || labels.length > 0)
+  const where = Object.entries(job.tags ?? {}).map((tag) => tag.join("=")).join(", ");
+  return (scope || called || where || labels.length > 0)
     && h("div", { class: "labels" }, scope && h("b", { title: "Its scope" }, scope), called && h("span", null, called),
+      where && h("span", { title: "The tags of its members" }, `on ${where}`),
       labels.map(([name, value]) => h("a", {
         href: `#/jobs?${new URLSearchParams({ [`labels[${name}]`]: value })}`,
         title: `All jobs with ${name}=${value}`

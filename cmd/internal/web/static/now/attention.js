@@ -1,5 +1,5 @@
 // The jobs that need attention. Rows keep their places while the page is open: new ones wait behind a button, and
-// resolved ones are marked in place.
+// resolved ones are marked in place. The jobs of one cause, such as a member that is away, are below its row.
 
 import {get, jobPath} from "../api.js";
 import {acknowledgeButton, consequences, cureButton, dismissButton, kindBadge, sentence} from "../attention.js";
@@ -7,6 +7,8 @@ import {h, show} from "../dom.js";
 import {subscribe} from "../live.js";
 import {action, badge, executionAddress, jobAddress, streak, strip, time} from "../parts.js";
 import {digits} from "../time.js";
+
+import {problemRow} from "./problems.js";
 
 /** @typedef {import("../../api").Overview} Overview */
 /** @typedef {import("../../api").Attention} Attention */
@@ -72,6 +74,9 @@ export function needingAttention(signal) {
     overview = o;
     if (!o || rows.size === 0) adopt();
     const now = new Map(listed().map((a) => [keyOf(a), a]));
+    for (const [key, a] of now) {
+      if (a.under) rows.set(key, a); // its cause has a row already
+    }
     for (const [key, row] of rows) {
       const a = now.get(key);
       if (a) rows.set(key, a);
@@ -92,7 +97,7 @@ export function needingAttention(signal) {
       /** @type {Attention[] | null} */
       const all = row.owed ? await get("v1/attention", { job: row.job }, signal) : job.attention; // that has only a few
       const still = all?.find((a) => keyOf(a) === keyOf(row));
-      Object.assign(row, still && { acknowledged: undefined, more: undefined }, still, {
+      Object.assign(row, still && { acknowledged: undefined, more: undefined, under: undefined }, still, {
         recent: job.recent,
         resolved: still                        ? undefined
           : dismissed.has(keyOf(row) + row.at) ? "dismissed"
@@ -110,7 +115,12 @@ export function needingAttention(signal) {
     const all = [...rows.values()];
     const open = all.filter((row) => !row.resolved && !row.acknowledged);
     const total = overview?.all_attention ?? 0;
+    const causes = overview?.findings?.filter((f) => f.jobs) ?? [];
+    const own = all.filter((row) => !causes.some((f) => f.id === row.under));
     const fresh = (overview?.attention ?? []).filter((a) => !rows.has(keyOf(a)) && began(a) >= floor).length;
+    // The heading counts the entries. Those that are neither problems nor rows here were cut from the overview.
+    const cut = (overview?.all_entries ?? 0) - (overview?.all_problems ?? 0) + total - fresh
+      - own.filter((row) => open.includes(row)).length;
     const resolved = all.filter((row) => row.resolved).length;
     const retried = open.filter((row) => row.cure.action.startsWith("retry"));
     const retries = new Set(retried.map((row) => row.cure.execution ?? row.job)).size;
@@ -121,23 +131,34 @@ export function needingAttention(signal) {
     const more = () => {
       most = Infinity;
       draw();
-      /** @type {HTMLElement | undefined} */ (node.querySelectorAll("a.name")[atFirst])?.focus();
+      /** @type {HTMLElement | undefined} */ (node.querySelectorAll(":scope > .rows a.name")[atFirst])?.focus();
     };
     const retryAll = async () => (await import("../executions/repair.js")).retryEntries(open);
+    /** @param {import("../../api").Finding} f */
+    const cause = (f) => {
+      const below = all.filter((row) => row.under === f.id);
+      const unlisted = (f.jobs ?? 0) - jobsIn(below);
+      return problemRow(f, [
+        h("ul", { class: "rows" }, below.map(row)),
+        unlisted > 0 && h("a", { href: "#/jobs?status=attention" }, `${digits(unlisted)} more jobs`)
+      ]);
+    };
     node.hidden = all.length === 0;
     show(node,
-      h("header", null, h("h2", null, open.length || fresh || resolved ? "Needs attention" : "Acknowledged"),
+      h("header", null,
+        h("h2", null,
+          open.length || fresh || resolved || causes.some((f) => !f.acknowledged) ? "Needs attention" : "Acknowledged"),
         h("div", { class: "tools" },
           h("span", { "aria-live": "polite" },
             fresh > 0 ? h("button", { class: "primary small", onclick: renew },
                           `${fresh}${fresh === overview?.attention.length && total > fresh ? "+" : ""} new`)
                       : resolved > 0 && h("button", { class: "small", onclick: renew }, `Hide ${resolved} resolved`)),
           retries > 1 && action({ label: `Retry all ${retries}…`, role: "run", class: "small", act: retryAll }))),
-      h("ul", { class: "rows" }, all.slice(0, most).map(row)),
-      all.length > most
-        ? h("footer", null, h("button", { class: "plain", onclick: more }, `Show ${all.length - most} more`))
-        : total > jobsIn(open) + fresh
-          && h("footer", null,
+      h("ul", { class: "causes" }, causes.map(cause)), h("ul", { class: "rows" }, own.slice(0, most).map(row)),
+      own.length > most
+        ? h("footer", null, h("button", { class: "plain", onclick: more }, `Show ${own.length - most} more`))
+        : cut > 0
+          && h("footer", null, `${digits(cut)} more.\u00a0`,
             h("a", { href: "#/jobs?status=attention" }, `All ${digits(total)} jobs that need attention`)));
   }
   subscribe((digest) => {

@@ -3,27 +3,34 @@
 import {acknowledgeButton, whoKnows} from "../attention.js";
 import {h} from "../dom.js";
 import {time} from "../parts.js";
-import {others} from "../state.js";
 
 /** atFirst is how many are unfolded, so that the jobs below stay in sight. */
 const atFirst = 5;
 
-/** @param {import("../../api").Finding} f */
-const row = (f) => h("li", { class: f.acknowledged && "acknowledged" },
-  h("div", null, f.text, h("span", { class: "soft" }, " · since ", time(f.since, { seconds: false })),
+/**
+ * problemRow shows a problem, and the rows of the jobs that it has affected.
+ * @param {import("../../api").Finding} f
+ * @param {import("../dom.js").Child} [below]
+ */
+export const problemRow = (f, below) => h("li", {"data-key": f.id, class: f.acknowledged && "acknowledged"},
+  h("div", null, f.text, h("span", {class: "soft"}, " · since ", time(f.since, {seconds: false})),
     whoKnows(f.acknowledged)),
-  acknowledgeButton(f, { class: "small" }));
+  acknowledgeButton(f, {class: "small"}), below);
 
 /**
- * problemList lists them, the acknowledged ones last. An older leader sends only sentences.
+ * problemList lists those without jobs, the acknowledged ones last. An older leader sends only sentences.
  * @param {import("../../api").Overview} o
  */
 export function problemList(o) {
-  const rows = o.findings
-    ? [...o.findings.filter((f) => !f.acknowledged), ...o.findings.filter((f) => f.acknowledged)].map(row)
-    : others(o).map((text) => h("li", null, text));
+  const open = o.findings?.filter((f) => !f.acknowledged);
+  const rows = open
+    ? [...open, ...o.findings?.filter((f) => f.acknowledged) ?? []].filter((f) => !f.jobs).map((f) => problemRow(f))
+    : ((o.attention ? o.other_problems : o.problems) ?? []).map((text) => h("li", null, text));
   const rest = rows.splice(atFirst);
+  const cut = open ? (o.all_problems ?? 0) - o.all_attention - open.length : 0;
   return rows.length > 0
     && h("div", { class: "problems" }, h("ul", null, rows),
-      rest.length > 0 && h("details", null, h("summary", null, `${rest.length} more`), h("ul", null, rest)));
+      rest.length > 0
+        && h("details", null, h("summary", null, `${rest.length + cut} more`),
+          h("ul", null, rest, cut > 0 && h("li", null, `and ${cut} more`))));
 }

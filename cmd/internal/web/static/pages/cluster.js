@@ -76,7 +76,7 @@ export async function open(page) {
   const archived = may("admin", "*") ? archive(page.signal) : null;
   const did = audit(page, () => query.get("who") ?? "");
 
-  const notifications = may("admin", "*")
+  const notifications = may("admin")
     && h("section", { class: "panel framed" }, h("header", null, h("h2", null, "Notifications")),
       h("p", { class: "body" }, h("a", { href: "#/notifications" }, "Set up and test receivers"),
         ", such as Slack or a webhook."));
@@ -236,7 +236,9 @@ const words = /** @type {Record<string, string>} */ ({
   set_archive: "set the archive",
   take_over_archive: "took over the archive",
   note_rollback: "noted a rollback:",
-  flush_archive: "flushed the archive",
+  read_archive: "read the archive that a restore could not",
+  flush_archive: "began to flush the archive",
+  flush_archive_failed: "failed to flush the archive:",
   delete_archive: "turned off the archive",
   put_calendar: "saved the calendar",
   delete_calendar: "deleted the calendar",

@@ -270,7 +270,7 @@ function head(loaded, id, around) {
         neighbour(around?.before[0], "‹", "Previous execution"), neighbour(around?.next[0], "›", "Next execution")),
       h("h1", null, first),
       why?.output
-        && h("pre", { class: "last-words" },
+        && h("pre", { class: part.excerpt ? "last-words buried" : "last-words" },
           why.output.split("\n")
             .map((line) => plain(line).slice(0, 300))
             .filter((line) => line.trim())

@@ -15,7 +15,8 @@ import {plural} from "../time.js";
 /** @typedef {import("../jobs/list.js").Row} Row */
 
 /** fields are what a row shows. */
-const fields = "name,displayname,schedule,schedule_brief,timezone,owner,disabled,status,next,paused_by,paused_from," +
+const fields =
+  "name,tags,displayname,schedule,schedule_brief,timezone,owner,disabled,status,next,paused_by,paused_from," +
   "pause_cause,last_success,last_error,labels,scope,metadata,executor,recent,running,waiting,attention";
 
 /** pause is the shortest time between two refreshes, in milliseconds. */

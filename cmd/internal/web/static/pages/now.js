@@ -10,7 +10,7 @@ import {problemList} from "../now/problems.js";
 import {trend} from "../now/trend.js";
 import {panel} from "../panel.js";
 import {dueIn, empty, executionAddress, jobAddress, lasting, time} from "../parts.js";
-import {cluster, others, unknownSince, watch} from "../state.js";
+import {cluster, unknownSince, watch} from "../state.js";
 import {digits, plural} from "../time.js";
 
 /** @typedef {import("../../api").Overview} Overview */
@@ -100,56 +100,38 @@ export function open(page) {
 }
 
 /**
- * drawVerdict says in one sentence whether all is well.
+ * drawVerdict says in one sentence whether all is well, or how many rows need attention.
  * @param {Element} node
  * @param {Overview} o
  * @returns {boolean} nothing needs attention, so nothing below may be red
  */
 function drawVerdict(node, o) {
-  const counted = Object.keys(kinds).flatMap((kind) => {
-    const [n, [, one, several]] = [o.attention_kinds?.[kind] ?? 0, kinds[kind]];
-    const only = o.attention?.find((a) => a.kind === kind || (kind === "stranded" && a.stranded));
-    if (n !== 1) return n ? `${n} jobs ${several}` : [];
-    if (only?.kind === kind) return `job ${only.job} ${predicate(only)}`;
-    return `${only ? `job ${only.stranded?.[0]}` : "1 job"} ${one}`;
-  });
-  const known = new Set(o.findings?.filter((f) => f.acknowledged).map((f) => f.id));
-  const failed = o.failed.filter((name) => !known.has(`member:${name}`) && !known.has(`worker:${name}`));
-  const behind = o.behind.filter(({ member }) => !known.has(`behind:${member}`)).length;
-  const parts =
-    [
-      !o.leader && "there is no leader",
-      failed.length > 0
-        && (failed.length === 1 ? `member ${failed[0]} does not answer` : `${failed.length} members do not answer`),
-      ...counted.length > 2 ? [`${digits(o.all_attention)} jobs need attention`] : counted,
-      behind > 0 && `${plural(behind, "server")} ${behind === 1 ? "is" : "are"} behind`,
-      o.schedule_paused && !known.has("schedule-paused") && "the schedule is paused",
-    ].filter(Boolean)
-      .map(String);
-  const sentence = parts.length > 1 ? `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}` : parts[0] ?? "";
-  const problems = others(o);
-  const minor = o.all_problems === 1 ? "One thing needs attention." : `${o.all_problems} things need attention.`;
-  const onlyAsks = parts.length === 1 && counted.length === 1 && o.attention_kinds?.approval;
-  const alarm = onlyAsks ? "amber" : "bad";
-  const calm = o.all_acknowledged || known.size ? "Nothing new needs attention." : "All is well.";
-  const [kind, text] = parts.length ? [alarm, `${sentence[0].toUpperCase()}${sentence.slice(1)}.`]
-    : problems.length
-    ? ["amber", minor]
-    : ["good", calm];
-  show(node, h("h1", { class: kind }, text),
-    counted.length > 2
-      && h("p", null,
-        Object.keys(kinds)
-          .filter((kind) => o.attention_kinds?.[kind])
-          .map((kind) => `${digits(o.attention_kinds?.[kind] ?? 0)} ${kinds[kind][0]}`.replaceAll(" ", "\u00a0"))
-          .join(" · ")),
+  const entries = o.all_entries ?? 0;
+  const open = o.findings?.filter((f) => !f.acknowledged) ?? [];
+  const [first, second] = Object.keys(o.attention_kinds ?? {});
+  let text = o.all_acknowledged || o.findings ? "Nothing new needs attention." : "All is well.";
+  if (!o.leader) {
+    text = "There is no leader.";
+  } else if (kinds[first] && !second && entries === o.all_attention
+    && entries === o.all_problems) { // a row for each job
+    const [only] = o.attention;
+    text = entries > 1 ? `${digits(entries)} jobs ${kinds[first][2]}.` : `Job ${only.job} ${predicate(only)}.`;
+  } else if (entries > 1) {
+    text = `${digits(entries)} things need attention.`;
+  } else if (entries) {
+    text = open[0]?.id === "schedule-paused" ? "The schedule is paused." : "One thing needs attention.";
+  }
+  const stopsWork = !o.leader || second || (first && first !== "approval")
+    || open.some((f) => /^(member|worker|leader|behind|schedule-paused)/.test(f.id));
+  const alarm = stopsWork ? "bad" : "amber";
+  show(node, h("h1", { class: entries ? alarm : "good" }, text),
     h("p", { class: "soft" }, o.leader ? [o.leader, " has led since ", time(o.since), ". "] : null,
       plural(o.members, "member"), ", ", plural(o.servers, "server"),
       o.no_spare && o.servers > 1 ? "; if one more server fails, there can be no leader" : "", "."),
     o.jobs === 0 && !o.jobs_unknown
       && h("p", null, "There are no jobs yet. ", h("a", { href: "#/jobs" }, "Get started")),
     problemList(o));
-  return kind === "good";
+  return !entries;
 }
 
 /**

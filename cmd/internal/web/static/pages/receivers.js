@@ -4,7 +4,7 @@ import {nameField} from "../access/section.js";
 import {get, pathOf, request} from "../api.js";
 import {confirm, toast} from "../dialog.js";
 import {h} from "../dom.js";
-import {ask, labelled} from "../form.js";
+import {ask, choice, labelled} from "../form.js";
 import {panel} from "../panel.js";
 import {action, editAddress, empty} from "../parts.js";
 import {identified, may} from "../state.js";
@@ -21,11 +21,16 @@ const services = {
   discord: ["Discord", "URL of a webhook"],
   webhook: ["Webhook", "URL that takes a POST with JSON", token],
   ntfy: ["ntfy", "URL of the topic", token],
+  mail: ["Email", "Address"],
   pagerduty: ["PagerDuty", "URL, unless it is events.pagerduty.com", "Routing key"],
   alertmanager: ["Alertmanager", "URL", token],
   healthchecks: ["Healthchecks", "URL with the ping key"],
   cronitor: ["Cronitor", "URL with the API key"],
+  heartbeat: ["Heartbeat", "URL of a check that alerts when pings stop"],
 };
+
+/** The services that get events unless they ask for incidents. */
+const withChoice = ["slack", "teams", "discord", "webhook", "ntfy"];
 
 const admin = /** @type {const} */ ({ role: "admin", scope: "*" });
 
@@ -33,7 +38,7 @@ const admin = /** @type {const} */ ({ role: "admin", scope: "*" });
 export async function open(page) {
   await identified;
   page.title("Notifications");
-  if (!may("admin", "*")) return { node: empty("Receivers are shown to admins of the whole cluster.") };
+  if (!may("admin")) return { node: empty("Receivers are shown to admins.") };
 
   /** @type {Map<string, import("../../api").ReceiverTest>} the latest test of each receiver */
   const tests = new Map();
@@ -54,14 +59,14 @@ export async function open(page) {
     const { name, service, source, error } = receiver;
     /** @type {(label: string, act: () => Promise<void>, kind?: string) => Child} */
     const button = (label, act, kind = "") =>
-      action({ label, name: `${label} ${name}`, class: `small ${kind}`, ...admin, act });
+      action({ label, name: `${label} ${name}`, class: `small ${kind}`, ...admin, scope: receiver.scope ?? "*", act });
     return h("li", { "data-key": name, "data-row": true },
       h("div", null, h("b", null, name), " ", h("span", { class: "word" }, services[service]?.[0] ?? service),
-        h("p", { class: "soft" }, receiver.host, " ", origin(receiver)),
+        h("p", { class: "soft" }, receiver.host, " ", origin(receiver), receiver.incidents && " · gets incidents"),
         h("div", { role: "status" }, error && h("p", { class: "amber" }, error), outcome(tests.get(name)))),
       h("div", { class: "does" }, button("Test", () => test(name)), source === "cluster" && [
         button("Edit", () => edit(receiver)),
-        button("Delete", () => remove(name).then(list.refresh), "danger"),
+        button("Delete", () => remove(receiver).then(list.refresh), "danger"),
       ]));
   }
   /** @type {ReturnType<typeof panel>} */
@@ -74,7 +79,7 @@ export async function open(page) {
   });
   const head = h("div", { class: "head" }, h("h1", null, "Notifications"),
     h("div", { class: "actions" }, action({ label: "New receiver", ...admin, act: () => edit() })),
-    h("p", { class: "soft" }, "Receivers get ", h("a", { href: "manual/notifications#events" }, "the problems"),
+    h("p", { class: "soft" }, "Receivers get ", h("a", { href: "manual/notifications#incidents" }, "the problems"),
       " of all jobs, unless a scope has its own. A test sends a made-up failure and its recovery."));
   return { node: h("div", { class: "access" }, head, list.node) };
 }
@@ -103,16 +108,21 @@ function form(former) {
   const service =
     h("select", { onchange: draw }, Object.entries(services).map(([value, [title]]) => h("option", { value }, title)));
   const address = h("div", { class: "access-form" });
+  const incidents = h("input", { type: "checkbox", checked: former ? Boolean(former.incidents) : true });
+  const option = choice(incidents, "Send incidents: one message for each problem, and one for its end");
   function draw() {
     const [, urlLabel, keyLabel] = services[service.value];
     key.value = "";
-    address.replaceChildren(labelled(urlLabel, url), keyLabel ? labelled(keyLabel, key) : "");
+    address.replaceChildren(labelled(urlLabel, url), keyLabel ? labelled(keyLabel, key) : "",
+      withChoice.includes(service.value) ? option : "");
   }
   if (former) service.value = former.service;
   url.autofocus = Boolean(former);
   draw();
   const fields = h("div", { class: "access-form" }, !former && [labelled("Name", name), labelled("Service", service)],
-    address, h("p", { class: "soft" }, "Stored encrypted, and never shown again.", former && " Nothing old is kept."));
+    address,
+    h("p", { class: "soft" }, "Stored encrypted, and never shown again.", former && " Nothing old is kept.",
+      former?.error && aboutIncidents(former)));
   return ask(former ? `Edit ${former.name}` : "New receiver", fields, {
     does: "Save",
     async act() {
@@ -120,7 +130,8 @@ function form(former) {
       /** @type {Receiver[]} */
       const others = former ? [] : await get("v1/receivers");
       if (others.some((other) => other.name === chosen)) throw new Error(`A receiver named ${chosen} already exists.`);
-      const body = { service: service.value, url: url.value, key: key.value };
+      const asks = incidents.checked && withChoice.includes(service.value);
+      const body = { service: service.value, url: url.value, key: key.value, incidents: asks || undefined };
       await request("PUT", pathOf("receiver", chosen), { body });
       toast(`${chosen} saved. Test it now.`);
       return chosen;
@@ -128,9 +139,22 @@ function form(former) {
   });
 }
 
-/** @param {string} name */
-async function remove(name) {
-  if (!(await confirm(`Delete ${name}?`, "It gets no further messages.", "Delete", { danger: true }))) return;
+/**
+ * aboutIncidents says what becomes of the open incidents of a receiver that is deleted, or gets another address.
+ * @param {Receiver} receiver
+ */
+function aboutIncidents({ incidents, error }) {
+  if (!incidents) return "";
+  return error
+    ? " Its present address fails, so close the incidents there by hand."
+    : " Its open incidents will be closed.";
+}
+
+/** @param {Receiver} receiver */
+async function remove(receiver) {
+  const { name } = receiver;
+  const effect = `It gets no further news.${aboutIncidents(receiver)}`;
+  if (!(await confirm(`Delete ${name}?`, effect, "Delete", { danger: true }))) return;
   await request("DELETE", pathOf("receiver", name));
   toast(`${name} deleted.`);
 }

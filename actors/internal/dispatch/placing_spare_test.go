@@ -1,0 +1,60 @@
+package dispatch_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+)
+
+// harnessWithHangingJob returns a member with two slots, which "job" holds while some more of its executions wait.
+func harnessWithHangingJob(t *testing.T, hanging orrery.Job, waiting int, defaultSlots bool) *harness {
+	k := harnessWithSessions(t, hanging, "m1")
+	k.raiseToLatest()
+	k.defaultSlots = defaultSlots
+	k.beat("m1")
+	for range 2 + waiting {
+		k.trigger()
+	}
+	if n := len(k.runs("m1")); n != 2 {
+		t.Fatalf("the job that hangs has %d attempts in 2 slots", n)
+	}
+	for _, r := range k.runs("m1") {
+		k.starts("m1", r)
+	}
+	k.forget()
+	return k
+}
+
+func TestAJobThatHoldsAllDefaultSlotsKeepsNoOtherOut(t *testing.T) {
+	all := orrery.Job{Targets: orrery.TargetsAll}
+	for name, c := range map[string]struct{ hanging, other orrery.Job }{
+		"plain jobs":          {},
+		"on all members":      {all, all},
+		"the other has needs": {other: orrery.Job{Uses: map[string]int64{orrery.ResourceSlots: 1}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, defaultSlots := range []bool{true, false} {
+				k := harnessWithHangingJob(t, c.hanging, 3, defaultSlots)
+				c.other.Name = "dump"
+				k.put(c.other)
+				k.triggerJob("dump")
+				if runs := k.runs("m1"); (len(runs) == 1 && runs[0].GetJob() == "dump") != defaultSlots {
+					t.Errorf("with default slots %t, the member was sent %v", defaultSlots, runs)
+				}
+			}
+		})
+	}
+}
+
+func TestASweepFindsARunBehindThoseOfAHangingJob(t *testing.T) {
+	k := harnessWithHangingJob(t, orrery.Job{}, 200, true)
+	k.put(orrery.Job{Name: "dump"})
+	k.triggerJob("dump")
+	second := k.triggerJob("dump")
+	first := k.theRun("m1")
+	k.forget()
+	k.finishes("m1", first, orrery.Result{Succeeded: true})
+	k.passing(time.Second, "m1")
+	k.wantSlot(second, 0, orrery.StateRunning, 1, "m1")
+}

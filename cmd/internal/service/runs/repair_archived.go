@@ -1,0 +1,90 @@
+package runs
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/archive"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/work"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// readArchived adds to the repair r the archive's record of its execution, and returns that record. The result is nil
+// if the archive has none that r could use, which the leader then reports as a missing execution.
+func readArchived(c *gateway.Client, r *orrerypb.Repair) (*orrerypb.ExecutionRecord, error) {
+	settings, err := c.Settings()
+	if err != nil || r.Redo || len(r.Items) > 0 || !settings.Has(feature.ArchivedRepairs) {
+		return nil, err
+	}
+	x, err := c.Execution(orrery.ExecutionID(r.Execution))
+	if orrery.CodeOf(err) == orrery.NotFound {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	x = proto.CloneOf(x)
+	if needsRepair(x) {
+		if err := addSequel(c, x); err != nil {
+			return nil, err
+		}
+	}
+	r.Archived = x
+	return x, nil
+}
+
+// addSequel notes in x which later execution in the archive has repaired x or done its work. The record of x shows only
+// what happened while the history still had x. The error is Unavailable if later executions cannot be read.
+func addSequel(c *gateway.Client, x *orrerypb.ExecutionRecord) error {
+	repairs := func(later *orrerypb.ExecutionRecord) bool {
+		return later.Repairs == x.Id && orrery.Reason(later.Reason) != orrery.ReasonResumed
+	}
+	doesWork := func(later *orrerypb.ExecutionRecord) bool {
+		return orrery.Outcome(later.Outcome) == orrery.OutcomeSucceeded && !later.PartOfList &&
+			work.KeyOf(later).Covers(work.KeyOf(x))
+	}
+	q := archive.Query{MinID: x.Id + 1, From: wire.Time(x.CreatedNs), Limit: sequelsPerPage}
+	q.Match = func(row *orrerypb.ArchiveRow) bool {
+		later := row.GetExecution()
+		return later.GetUid() == x.Uid && (repairs(later) || doesWork(later))
+	}
+	for {
+		page, err := c.SearchArchive(q)
+		if err != nil {
+			return err
+		}
+		if page.Away != nil || len(page.Unreadable) > 0 {
+			return orrery.Errorf(orrery.Unavailable, "execution %d is only in the archive, which may show its work as done: %s",
+				x.Id, strings.Join(page.Warnings(), "; "))
+		}
+		for _, row := range page.Rows {
+			if later := row.GetExecution(); repairs(later) {
+				x.RepairedBy = later.Id
+			} else {
+				x.DoneBy = later.Id
+			}
+		}
+		if page.More == 0 || x.RepairedBy != 0 {
+			return nil
+		}
+		q.Before = page.More
+	}
+}
+
+// sequelsPerPage bounds the memory of [addSequel].
+const sequelsPerPage = 1000
+
+// askOfParents refuses the retry r of a chained execution from the archive until a person has confirmed it. Whether a
+// command reads the output of its parents cannot be known.
+func askOfParents(r *orrerypb.Repair) error {
+	if len(r.Archived.GetParents()) == 0 || r.Confirmed || !needsRepair(r.Archived) {
+		return nil
+	}
+	return &gateway.Refusal{Override: api.OverrideConfirmed, Cause: orrery.Errorf(orrery.Conflict,
+		"execution %d is only in the archive, so $ORRERY_PARENT_OUTPUT would be empty in its retry", r.Execution)}
+}
