@@ -18,6 +18,7 @@ func TestFanOutManual_long(t *testing.T) {
 	ready := t.TempDir() + "/us-is-ready"
 	r := followText(t, strings.ReplaceAll(repoFile(t, "docs/fan-out.md"), "/tmp/us-is-ready", ready))
 	r.start(nil)
+	r.bePatient()
 	r.do("resume")
 
 	r.save()
@@ -62,6 +63,7 @@ func longLists(r *recipe) {
 - {name: find, params: {n: {}}, command: 'echo "ids=[$(seq -s, 1000001 $((1000000 + n)))]" >> "$ORRERY_RESULTS"'}
 - {name: bill, needs: [{job: find}], each: {id: {from: find.ids}}, parallel: 8, command: 'test $id != 1000777'}`)
 	r.do("job run find -p n=1024 --wait")
+	r.until("execution list bill", `(?m)^\d+ +bill `)
 	r.pipe(
 		"",
 		"execution wait bill",
@@ -72,6 +74,7 @@ func longLists(r *recipe) {
 	r.do("execution get bill", `exit_code: 1\n`, `name: "1000777"`)
 	r.do("execution items bill", `^ID[^\n]*\n\d+\.776 +1000777 +failed`)
 	r.do("job run find -p n=1025 --wait")
+	r.until("execution list bill", `(?ms)^\d+ +bill .*^\d+ +bill `)
 	r.pipe("", "execution wait bill", exit.Failed, "1025 items: must be at most 1024")
 }
 

@@ -8,6 +8,20 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 )
 
+func TestWaitNamesTheFailedItemsOfAnExecutionThatHadNotBegun_long(t *testing.T) {
+	s := newSession(t)
+	s.apply(`
+name: bill
+schedule: "@manually"
+each: {c: [a]}
+overlap: queue
+command: until test -e DIR/go; do sleep 0.1; done; sleep 1; false`)
+	s.do("job run bill")
+	queued := s.id("job run bill")
+	s.write("go", "")
+	s.pipe("", "execution wait "+queued, exit.Failed, `item a \(`+queued+`\.0\) failed: exit code 1`)
+}
+
 func TestAClosedAccountDoesNotBlockTheRest_long(t *testing.T) {
 	s := newSession(t)
 	s.apply(`

@@ -20,6 +20,12 @@ const patientShell = `orrery() {
 	done
 }`
 
+// bePatient lets the recipe's scripts run in a [patientShell].
+func (r *recipe) bePatient() {
+	r.write("bashrc", patientShell)
+	r.env = append(r.env, "BASH_ENV="+r.dir+"/bashrc")
+}
+
 // newPipeline begins a recipe on several servers. Its files go to the test's directory instead of /tmp.
 func newPipeline(t *testing.T, heading string, servers int) *recipe {
 	longtest.Only(t)
@@ -27,8 +33,7 @@ func newPipeline(t *testing.T, heading string, servers int) *recipe {
 	r.text = strings.ReplaceAll(r.text, "/tmp/", r.dir+"/")
 	r.start(make([]map[string]any, servers)...)
 	r.until("member list", fmt.Sprintf(`(?s)(m\d [^\n]* alive .*){%d}`, servers))
-	r.write("bashrc", patientShell)
-	r.env = append(r.env, "BASH_ENV="+r.dir+"/bashrc")
+	r.bePatient()
 	return r
 }
 

@@ -1,6 +1,7 @@
 package await
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -55,6 +56,38 @@ func PrintRunWarnings(w io.Writer, x public.Execution, printed map[string]bool) 
 	}
 }
 
+// End waits until an execution ends, and returns an error if it did not succeed. It shows no output, but the progress of
+// items, as [Items] does.
+func End(cmd *cobra.Command, c *client.Client, job, id string) error {
+	hasItems, err := beginsWithItems(cmd.Context(), c, job, id)
+	if err != nil {
+		return ExplainError(cmd, c, job, id, err)
+	}
+	if hasItems {
+		return Items(cmd, c, job, id)
+	}
+	x, err := c.Wait(cmd.Context(), job, id)
+	if err != nil {
+		return ExplainError(cmd, c, job, id, err)
+	}
+	PrintRunWarnings(cmd.ErrOrStderr(), x, map[string]bool{})
+	return ReportOutcome(cmd, x)
+}
+
+// beginsWithItems reports whether an execution has items. It waits for its beginning, since nothing shows that earlier.
+func beginsWithItems(ctx context.Context, c *client.Client, job, id string) (bool, error) {
+	if x, err := c.Execution(ctx, job, id); err == nil && x.HasItems() {
+		return true, nil
+	}
+	for first, err := range c.Watch(ctx, job, id) {
+		return first.Part.Progress != nil || isItemOf(first.Part, id), err
+	}
+	return false, nil
+}
+
+// isItemOf reports whether a part is a single item, while id names the whole execution.
+func isItemOf(part public.Execution, id string) bool { return part.Item != "" && part.ID != id }
+
 // Execution streams the output of an execution until it ends, and returns an error if it did not succeed.
 //
 // For an execution on several members, it shows the first member's output, or with allParts the output of one member
@@ -67,9 +100,7 @@ func Execution(cmd *cobra.Command, c *client.Client, job, id string, allParts bo
 		if err != nil {
 			return errors.Join(failed, ExplainError(cmd, c, job, id, err))
 		}
-		if u.Part.Item != "" && u.Part.ID != id {
-			// The update is about a single item, while the caller follows the whole execution. The end of the whole is
-			// reported after all items.
+		if isItemOf(u.Part, id) { // the end of the whole is reported after all items
 			if allParts {
 				return Items(cmd, c, job, id)
 			} else if u.Kind == public.PartEnded {

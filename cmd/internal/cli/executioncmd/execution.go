@@ -116,17 +116,7 @@ func waitCommand() *cobra.Command {
 		Use:   "wait JOB | [JOB] ID",
 		Short: "Wait until an execution ends",
 		Long:  "Wait until an execution ends, and exit with 1 if it failed. JOB alone selects the job's latest execution.",
-	}, byIDOrLatest, func(cmd *cobra.Command, c *client.Client, job, id string) error {
-		if hasItems(cmd.Context(), c, job, id) {
-			return await.Items(cmd, c, job, id)
-		}
-		x, err := c.Wait(cmd.Context(), job, id)
-		if err != nil {
-			return await.ExplainError(cmd, c, job, id, err)
-		}
-		await.PrintRunWarnings(cmd.ErrOrStderr(), x, map[string]bool{})
-		return await.ReportOutcome(cmd, x)
-	})
+	}, byIDOrLatest, await.End)
 }
 
 // withShownTimes returns the text of an explanation, with the times in it converted to the zone that the terminal
