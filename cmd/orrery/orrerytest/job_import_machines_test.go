@@ -142,9 +142,32 @@ func TestTheSameFlagsUndoNoEditOfAJob(t *testing.T) {
 
 func TestAnAssumedZoneMovesNoJob(t *testing.T) {
 	s := newMemorySession(t)
-	s.pipe(sameOnEach, "job import crontab - --apply --timezone Pacific/Fiji", exit.OK)
-	s.pipe(sameOnEach, "job import crontab - --apply", exit.OK, "unchanged: 2")
-	s.pipe(sameOnEach, "job import crontab - --apply --timezone Asia/Tokyo", exit.OK, "update +backup +timezone")
+	const again = "job import crontab - --apply"
+	watch := again + " --watch " + s.dir + " --ping " + examplePing
+	s.pipe(sameOnEach, watch+" --timezone Pacific/Fiji", exit.OK)
+	for _, command := range []string{watch, again, again, again + " --job backup --replace", watch} {
+		s.pipe(sameOnEach, command, exit.OK, "job backup keeps its time zone Pacific/Fiji")
+		s.do("job export backup", "timezone: Pacific/Fiji")
+	}
+	s.pipe(sameOnEach, again, exit.OK)
+	s.pipe(sameOnEach, again+" --timezone UTC", exit.OK, "update +backup +timezone")
+}
+
+func TestAnAssumedZoneMovesNoJobOfAFormerImport(t *testing.T) {
+	s := newMemorySession(t)
+	s.apply(`{name: purge, schedule: "0 3 * * *", timezone: Pacific/Fiji, command: purge}`)
+	s.pipe("0 3 * * * purge\n", "job import crontab - --apply --replace", exit.OK, "job purge keeps its time zone Pacific/Fiji")
+	s.do("job export purge", "timezone: Pacific/Fiji")
+}
+
+func TestReplacingOneJobSaysNothingOfAnother(t *testing.T) {
+	s := newMemorySession(t)
+	s.pipe("0 1 * * * dump -a\n0 2 * * * purge -a\n", importOf+"--apply", exit.OK)
+	arguments := strings.Fields(importOf + "--apply --job dump --replace --addr " + s.addr)
+	_, notes, _ := run(t, "0 1 * * * dump -b\n0 3 * * * purge -b\n", arguments...)
+	if !strings.Contains(notes, "command of job dump") || strings.Contains(notes, "purge") {
+		t.Errorf("notes: %s", notes)
+	}
 }
 
 func TestANameInACrontabDestroysNoJob(t *testing.T) {

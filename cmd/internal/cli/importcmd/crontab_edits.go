@@ -51,9 +51,10 @@ func settleDoubts(lines []*line, o crontabOptions) error {
 	canAdd := false
 	for _, l := range lines {
 		switch {
+		case !o.selects(l):
 		case o.replace && l.guess != nil:
 			l.claim(l.guess)
-		case o.replace, !o.selects(l):
+		case o.replace:
 		case l.guess != nil && !o.add:
 			canAdd = true
 			questions = append(questions, fmt.Sprintf("%s has no job, and may be an edit of %s, which runs %q",
@@ -105,15 +106,18 @@ func (l *line) conflicts() string {
 
 // mergeWithJobsOf decides what the job of each line keeps of the stored job that it replaces, and adds notes about that.
 func (conv *conversion) mergeWithJobsOf(lines []*line, o crontabOptions) {
-	undoesEdits := o.replace && o.only != nil
 	byJob := map[string]*line{}
 	for _, l := range lines {
 		byJob[l.entry.Job] = l
 		if l.match == nil || !o.selects(l) {
 			continue
 		}
+		l.undoesEdits = o.replace && o.only != nil
 		merger := l.mergeWith(l.match.Job)
-		if merger.Kept != nil && !undoesEdits {
+		if !l.choosesZone && merger.Job.Timezone != l.job.Timezone {
+			conv.note("%s: job %s keeps its time zone %s; --timezone would change that", l.where, l.match.Name, merger.Job.Timezone)
+		}
+		if merger.Kept != nil {
 			conv.note("%s: job %s keeps its edited %s; --job %[2]s --replace would undo that",
 				l.where, l.match.Name, strings.Join(merger.Kept, ", "))
 		}
@@ -127,10 +131,8 @@ func (conv *conversion) mergeWithJobsOf(lines []*line, o crontabOptions) {
 		if l == nil { // its line has lost the name to another one
 			return nil
 		}
-		if !undoesEdits {
-			l.job = *job // it has its final name now
-			*job = l.mergeWith(*stored).Job
-		}
+		l.job = *job // it has its final name now
+		*job = l.mergeWith(*stored).Job
 		if l.entry.HasMailTo() && job.OwnerEmail == "" {
 			*stored = withoutCronMail(*stored)
 		}

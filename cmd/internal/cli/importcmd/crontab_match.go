@@ -29,23 +29,25 @@ type line struct {
 	match  *storedJob // nil: it has no job yet
 	edited bool       // match was imported from another command
 	guess  *storedJob // without a match: the job that it may be an edit of, or nil
+
+	undoesEdits bool // of match
 }
 
 func isPiped(o api.Origin) bool { return strings.HasPrefix(o.Source, stdinSource) }
 
 // mergeWith compares a line with a job that it may replace.
 func (l *line) mergeWith(stored api.Job) crontab.Merger {
-	var unsaid []string
+	p := crontab.Precedence{UndoesEdits: l.undoesEdits}
 	if len(l.job.Tags) == 0 {
-		unsaid = append(unsaid, "tags")
+		p.Unsaid = append(p.Unsaid, "tags")
 	}
 	if !l.choosesZone {
-		unsaid = append(unsaid, "timezone")
+		p.Unsaid = append(p.Unsaid, "timezone")
 	}
 	if !l.choosesOwner {
-		unsaid = append(unsaid, "owner_email")
+		p.Unsaid = append(p.Unsaid, "owner_email")
 	}
-	return crontab.Merge(l.job, stored, unsaid...)
+	return crontab.Merge(l.job, stored, p)
 }
 
 func (l *line) claim(s *storedJob) {
@@ -304,11 +306,15 @@ func (conv *conversion) nameLines(lines []*line, m *matcher, o crontabOptions) e
 		isWanted[l.job.Name] = true
 	}
 	for _, l := range lines {
+		note := conv.note
+		if !o.selects(l) {
+			note = func(string, ...any) {}
+		}
 		l.entry.Job = l.job.Name
 		if l.match != nil {
 			l.entry.Job = l.match.Name
 			if l.edited {
-				conv.note("%s: replaces the command of job %s, which was %q", l.where, l.match.Name, l.match.ExecutorConfig["command"])
+				note("%s: replaces the command of job %s, which was %q", l.where, l.match.Name, l.match.ExecutorConfig["command"])
 			}
 			continue
 		}
@@ -318,10 +324,10 @@ func (conv *conversion) nameLines(lines []*line, m *matcher, o crontabOptions) e
 				l.entry.Job = fmt.Sprintf("%s-%d", longName(l), n)
 			}
 			isWanted[l.entry.Job] = true
-			conv.note("%s: becomes %s, because the job %s is %s", l.where, l.entry.Job, other.Name, other.describe())
+			note("%s: becomes %s, because the job %s is %s", l.where, l.entry.Job, other.Name, other.describe())
 		}
 	}
-	if text := m.leftOverNote(); text != "" {
+	if text := m.leftOverNote(); text != "" && o.only == nil {
 		conv.note("%s", text)
 	}
 	return nil

@@ -101,15 +101,26 @@ type Merger struct {
 	Unknown   []string // the job has no fingerprints, so either may have changed
 }
 
-// Merge compares the job of a line with the stored job that it replaces. The line wins unless only the job was edited. unsaid
-// names keys about which this import says nothing, and that keep their stored values. Nothing is compared for a watched job.
-func Merge(line, stored api.Job, unsaid ...string) Merger {
+// Precedence adjusts which side wins in a [Merge].
+type Precedence struct {
+	Unsaid      []string // keys about which this import says nothing, and that keep their stored values
+	UndoesEdits bool     // the line also wins where only the job was edited
+}
+
+// Merge compares the job of a line with the stored job that it replaces. The line wins unless only the job was edited. Nothing
+// is compared for a watched job.
+func Merge(line, stored api.Job, p Precedence) Merger {
+	if slices.Contains(p.Unsaid, "timezone") { // also without fingerprints: a zone that is only assumed must move no due time
+		line.Timezone = cmp.Or(stored.Timezone, line.Timezone)
+	}
 	m := Merger{Job: line}
+	origin, former := api.OriginOf(line.Metadata), api.OriginOf(stored.Metadata)
 	if line.Executor != orrery.ExecutorShell || stored.Executor == orrery.ExecutorElsewhere {
+		origin.Line = fingerprints(line)
+		origin.SetIn(&m.Job)
 		return m
 	}
 	m.Job.ExecutorConfig = maps.Clone(line.ExecutorConfig)
-	origin, former := api.OriginOf(line.Metadata), api.OriginOf(stored.Metadata)
 	isKnown := len(former.Line) == len(keys)*fingerprintLength
 	var remembered strings.Builder
 	for i, k := range keys {
@@ -120,12 +131,14 @@ func Merge(line, stored api.Job, unsaid ...string) Merger {
 			last = former.Line[i*fingerprintLength:][:fingerprintLength]
 		}
 		switch {
-		case slices.Contains(unsaid, k.name) && isKnown:
+		case slices.Contains(p.Unsaid, k.name) && isKnown:
 			k.copy(&m.Job, stored)
 			ofLine = last
-		case slices.Contains(unsaid, k.name), ofLine == ofJob:
+		case slices.Contains(p.Unsaid, k.name), ofLine == ofJob:
 		case !isKnown:
 			m.Unknown = append(m.Unknown, k.name)
+		case p.UndoesEdits:
+			m.Changed = append(m.Changed, k.name)
 		case ofLine == last:
 			k.copy(&m.Job, stored)
 			m.Kept = append(m.Kept, k.name)
