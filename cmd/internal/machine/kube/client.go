@@ -14,8 +14,10 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
 )
 
@@ -23,17 +25,20 @@ const (
 	answerTimeout = 30 * time.Second // the longest that an admission webhook may take
 	maxAnswer     = 64 << 20         // bytes: a page of objects that are twenty times the usual size
 	pageSize      = 250
-	maxPages      = 600 // a cluster has at most 150,000 pods
+	maxPages      = 600         // a cluster has at most 150,000 pods
+	maxBusy       = time.Minute // a longer Retry-After would delay a cancellation too much
 	jsonType      = "application/json"
 )
 
-// Client calls one API server. It follows no redirects, and is safe for concurrent use.
+// Client calls one API server. It follows no redirects, and is safe for concurrent use. After an answer with Retry-After,
+// each request first waits until that time has passed, for at most a minute.
 type Client struct {
 	server      *url.URL
 	namespace   string
 	identity    identity
 	connections *connections
-	timeout     time.Duration // answerTimeout
+	timeout     time.Duration             // answerTimeout
+	busyUntil   atomic.Pointer[time.Time] // see Retry-After; nil: the server has never sent it
 }
 
 // Connect returns a client for the current context of a kubeconfig file or, with "", for the service account of the
@@ -65,6 +70,7 @@ type Request struct {
 // Call sends a request, and decodes the JSON of its answer into answer, unless that is nil. It takes at most 30 s and
 // 64 MiB. Only a GET is ever sent twice. A status of 300 or more is a [*Refusal].
 func (c *Client) Call(ctx context.Context, r Request, answer any) error {
+	c.awaitServer(ctx)
 	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout, timeoutError{c.timeout})
 	defer cancel()
 	body, err := c.send(ctx, r)
@@ -88,6 +94,7 @@ func (c *Client) Call(ctx context.Context, r Request, answer any) error {
 // Open is like [Client.Call] for a stream, such as a watch or a log. Only its headers have a time limit. The stream
 // ends with ctx or, over HTTP/2, 30 s after the server has stopped answering pings. The caller must close it.
 func (c *Client) Open(ctx context.Context, r Request) (io.ReadCloser, error) {
+	c.awaitServer(ctx)
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(c.timeout, func() { cancel(timeoutError{c.timeout}) })
 	defer timer.Stop()
@@ -134,7 +141,22 @@ func (c *Client) send(ctx context.Context, r Request) (io.ReadCloser, error) {
 	if response.StatusCode == http.StatusUnauthorized {
 		c.identity.refused()
 	}
+	if pause := network.RetryAfter(response); pause > 0 {
+		c.busyUntil.Store(new(time.Now().Add(min(pause, maxBusy))))
+	}
 	return nil, refusalOf(response)
+}
+
+// awaitServer waits while the server has asked to be left alone, or until ctx ends.
+func (c *Client) awaitServer(ctx context.Context) {
+	until := c.busyUntil.Load()
+	if until == nil {
+		return
+	}
+	select {
+	case <-time.After(time.Until(*until)):
+	case <-ctx.Done():
+	}
 }
 
 func (c *Client) build(ctx context.Context, r Request) (*http.Request, error) {

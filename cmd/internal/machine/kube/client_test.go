@@ -216,3 +216,23 @@ func TestListReadsAllPages(t *testing.T) {
 	_, _, err = List[int](t.Context(), c, "/pods", nil)
 	wantError(t, err, "check the server's address")
 }
+
+func TestRetryAfterHoldsBackTheNextRequest(t *testing.T) {
+	var requests atomic.Int32
+	c := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.Header().Set("Retry-After", "3600")
+		w.WriteHeader(http.StatusTooManyRequests)
+	}).connect(trusting, "token: a")
+	if err := c.Call(t.Context(), Request{Path: "/"}, nil); CodeOf(err) != http.StatusTooManyRequests {
+		t.Fatal(err)
+	}
+	if left := time.Until(*c.busyUntil.Load()); left > maxBusy {
+		t.Errorf("it would wait for %v", left)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	if err := c.Call(ctx, Request{Path: "/"}, nil); !errors.Is(err, context.DeadlineExceeded) || requests.Load() != 1 {
+		t.Errorf("%v after %d requests", err, requests.Load())
+	}
+}
