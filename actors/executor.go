@@ -232,8 +232,7 @@ func (x *Executor) Receive(msg any) {
 		}
 		x.watching = m.GetHash()
 	case message.HealthObserved:
-		x.meter.Observe(m.Source, m.State)
-		x.reportHealth()
+		x.observeHealth(m)
 	case WatchProblems:
 		x.problems = m.ByJob
 	case *orrerypb.OfferAttempts:
@@ -388,6 +387,7 @@ func (x *Executor) heartbeat() {
 		KnowsItems:    !x.boot.NoOffers,
 		Lags:          x.lag.lags,
 		Trouble:       string(x.health.Trouble),
+		NoPods:        x.meter.LacksKubernetes(),
 		PreparesCalls: x.boot.PreparesCalls,
 		DenseCalls:    x.boot.DenseCalls,
 	}

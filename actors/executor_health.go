@@ -35,15 +35,28 @@ func (x *Executor) reportHealth() {
 	}
 }
 
+// observeHealth records the state of a part of the machine. The leader learns at once of a change that concerns pods, too.
+func (x *Executor) observeHealth(m message.HealthObserved) {
+	x.meter.Observe(m.Source, m.State)
+	x.reportHealth()
+	if m.Source == health.Kubernetes && x.leader != "" {
+		x.heartbeat()
+	}
+}
+
 // noteRefusal makes the member sick, because its supervisor has refused a start with the given result. A refusal
-// that concerns only containers leaves the member healthy.
+// that concerns only containers or one pod leaves the member healthy.
 func (x *Executor) noteRefusal(result orrery.Result) {
 	x.env.Emit(probeStartRefused)
-	if bytes.HasPrefix(result.Output, []byte(health.NoEnginePhrase)) {
+	if bytes.HasPrefix(result.Output, []byte(health.NoEnginePhrase)) || isUnstartedPod(result) {
 		return
 	}
 	x.meter.Refused(x.env.Boot(), string(bytes.TrimSpace(result.Output)))
 	x.reportHealth()
+}
+
+func isUnstartedPod(refusal orrery.Result) bool {
+	return bytes.HasPrefix(refusal.Output, []byte(health.UnstartedPhrase))
 }
 
 // isRefusal reports whether a result says that the machine could not start the attempt; see [ProcessEnded]. A
@@ -55,10 +68,9 @@ func isRefusal(result orrery.Result) bool {
 // asFailedStart returns the result that the leader gets for a refusal. The state records this result if it does not
 // place the attempt again: after too many refusals, or because a server's release knows no refusals.
 func (x *Executor) asFailedStart(refusal orrery.Result) orrery.Result {
-	return orrery.Result{
-		Reason:   orrery.ReasonStartFailed,
-		ExitCode: exitNotStarted,
-		Finished: refusal.Finished,
-		Output:   fmt.Appendf(nil, "%s cannot start jobs: %s", x.env.Self(), refusal.Output),
+	output := refusal.Output
+	if !isUnstartedPod(refusal) {
+		output = fmt.Appendf(nil, "%s cannot start jobs: %s", x.env.Self(), refusal.Output)
 	}
+	return orrery.Result{Reason: orrery.ReasonStartFailed, ExitCode: exitNotStarted, Finished: refusal.Finished, Output: output}
 }

@@ -73,3 +73,19 @@ func TestOtherUnstartedAttemptsMakeNoMemberSick(t *testing.T) {
 		}
 	}
 }
+
+func TestTroubleWithPodsMakesNoMemberSick(t *testing.T) {
+	b := newExecutorHarness(t)
+	b.lead(benchTerm)
+	b.run(1)
+	cause := health.UnstartedPhrase + ": it was evicted"
+	b.Give(ProcessEnded{1, orrery.Result{Reason: orrery.ReasonRefused, Output: []byte(cause)}})
+	done := actortest.OfType[*orrerypb.AttemptDone](b.Taken())[0]
+	if !done.GetRefused() || string(done.GetResult().GetOutput()) != cause {
+		t.Errorf("sent %v", done)
+	}
+	b.Give(message.HealthObserved{Source: health.Kubernetes, State: health.State{Trouble: health.StartsFail}})
+	if h := b.lastHeartbeat(); !h.GetNoPods() || h.GetTrouble() != "" {
+		t.Errorf("sent %v", h)
+	}
+}

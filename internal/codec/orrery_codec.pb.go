@@ -10932,6 +10932,9 @@ func sizeHeartbeat(m *orrerypb.Heartbeat) int {
 	if len(m.OnlySu) > 0 {
 		n += 2 + protowire.SizeBytes(len(m.OnlySu))
 	}
+	if m.NoPods {
+		n += 2 + protowire.SizeVarint(protowire.EncodeBool(m.NoPods))
+	}
 	return n
 }
 
@@ -10941,6 +10944,9 @@ func putHeartbeat(w field.Writer, m *orrerypb.Heartbeat) field.Writer {
 	}
 	if b := *unknownHeartbeat.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.NoPods {
+		w = w.Varint(3688, protowire.EncodeBool(m.NoPods))
 	}
 	if len(m.OnlySu) > 0 {
 		w = w.Text(3682, m.OnlySu)
@@ -11158,6 +11164,8 @@ func mergeHeartbeat(m *orrerypb.Heartbeat, b []byte, depth int) bool {
 			m.Features = uint64(r.Varint())
 		case 3682:
 			m.OnlySu = r.Text()
+		case 3688:
+			m.NoPods = r.Varint() != 0
 		case 3202:
 			m.Trouble = r.Text()
 		default:
@@ -11224,6 +11232,7 @@ func cloneHeartbeat(m *orrerypb.Heartbeat) *orrerypb.Heartbeat {
 	c.Features = m.Features
 	c.Trouble = m.Trouble
 	c.OnlySu = m.OnlySu
+	c.NoPods = m.NoPods
 	if b := *unknownHeartbeat.In(m); len(b) > 0 {
 		*unknownHeartbeat.In(c) = append([]byte{}, b...)
 	}
@@ -11789,6 +11798,11 @@ func sizeRunAttempt(m *orrerypb.RunAttempt) int {
 	if m.CreatedNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.CreatedNs))
 	}
+	if len(m.LostBefore) > 0 {
+		for _, v := range m.LostBefore {
+			n += 2 + protowire.SizeBytes(sizeAttemptRef(v))
+		}
+	}
 	return n
 }
 
@@ -11798,6 +11812,11 @@ func putRunAttempt(w field.Writer, m *orrerypb.RunAttempt) field.Writer {
 	}
 	if b := *unknownRunAttempt.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if len(m.LostBefore) > 0 {
+		for i := len(m.LostBefore) - 1; i >= 0; i-- {
+			w = putAttemptRef(w, m.LostBefore[i]).Wrap(3690, w.Free())
+		}
 	}
 	if m.CreatedNs != 0 {
 		w = w.Varint(3360, uint64(m.CreatedNs))
@@ -12029,6 +12048,10 @@ func mergeRunAttempt(m *orrerypb.RunAttempt, b []byte, depth int) bool {
 			m.KeepsHistory = r.Varint() != 0
 		case 3360:
 			m.CreatedNs = int64(r.Varint())
+		case 3690:
+			v := new(orrerypb.AttemptRef)
+			r.Require(mergeAttemptRef(v, r.Bytes(), depth-1))
+			m.LostBefore = append(m.LostBefore, v)
 		default:
 			return false
 		}
@@ -12103,6 +12126,12 @@ func cloneRunAttempt(m *orrerypb.RunAttempt) *orrerypb.RunAttempt {
 	}
 	c.KeepsHistory = m.KeepsHistory
 	c.CreatedNs = m.CreatedNs
+	if len(m.LostBefore) > 0 {
+		c.LostBefore = make([]*orrerypb.AttemptRef, len(m.LostBefore))
+		for i, v := range m.LostBefore {
+			c.LostBefore[i] = field.OrNew(cloneAttemptRef(v))
+		}
+	}
 	if b := *unknownRunAttempt.In(m); len(b) > 0 {
 		*unknownRunAttempt.In(c) = append([]byte{}, b...)
 	}

@@ -65,6 +65,10 @@ const (
 // Reason says why something ended or was not done.
 type Reason string
 
+// IsLoss reports whether a member that gives this reason has lost an attempt: a restart, an expired lease or a shutdown has
+// ended it.
+func IsLoss(r Reason) bool { return r == ReasonRestarted || r == ReasonCutOff || r == ReasonShutdown }
+
 const (
 	ReasonNone          Reason = ""
 	ReasonExit          Reason = "exit"           // the process ended with a code that is not 0

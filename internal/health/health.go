@@ -21,6 +21,10 @@ const MaxRefusals = 5
 // words, so they must not change.
 const NoEnginePhrase = "the container engine is unreachable"
 
+// UnstartedPhrase begins the cause of a start that was refused because its pod was evicted, or lost its supervisor, before it
+// ran. Such a refusal makes no member sick either.
+const UnstartedPhrase = "the pod has never run"
+
 // Trouble is the way in which a member is sick.
 type Trouble string
 
@@ -57,4 +61,5 @@ const (
 	Disk       Source = iota // the data directory, including the raft log
 	Supervisor               // the process that runs the jobs
 	Temp                     // the temporary directory
+	Kubernetes               // its API; a trouble there concerns only pods, and makes no member sick
 )

@@ -16,7 +16,7 @@ const (
 // Meter combines what is known about a machine into its one [State]. The zero value is that of a healthy machine. All
 // instants are readings of one monotonic clock.
 type Meter struct {
-	observed [Temp + 1]State // by Source
+	observed [Kubernetes + 1]State // by Source
 
 	refusal   State // the latest refused start; zero once the rest is over
 	refusedAt time.Duration
@@ -25,6 +25,9 @@ type Meter struct {
 
 // Observe records the state of one part of the machine.
 func (m *Meter) Observe(source Source, state State) { m.observed[source] = state }
+
+// LacksKubernetes reports whether the machine is known to have no access to its pods.
+func (m *Meter) LacksKubernetes() bool { return m.observed[Kubernetes].IsSick() }
 
 // Refused records that the machine could not start an attempt. cause is as in [State].
 func (m *Meter) Refused(now time.Duration, cause string) {

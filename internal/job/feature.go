@@ -44,6 +44,9 @@ func (j Job) needs() (needs placement.Features) {
 	if RunsPods(&j) {
 		needs |= placement.Pods
 	}
+	if (RunsPods(&j) || j.Executor == option.ExecutorDocker) && option.UsesKubernetesForms(j.ExecutorConfig) {
+		needs |= placement.KubernetesForms
+	}
 	if runsScript(j) {
 		needs |= placement.Scripts
 	}

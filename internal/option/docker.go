@@ -114,7 +114,7 @@ var dockerSet = &Set{
 		{
 			Name:  "cpus",
 			Kind:  KindDecimal,
-			About: "CPU limit of the container in cores, such as 0.5",
+			About: "CPU limit of the container in cores, such as 0.5 or 500m",
 			Also:  []string{"cpu", "cpu_limit"},
 		},
 	},
@@ -167,8 +167,14 @@ func parseMounts(text string) (all []string, err error) {
 	return all, nil
 }
 
+// parseDecimal also accepts thousandths, as Kubernetes writes them.
 func parseDecimal(text string) (float64, error) {
-	if n, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil && n >= 0.01 && n <= 1e6 {
+	digits, isThousandths := strings.CutSuffix(strings.TrimSpace(text), "m")
+	n, err := strconv.ParseFloat(digits, 64)
+	if isThousandths {
+		n /= 1000
+	}
+	if err == nil && n >= 0.01 && n <= 1e6 {
 		return n, nil
 	}
 	return 0, check.Invalidf("expected a number from 0.01 to 1000000, such as 0.5 or 2")

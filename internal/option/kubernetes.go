@@ -15,6 +15,18 @@ const ExecutorKubernetes = "kubernetes"
 // set has this name. A member that runs such a plugin lists it among its executors, beside kubernetes.
 const PluginKubernetes = "kubernetes-plugin"
 
+// EndsWithAll is the value of ends_with for a pod that ends when all its containers have ended.
+const EndsWithAll = "all"
+
+// pullPolicies are Kubernetes' words for the values of pull.
+var pullPolicies = []string{"IfNotPresent", "Always", "Never"}
+
+// UsesKubernetesForms reports whether the options of a container or a pod have a value that release 1.2.0 does not know.
+func UsesKubernetesForms(config map[string]string) bool {
+	value := func(name string) string { return strings.TrimSpace(config[name]) }
+	return value("ends_with") != "" || slices.Contains(pullPolicies, value("pull")) || strings.HasSuffix(value("cpus"), "m")
+}
+
 var kubernetesSet = &Set{
 	Name:     ExecutorKubernetes,
 	About:    "runs a pod in Kubernetes",
@@ -30,7 +42,13 @@ var kubernetesSet = &Set{
 		*dockerSet.option("env"),
 		*dockerSet.option("cwd"),
 		overriding("user", "numeric UID, or UID:GID, in the container (default: the image's)"),
-		overriding("pull", "when to pull the image (default: Kubernetes decides by its tag)"),
+		{
+			Name:  "pull",
+			Kind:  KindWord,
+			Words: slices.Concat(dockerSet.option("pull").Words, pullPolicies),
+			About: "when to pull the image, in Docker's or in Kubernetes' words (default: Kubernetes decides by its tag)",
+			Also:  dockerSet.option("pull").Also,
+		},
 		*dockerSet.option("login"),
 		overriding("timeout", "time limit of an attempt, including the wait for its pod; 0 is none"),
 		*dockerSet.option("mem_limit"),
@@ -41,6 +59,13 @@ var kubernetesSet = &Set{
 			Default: "10m", // enough to add a node and pull a large image
 			About:   "how long the pod may wait for quota, a node and its image; 0 is no limit",
 			Also:    []string{"startup_timeout", "pending_timeout"},
+		},
+		{
+			Name:    "ends_with",
+			Kind:    KindWord,
+			Words:   []string{"first", EndsWithAll},
+			Default: "first",
+			About:   "whether the first container decides the result and the others are stopped, or all must succeed, as in a Job",
 		},
 		{
 			Name: "pod",

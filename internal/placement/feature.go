@@ -33,6 +33,7 @@ const (
 	ItemsFile                             // ORRERY_ITEMS
 	Pods                                  // the executor kubernetes is built in
 	Scripts                               // script and success_codes
+	KubernetesForms                       // ends_with, and Kubernetes' spellings of cpus and pull
 )
 
 // Release is a release of Orrery. Later ones are greater.
@@ -82,6 +83,7 @@ var features = []feature{
 	{ItemsFile, ThisRelease, "items_file", "jobs that use ORRERY_ITEMS"},
 	{Pods, ThisRelease, "pods", "jobs as pods"},
 	{Scripts, ThisRelease, "scripts", "jobs with script or success_codes"},
+	{KubernetesForms, ThisRelease, "kubernetes_forms", "jobs with ends_with, or Kubernetes' spellings of cpus and pull"},
 }
 
 // preferred are the features that only some runs turn out to need. Members that lack them are chosen last, not never:

@@ -53,6 +53,7 @@ type Candidate struct {
 	Lags      bool     // it is overloaded, and is chosen after all others with a free slot
 	Sick      bool     // its writes or starts hang or fail, so it is chosen only if too few healthy members match
 	NoEngine  bool     // it has recently refused to start a container, so it counts as sick for the executor docker
+	NoPods    bool     // it has no access to Kubernetes, so it counts as sick for the executor kubernetes
 
 	Has, Used map[string]int64 // its resources other than slots
 	Missing   Features         // what its release cannot run, besides the following two
@@ -239,7 +240,7 @@ func (p Placement) able(c *Candidate) bool {
 
 // IsSickFor reports whether a member would probably fail to start the work.
 func IsSickFor(p *Placement, c *Candidate) bool {
-	return c.Sick || (c.NoEngine && p.Executor == option.ExecutorDocker)
+	return c.Sick || (c.NoEngine && p.Executor == option.ExecutorDocker) || (c.NoPods && p.Executor == option.ExecutorKubernetes)
 }
 
 // slotsFull reports whether a member has no slot for a job, not even a spare one.

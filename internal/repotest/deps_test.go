@@ -27,6 +27,7 @@ const module = "github.com/orrery-scheduler/orrery"
 var mayImport = map[string][]string{
 	"internal/check":        {},
 	"internal/clusterid":    {},
+	"internal/podname":      {"internal/execution"},
 	"internal/instrument":   {},
 	"internal/feature":      {},
 	"internal/fixedseed":    {},

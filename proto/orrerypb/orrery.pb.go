@@ -16646,6 +16646,7 @@ type Heartbeat struct {
 	Admission     uint64                 `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`                                                                                                      // of a remote worker; set at the server's end of its link
 	Features      uint64                 `protobuf:"varint,300,opt,name=features,proto3" json:"features,omitempty"`                                                                                                        // what it can run, as bits of orrery.Features; 0: a release up to 1.1.0, which other fields identify
 	OnlySu        string                 `protobuf:"bytes,460,opt,name=only_su,json=onlySu,proto3" json:"only_su,omitempty"`                                                                                               // the only user that it can run jobs as, or - if su is disabled; "": it can switch, or not reported
+	NoPods        bool                   `protobuf:"varint,461,opt,name=no_pods,json=noPods,proto3" json:"no_pods,omitempty"`                                                                                              // it keeps failing to list its pods
 	Trouble       string                 `protobuf:"bytes,400,opt,name=trouble,proto3" json:"trouble,omitempty"`                                                                                                           // how its machine is sick, as a health.Trouble; "": healthy, or not reported
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -16903,6 +16904,13 @@ func (x *Heartbeat) GetOnlySu() string {
 		return x.OnlySu
 	}
 	return ""
+}
+
+func (x *Heartbeat) GetNoPods() bool {
+	if x != nil {
+		return x.NoPods
+	}
+	return false
 }
 
 func (x *Heartbeat) GetTrouble() string {
@@ -18054,6 +18062,7 @@ type RunAttempt struct {
 	Admission      uint64            `protobuf:"varint,260,opt,name=admission,proto3" json:"admission,omitempty"`                                 // of the remote worker that may get it; 0: none may
 	KeepsHistory   bool              `protobuf:"varint,400,opt,name=keeps_history,json=keepsHistory,proto3" json:"keeps_history,omitempty"`       // its output is sent if an archive is set while it runs
 	CreatedNs      int64             `protobuf:"varint,420,opt,name=created_ns,json=createdNs,proto3" json:"created_ns,omitempty"`                // the first stamp of its execution, which marks its output; 0: sent by an older leader
+	LostBefore     []*AttemptRef     `protobuf:"bytes,461,rep,name=lost_before,json=lostBefore,proto3" json:"lost_before,omitempty"`              // lost attempts whose pods must have ended before this one starts
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -18310,6 +18319,13 @@ func (x *RunAttempt) GetCreatedNs() int64 {
 		return x.CreatedNs
 	}
 	return 0
+}
+
+func (x *RunAttempt) GetLostBefore() []*AttemptRef {
+	if x != nil {
+		return x.LostBefore
+	}
+	return nil
 }
 
 // ExpectCalls: Dispatcher to Executor, shortly before a burst: the member will probably get these calls, and may
@@ -29325,7 +29341,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\tto_member\x18\x04 \x01(\tR\btoMember\x12\x19\n" +
 	"\bto_actor\x18\x05 \x01(\tR\atoActor\x12\x12\n" +
 	"\x04kind\x18\x06 \x01(\rR\x04kind\x12\x12\n" +
-	"\x04body\x18\a \x01(\fR\x04body\"\x9a\t\n" +
+	"\x04body\x18\a \x01(\fR\x04body\"\xb4\t\n" +
 	"\tHeartbeat\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
@@ -29362,7 +29378,8 @@ const file_orrery_proto_rawDesc = "" +
 	"knowsItems\x12\x1d\n" +
 	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12\x1b\n" +
 	"\bfeatures\x18\xac\x02 \x01(\x04R\bfeatures\x12\x18\n" +
-	"\aonly_su\x18\xcc\x03 \x01(\tR\x06onlySu\x12\x19\n" +
+	"\aonly_su\x18\xcc\x03 \x01(\tR\x06onlySu\x12\x18\n" +
+	"\ano_pods\x18\xcd\x03 \x01(\bR\x06noPods\x12\x19\n" +
 	"\atrouble\x18\x90\x03 \x01(\tR\atrouble\x1a<\n" +
 	"\x0eResourcesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -29467,8 +29484,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\asession\x18\x02 \x01(\x04R\asession\x12\x16\n" +
 	"\x06member\x18\x03 \x01(\tR\x06member\x12\x17\n" +
 	"\asent_ns\x18\x04 \x01(\x03R\x06sentNs\x12\x1d\n" +
-	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\xd7\n" +
-	"\n" +
+	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\"\x90\v\n" +
 	"\n" +
 	"RunAttempt\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x18\n" +
@@ -29507,7 +29523,9 @@ const file_orrery_proto_rawDesc = "" +
 	"\tadmission\x18\x84\x02 \x01(\x04R\tadmission\x12$\n" +
 	"\rkeeps_history\x18\x90\x03 \x01(\bR\fkeepsHistory\x12\x1e\n" +
 	"\n" +
-	"created_ns\x18\xa4\x03 \x01(\x03R\tcreatedNs\x1aA\n" +
+	"created_ns\x18\xa4\x03 \x01(\x03R\tcreatedNs\x127\n" +
+	"\vlost_before\x18\xcd\x03 \x03(\v2\x15.orrery.v1.AttemptRefR\n" +
+	"lostBefore\x1aA\n" +
 	"\x13ExecutorConfigEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
@@ -31033,193 +31051,194 @@ var file_orrery_proto_depIdxs = []int32{
 	6,   // 302: orrery.v1.RunAttempt.params:type_name -> orrery.v1.Values
 	173, // 303: orrery.v1.RunAttempt.confinement:type_name -> orrery.v1.Confinement
 	23,  // 304: orrery.v1.RunAttempt.hand_over:type_name -> orrery.v1.HandOver
-	172, // 305: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
-	305, // 306: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
-	173, // 307: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
-	306, // 308: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
-	25,  // 309: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 310: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 311: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 312: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
-	25,  // 313: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
-	21,  // 314: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
-	182, // 315: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
-	226, // 316: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
-	29,  // 317: orrery.v1.Request.author:type_name -> orrery.v1.Author
-	193, // 318: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
-	194, // 319: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
-	195, // 320: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
-	196, // 321: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
-	202, // 322: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
-	203, // 323: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
-	90,  // 324: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
-	204, // 325: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
-	207, // 326: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
-	217, // 327: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
-	225, // 328: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
-	198, // 329: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
-	205, // 330: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
-	197, // 331: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
-	206, // 332: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
-	96,  // 333: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
-	97,  // 334: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
-	218, // 335: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
-	99,  // 336: orrery.v1.Request.note:type_name -> orrery.v1.Note
-	224, // 337: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
-	207, // 338: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
-	213, // 339: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
-	214, // 340: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
-	215, // 341: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
-	191, // 342: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
-	192, // 343: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
-	34,  // 344: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
-	219, // 345: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
-	196, // 346: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
-	199, // 347: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
-	47,  // 348: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
-	200, // 349: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
-	201, // 350: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
-	220, // 351: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
-	52,  // 352: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
-	222, // 353: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
-	223, // 354: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
-	48,  // 355: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
-	98,  // 356: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
-	183, // 357: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
-	184, // 358: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
-	185, // 359: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
-	187, // 360: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
-	189, // 361: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
-	221, // 362: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
-	194, // 363: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
-	84,  // 364: orrery.v1.Request.release:type_name -> orrery.v1.Release
-	80,  // 365: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
-	65,  // 366: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
-	248, // 367: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
-	249, // 368: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
-	253, // 369: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
-	211, // 370: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
-	259, // 371: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
-	265, // 372: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
-	237, // 373: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
-	53,  // 374: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
-	72,  // 375: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
-	73,  // 376: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
-	74,  // 377: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
-	76,  // 378: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
-	85,  // 379: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
-	196, // 380: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
-	202, // 381: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
-	48,  // 382: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
-	67,  // 383: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
-	111, // 384: orrery.v1.Request.learn:type_name -> orrery.v1.Learn
-	106, // 385: orrery.v1.Request.record_told:type_name -> orrery.v1.RecordTold
-	307, // 386: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
-	14,  // 387: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
-	35,  // 388: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
-	31,  // 389: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
-	19,  // 390: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
-	33,  // 391: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
-	308, // 392: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
-	193, // 393: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
-	194, // 394: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
-	0,   // 395: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
-	36,  // 396: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
-	6,   // 397: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
-	6,   // 398: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
-	309, // 399: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
-	310, // 400: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
-	208, // 401: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
-	210, // 402: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
-	210, // 403: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
-	113, // 404: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
-	208, // 405: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
-	6,   // 406: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
-	145, // 407: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
-	107, // 408: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
-	255, // 409: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
-	124, // 410: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
-	18,  // 411: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
-	141, // 412: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
-	232, // 413: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
-	148, // 414: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
-	227, // 415: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
-	230, // 416: orrery.v1.Response.count:type_name -> orrery.v1.Count
-	254, // 417: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
-	121, // 418: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
-	119, // 419: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
-	144, // 420: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
-	233, // 421: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
-	7,   // 422: orrery.v1.Response.values:type_name -> orrery.v1.Value
-	143, // 423: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
-	16,  // 424: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
-	186, // 425: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
-	94,  // 426: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
-	81,  // 427: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
-	209, // 428: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
-	212, // 429: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
-	234, // 430: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
-	234, // 431: orrery.v1.Response.full:type_name -> orrery.v1.Fill
-	240, // 432: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
-	243, // 433: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
-	257, // 434: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
-	77,  // 435: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
-	246, // 436: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
-	109, // 437: orrery.v1.Response.restored:type_name -> orrery.v1.Restored
-	105, // 438: orrery.v1.Response.told:type_name -> orrery.v1.Told
-	68,  // 439: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
-	70,  // 440: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
-	91,  // 441: orrery.v1.Response.configured:type_name -> orrery.v1.ConfiguredSettings
-	229, // 442: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
-	228, // 443: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
-	231, // 444: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
-	29,  // 445: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
-	235, // 446: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
-	235, // 447: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
-	311, // 448: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
-	236, // 449: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
-	236, // 450: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
-	239, // 451: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
-	238, // 452: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
-	247, // 453: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
-	245, // 454: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
-	242, // 455: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
-	239, // 456: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
-	245, // 457: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
-	241, // 458: orrery.v1.ArchiveState.unsent:type_name -> orrery.v1.UnsentOutput
-	124, // 459: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
-	148, // 460: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
-	245, // 461: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
-	112, // 462: orrery.v1.ArchiveRow.accepted:type_name -> orrery.v1.Accepted
-	244, // 463: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
-	238, // 464: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
-	238, // 465: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
-	146, // 466: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
-	146, // 467: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
-	113, // 468: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
-	114, // 469: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
-	113, // 470: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
-	170, // 471: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
-	21,  // 472: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
-	312, // 473: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
-	258, // 474: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
-	264, // 475: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
-	261, // 476: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
-	260, // 477: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
-	263, // 478: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
-	258, // 479: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
-	262, // 480: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
-	13,  // 481: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	4,   // 482: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
-	4,   // 483: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
-	6,   // 484: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
-	4,   // 485: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
-	13,  // 486: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
-	487, // [487:487] is the sub-list for method output_type
-	487, // [487:487] is the sub-list for method input_type
-	487, // [487:487] is the sub-list for extension type_name
-	487, // [487:487] is the sub-list for extension extendee
-	0,   // [0:487] is the sub-list for field type_name
+	25,  // 305: orrery.v1.RunAttempt.lost_before:type_name -> orrery.v1.AttemptRef
+	172, // 306: orrery.v1.ExpectCalls.calls:type_name -> orrery.v1.ExpectedCalls
+	305, // 307: orrery.v1.ExpectedCalls.options:type_name -> orrery.v1.ExpectedCalls.OptionsEntry
+	173, // 308: orrery.v1.ExpectedCalls.confinement:type_name -> orrery.v1.Confinement
+	306, // 309: orrery.v1.Confinement.members:type_name -> orrery.v1.Confinement.MembersEntry
+	25,  // 310: orrery.v1.AttemptStarted.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 311: orrery.v1.AttemptRefused.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 312: orrery.v1.CancelAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 313: orrery.v1.UpdateAttempt.attempt:type_name -> orrery.v1.AttemptRef
+	25,  // 314: orrery.v1.AttemptDone.attempt:type_name -> orrery.v1.AttemptRef
+	21,  // 315: orrery.v1.AttemptDone.result:type_name -> orrery.v1.Result
+	182, // 316: orrery.v1.ClientRequest.request:type_name -> orrery.v1.Request
+	226, // 317: orrery.v1.ClientReply.response:type_name -> orrery.v1.Response
+	29,  // 318: orrery.v1.Request.author:type_name -> orrery.v1.Author
+	193, // 319: orrery.v1.Request.put_job:type_name -> orrery.v1.PutJobRequest
+	194, // 320: orrery.v1.Request.delete_job:type_name -> orrery.v1.JobRequest
+	195, // 321: orrery.v1.Request.toggle:type_name -> orrery.v1.ToggleRequest
+	196, // 322: orrery.v1.Request.run:type_name -> orrery.v1.RunRequest
+	202, // 323: orrery.v1.Request.cancel:type_name -> orrery.v1.CancelRequest
+	203, // 324: orrery.v1.Request.pause:type_name -> orrery.v1.PauseRequest
+	90,  // 325: orrery.v1.Request.config:type_name -> orrery.v1.SetClusterConfig
+	204, // 326: orrery.v1.Request.get_job:type_name -> orrery.v1.GetJobRequest
+	207, // 327: orrery.v1.Request.list_jobs:type_name -> orrery.v1.ListJobsRequest
+	217, // 328: orrery.v1.Request.list_executions:type_name -> orrery.v1.ListExecutionsRequest
+	225, // 329: orrery.v1.Request.get_execution:type_name -> orrery.v1.GetExecutionRequest
+	198, // 330: orrery.v1.Request.backfill:type_name -> orrery.v1.BackfillRequest
+	205, // 331: orrery.v1.Request.status:type_name -> orrery.v1.StatusRequest
+	197, // 332: orrery.v1.Request.clear_history:type_name -> orrery.v1.ClearHistoryRequest
+	206, // 333: orrery.v1.Request.stats:type_name -> orrery.v1.StatsRequest
+	96,  // 334: orrery.v1.Request.put_secret:type_name -> orrery.v1.PutSecret
+	97,  // 335: orrery.v1.Request.remove_secret:type_name -> orrery.v1.RemoveSecret
+	218, // 336: orrery.v1.Request.list_secrets:type_name -> orrery.v1.ListSecretsRequest
+	99,  // 337: orrery.v1.Request.note:type_name -> orrery.v1.Note
+	224, // 338: orrery.v1.Request.list_audit:type_name -> orrery.v1.ListAuditRequest
+	207, // 339: orrery.v1.Request.find_jobs:type_name -> orrery.v1.ListJobsRequest
+	213, // 340: orrery.v1.Request.list_runs:type_name -> orrery.v1.ListRunsRequest
+	214, // 341: orrery.v1.Request.count:type_name -> orrery.v1.CountRequest
+	215, // 342: orrery.v1.Request.chain:type_name -> orrery.v1.ChainRequest
+	191, // 343: orrery.v1.Request.write_jobs:type_name -> orrery.v1.WriteJobsRequest
+	192, // 344: orrery.v1.Request.recall:type_name -> orrery.v1.RecallRequest
+	34,  // 345: orrery.v1.Request.write_named:type_name -> orrery.v1.WriteNamed
+	219, // 346: orrery.v1.Request.list_named:type_name -> orrery.v1.ListNamedRequest
+	196, // 347: orrery.v1.Request.run_for_date:type_name -> orrery.v1.RunRequest
+	199, // 348: orrery.v1.Request.start_backfill:type_name -> orrery.v1.StartBackfillRequest
+	47,  // 349: orrery.v1.Request.cancel_backfill:type_name -> orrery.v1.CancelBackfill
+	200, // 350: orrery.v1.Request.list_backfills:type_name -> orrery.v1.ListBackfillsRequest
+	201, // 351: orrery.v1.Request.forecast:type_name -> orrery.v1.ForecastRequest
+	220, // 352: orrery.v1.Request.book:type_name -> orrery.v1.BookRequest
+	52,  // 353: orrery.v1.Request.cancel_booking:type_name -> orrery.v1.CancelBooking
+	222, // 354: orrery.v1.Request.list_bookings:type_name -> orrery.v1.ListBookingsRequest
+	223, // 355: orrery.v1.Request.resource_use:type_name -> orrery.v1.ResourceUseRequest
+	48,  // 356: orrery.v1.Request.repair:type_name -> orrery.v1.Repair
+	98,  // 357: orrery.v1.Request.write_token:type_name -> orrery.v1.WriteToken
+	183, // 358: orrery.v1.Request.list_tokens:type_name -> orrery.v1.ListTokensRequest
+	184, // 359: orrery.v1.Request.identify:type_name -> orrery.v1.IdentifyRequest
+	185, // 360: orrery.v1.Request.trial:type_name -> orrery.v1.TrialRequest
+	187, // 361: orrery.v1.Request.detach:type_name -> orrery.v1.Detach
+	189, // 362: orrery.v1.Request.rename_job:type_name -> orrery.v1.RenameJobRequest
+	221, // 363: orrery.v1.Request.ping:type_name -> orrery.v1.PingRequest
+	194, // 364: orrery.v1.Request.rerun_early:type_name -> orrery.v1.JobRequest
+	84,  // 365: orrery.v1.Request.release:type_name -> orrery.v1.Release
+	80,  // 366: orrery.v1.Request.attention:type_name -> orrery.v1.AttentionRequest
+	65,  // 367: orrery.v1.Request.acknowledge:type_name -> orrery.v1.Acknowledge
+	248, // 368: orrery.v1.Request.set_archive:type_name -> orrery.v1.SetArchive
+	249, // 369: orrery.v1.Request.flush_archive:type_name -> orrery.v1.FlushArchive
+	253, // 370: orrery.v1.Request.list_archive_rows:type_name -> orrery.v1.ListArchiveRowsRequest
+	211, // 371: orrery.v1.Request.schedules:type_name -> orrery.v1.SchedulesRequest
+	259, // 372: orrery.v1.Request.write_worker:type_name -> orrery.v1.WriteWorker
+	265, // 373: orrery.v1.Request.list_workers:type_name -> orrery.v1.ListWorkersRequest
+	237, // 374: orrery.v1.Request.hold_for_test:type_name -> orrery.v1.HoldForTest
+	53,  // 375: orrery.v1.Request.settle_held:type_name -> orrery.v1.SettleHeld
+	72,  // 376: orrery.v1.Request.dismiss:type_name -> orrery.v1.Dismiss
+	73,  // 377: orrery.v1.Request.stuck:type_name -> orrery.v1.Stuck
+	74,  // 378: orrery.v1.Request.count_calls:type_name -> orrery.v1.CountCalls
+	76,  // 379: orrery.v1.Request.acknowledge_problem:type_name -> orrery.v1.AcknowledgeProblem
+	85,  // 380: orrery.v1.Request.approve:type_name -> orrery.v1.Approve
+	196, // 381: orrery.v1.Request.run_items:type_name -> orrery.v1.RunRequest
+	202, // 382: orrery.v1.Request.cancel_items:type_name -> orrery.v1.CancelRequest
+	48,  // 383: orrery.v1.Request.repair_items:type_name -> orrery.v1.Repair
+	67,  // 384: orrery.v1.Request.work:type_name -> orrery.v1.WorkRequest
+	111, // 385: orrery.v1.Request.learn:type_name -> orrery.v1.Learn
+	106, // 386: orrery.v1.Request.record_told:type_name -> orrery.v1.RecordTold
+	307, // 387: orrery.v1.TrialRequest.jobs_added:type_name -> orrery.v1.TrialRequest.JobsAddedEntry
+	14,  // 388: orrery.v1.TrialRequest.named:type_name -> orrery.v1.Named
+	35,  // 389: orrery.v1.TrialRequest.jobs:type_name -> orrery.v1.WriteJobs
+	31,  // 390: orrery.v1.RenameJob.base:type_name -> orrery.v1.JobBase
+	19,  // 391: orrery.v1.RenameJob.settle:type_name -> orrery.v1.Decision
+	33,  // 392: orrery.v1.RenameJob.skip:type_name -> orrery.v1.MovedSkip
+	308, // 393: orrery.v1.Pipeline.claims:type_name -> orrery.v1.Pipeline.ClaimsEntry
+	193, // 394: orrery.v1.WriteJobsRequest.puts:type_name -> orrery.v1.PutJobRequest
+	194, // 395: orrery.v1.WriteJobsRequest.deletes:type_name -> orrery.v1.JobRequest
+	0,   // 396: orrery.v1.PutJobRequest.job:type_name -> orrery.v1.Job
+	36,  // 397: orrery.v1.PutJobRequest.tally:type_name -> orrery.v1.Tally
+	6,   // 398: orrery.v1.RunRequest.values:type_name -> orrery.v1.Values
+	6,   // 399: orrery.v1.StartBackfillRequest.values:type_name -> orrery.v1.Values
+	309, // 400: orrery.v1.ListJobsRequest.metadata:type_name -> orrery.v1.ListJobsRequest.MetadataEntry
+	310, // 401: orrery.v1.ListJobsRequest.labels:type_name -> orrery.v1.ListJobsRequest.LabelsEntry
+	208, // 402: orrery.v1.ListJobsRequest.part:type_name -> orrery.v1.ListPart
+	210, // 403: orrery.v1.ListPart.after:type_name -> orrery.v1.ListPosition
+	210, // 404: orrery.v1.ListRest.last:type_name -> orrery.v1.ListPosition
+	113, // 405: orrery.v1.ScheduleGroup.example:type_name -> orrery.v1.JobRecord
+	208, // 406: orrery.v1.ListExecutionsRequest.part:type_name -> orrery.v1.ListPart
+	6,   // 407: orrery.v1.BookRequest.values:type_name -> orrery.v1.Values
+	145, // 408: orrery.v1.BookRequest.body:type_name -> orrery.v1.Body
+	107, // 409: orrery.v1.Response.answer:type_name -> orrery.v1.Answer
+	255, // 410: orrery.v1.Response.jobs:type_name -> orrery.v1.JobView
+	124, // 411: orrery.v1.Response.executions:type_name -> orrery.v1.ExecutionRecord
+	18,  // 412: orrery.v1.Response.config:type_name -> orrery.v1.ClusterConfig
+	141, // 413: orrery.v1.Response.days:type_name -> orrery.v1.DayCount
+	232, // 414: orrery.v1.Response.secrets:type_name -> orrery.v1.SecretView
+	148, // 415: orrery.v1.Response.audit:type_name -> orrery.v1.AuditRecord
+	227, // 416: orrery.v1.Response.runs:type_name -> orrery.v1.JobRuns
+	230, // 417: orrery.v1.Response.count:type_name -> orrery.v1.Count
+	254, // 418: orrery.v1.Response.named:type_name -> orrery.v1.NamedView
+	121, // 419: orrery.v1.Response.backfills:type_name -> orrery.v1.BackfillRecord
+	119, // 420: orrery.v1.Response.forecasts:type_name -> orrery.v1.Forecast
+	144, // 421: orrery.v1.Response.bookings:type_name -> orrery.v1.Booking
+	233, // 422: orrery.v1.Response.resources:type_name -> orrery.v1.ResourceUse
+	7,   // 423: orrery.v1.Response.values:type_name -> orrery.v1.Value
+	143, // 424: orrery.v1.Response.tokens:type_name -> orrery.v1.TokenRecord
+	16,  // 425: orrery.v1.Response.grants:type_name -> orrery.v1.Grant
+	186, // 426: orrery.v1.Response.objections:type_name -> orrery.v1.Objection
+	94,  // 427: orrery.v1.Response.dropped:type_name -> orrery.v1.DroppedWrite
+	81,  // 428: orrery.v1.Response.concerns:type_name -> orrery.v1.Concern
+	209, // 429: orrery.v1.Response.rest:type_name -> orrery.v1.ListRest
+	212, // 430: orrery.v1.Response.schedules:type_name -> orrery.v1.ScheduleGroup
+	234, // 431: orrery.v1.Response.quotas:type_name -> orrery.v1.Fill
+	234, // 432: orrery.v1.Response.full:type_name -> orrery.v1.Fill
+	240, // 433: orrery.v1.Response.archive:type_name -> orrery.v1.ArchiveState
+	243, // 434: orrery.v1.Response.archive_rows:type_name -> orrery.v1.ArchiveRow
+	257, // 435: orrery.v1.Response.workers:type_name -> orrery.v1.WorkerRecord
+	77,  // 436: orrery.v1.Response.known_problems:type_name -> orrery.v1.KnownProblem
+	246, // 437: orrery.v1.Response.former_scopes:type_name -> orrery.v1.FormerScope
+	109, // 438: orrery.v1.Response.restored:type_name -> orrery.v1.Restored
+	105, // 439: orrery.v1.Response.told:type_name -> orrery.v1.Told
+	68,  // 440: orrery.v1.Response.standing:type_name -> orrery.v1.Standing
+	70,  // 441: orrery.v1.Response.asked_items:type_name -> orrery.v1.ItemValues
+	91,  // 442: orrery.v1.Response.configured:type_name -> orrery.v1.ConfiguredSettings
+	229, // 443: orrery.v1.JobRuns.runs:type_name -> orrery.v1.Run
+	228, // 444: orrery.v1.JobRuns.streak:type_name -> orrery.v1.Streak
+	231, // 445: orrery.v1.Count.ready_jobs:type_name -> orrery.v1.ReadyJob
+	29,  // 446: orrery.v1.SecretView.author:type_name -> orrery.v1.Author
+	235, // 447: orrery.v1.ResourceUse.holders:type_name -> orrery.v1.ResourceUser
+	235, // 448: orrery.v1.ResourceUse.waiters:type_name -> orrery.v1.ResourceUser
+	311, // 449: orrery.v1.TestHold.uses:type_name -> orrery.v1.TestHold.UsesEntry
+	236, // 450: orrery.v1.HoldForTest.take:type_name -> orrery.v1.TestHold
+	236, // 451: orrery.v1.HoldForTest.expire:type_name -> orrery.v1.TestHold
+	239, // 452: orrery.v1.ArchiveLocation.identity:type_name -> orrery.v1.ArchiveIdentity
+	238, // 453: orrery.v1.ArchiveState.location:type_name -> orrery.v1.ArchiveLocation
+	247, // 454: orrery.v1.ArchiveState.sealed:type_name -> orrery.v1.ArchiveFile
+	245, // 455: orrery.v1.ArchiveState.dropped:type_name -> orrery.v1.ArchiveGap
+	242, // 456: orrery.v1.ArchiveState.copy:type_name -> orrery.v1.HistoryCopy
+	239, // 457: orrery.v1.ArchiveState.identity:type_name -> orrery.v1.ArchiveIdentity
+	245, // 458: orrery.v1.ArchiveState.pending_gaps:type_name -> orrery.v1.ArchiveGap
+	241, // 459: orrery.v1.ArchiveState.unsent:type_name -> orrery.v1.UnsentOutput
+	124, // 460: orrery.v1.ArchiveRow.execution:type_name -> orrery.v1.ExecutionRecord
+	148, // 461: orrery.v1.ArchiveRow.audit:type_name -> orrery.v1.AuditRecord
+	245, // 462: orrery.v1.ArchiveRow.gap:type_name -> orrery.v1.ArchiveGap
+	112, // 463: orrery.v1.ArchiveRow.accepted:type_name -> orrery.v1.Accepted
+	244, // 464: orrery.v1.ArchiveRow.link:type_name -> orrery.v1.ArchiveLink
+	238, // 465: orrery.v1.SetArchive.location:type_name -> orrery.v1.ArchiveLocation
+	238, // 466: orrery.v1.Archived.location:type_name -> orrery.v1.ArchiveLocation
+	146, // 467: orrery.v1.NamedView.record:type_name -> orrery.v1.NamedRecord
+	146, // 468: orrery.v1.NamedView.former:type_name -> orrery.v1.NamedRecord
+	113, // 469: orrery.v1.JobView.record:type_name -> orrery.v1.JobRecord
+	114, // 470: orrery.v1.JobView.state:type_name -> orrery.v1.JobState
+	113, // 471: orrery.v1.JobView.former:type_name -> orrery.v1.JobRecord
+	170, // 472: orrery.v1.NotedAttempt.run:type_name -> orrery.v1.RunAttempt
+	21,  // 473: orrery.v1.NotedAttempt.result:type_name -> orrery.v1.Result
+	312, // 474: orrery.v1.WorkerRecord.tags:type_name -> orrery.v1.WorkerRecord.TagsEntry
+	258, // 475: orrery.v1.WorkerRecord.copy:type_name -> orrery.v1.WorkerCopy
+	264, // 476: orrery.v1.WriteWorker.admit:type_name -> orrery.v1.AdmitWorker
+	261, // 477: orrery.v1.WriteWorker.seen:type_name -> orrery.v1.SeenWorkers
+	260, // 478: orrery.v1.WriteWorker.resign:type_name -> orrery.v1.WorkerRef
+	263, // 479: orrery.v1.WriteWorker.set:type_name -> orrery.v1.ChangeWorker
+	258, // 480: orrery.v1.WriteWorker.copied:type_name -> orrery.v1.WorkerCopy
+	262, // 481: orrery.v1.SeenWorkers.workers:type_name -> orrery.v1.SeenWorker
+	13,  // 482: orrery.v1.Job.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	4,   // 483: orrery.v1.Job.ParamsEntry.value:type_name -> orrery.v1.Param
+	4,   // 484: orrery.v1.Each.ParamsEntry.value:type_name -> orrery.v1.Param
+	6,   // 485: orrery.v1.ExecutionRecord.CarriedEntry.value:type_name -> orrery.v1.Values
+	4,   // 486: orrery.v1.WatchedTrigger.ParamsEntry.value:type_name -> orrery.v1.Param
+	13,  // 487: orrery.v1.RunAttempt.ProcessorsEntry.value:type_name -> orrery.v1.Processor
+	488, // [488:488] is the sub-list for method output_type
+	488, // [488:488] is the sub-list for method input_type
+	488, // [488:488] is the sub-list for extension type_name
+	488, // [488:488] is the sub-list for extension extendee
+	0,   // [0:488] is the sub-list for field type_name
 }
 
 func init() { file_orrery_proto_init() }

@@ -48,6 +48,7 @@ type harness struct {
 	defaultSlots bool                        // the members have not been given a number of slots
 
 	lagging    []string // members that say so
+	noPods     []string // likewise
 	transfers  int      // of the leadership
 	successors []string // that those have named
 }
@@ -287,6 +288,7 @@ func (k *harness) heartbeat(name string) *orrerypb.Heartbeat {
 	h.Inventory = h.GetSession() == 0
 	h.Lineage = k.lineage[name]
 	h.AcceptsOffers = k.offers
+	h.NoPods = slices.Contains(k.noPods, name)
 	h.DenseCalls = k.defaultSlots
 	h.Lags, h.Admission = slices.Contains(k.lagging, name), k.listed(name).Remote.Admission
 	return h

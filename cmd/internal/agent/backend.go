@@ -128,6 +128,7 @@ func (b backend) Standing() gateway.Standing {
 	}
 	s.Bugs, s.Unsent = b.observer.Bugs(), b.outputs.unsent()
 	s.FlushOutput = b.outputs.flush
+	s.ClusterID = b.clusterID()
 	if b.raft != nil {
 		s.Cluster = b.clusterOrigin()
 		s.ArchiveError, s.ArchiveFailing = b.storage.failure()

@@ -11,6 +11,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/status"
+	"github.com/orrery-scheduler/orrery/internal/health"
 )
 
 // questionTimeout bounds a question about pods: a hundred reads, behind those of other members.
@@ -36,7 +37,15 @@ func (m *member) startSweeper(ctx context.Context) error {
 	}
 	m.sweeper.Store(sweeper)
 	m.loops.Go(func() { sweeper.Run(ctx) })
+	m.loops.Go(func() { m.watchSource(ctx, health.Kubernetes, func() {}, m.kubernetesState) }) // each sweep is a probe
 	return nil
+}
+
+func (m *member) kubernetesState() health.State {
+	if m.PodsError() == "" {
+		return health.State{}
+	}
+	return health.State{Trouble: health.StartsFail}
 }
 
 var _, _ status.PodLister = backend{}, workerBackend{}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -51,7 +52,7 @@ func (m *clusterMember) judgePods(
 	if err != nil {
 		return nil, err
 	}
-	from := sweep.Asker{Member: member, Scope: orrery.AllScopes}
+	from := sweep.Asker{Member: member, Scope: orrery.AllScopes, Remote: admission != 0}
 	if admission != 0 {
 		i := slices.IndexFunc(list.Workers, func(w *orrerypb.WorkerRecord) bool { return w.Admission == admission })
 		if i < 0 {
@@ -63,6 +64,7 @@ func (m *clusterMember) judgePods(
 		Cluster:   m.file.get().Cluster,
 		Presence:  m.presences(list.Workers),
 		Execution: m.latestExecution,
+		Finish:    func(done *orrerypb.AttemptDone) { m.host.Post(actors.DispatcherName, done) },
 	}
 	return judge.Answer(ctx, from, q)
 }

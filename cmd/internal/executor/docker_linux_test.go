@@ -234,20 +234,27 @@ func testSlowPull(t *testing.T, e *engine) {
 func testContainerTermination(t *testing.T, e *engine) {
 	d := newDock(t, e, e.socket)
 	heeds := d.order(1, "command", blocking("trap 'sleep 1; echo cleaned up; exit' TERM; echo ready", ""))
-	ignores := d.order(2, "command", blocking("echo ready", ""))
+	ignores := d.order(2, "command", blocking("trap '' TERM; echo ready", ""))
+	script := d.order(3, "command", "echo ready; sleep 1000; echo continued")
+	script.Grace = time.Hour
+	script.Run.KillGraceNs = int64(time.Hour)
 	heeds.Grace = time.Hour
 	heeds.Run.KillGraceNs = int64(time.Hour)
 	ignores.Grace = time.Second
 	ignores.Run.KillGraceNs = int64(time.Second)
 	d.Start(heeds)
 	d.Start(ignores)
-	for fence := range uint64(2) {
+	d.Start(script)
+	for fence := range uint64(3) {
 		d.waitOutput(fence+1, "ready")
 		d.End(orrery.Fence(fence+1), orrery.ReasonUser)
 	}
 	d.expect(1, orrery.ReasonUser, "cleaned up")
 	if r := d.expect(2, orrery.ReasonUser, "cancelled"); r.ExitCode != 137 {
 		t.Errorf("exit code %d", r.ExitCode)
+	}
+	if r := d.expect(3, orrery.ReasonUser, "cancelled"); r.ExitCode != 143 || strings.Contains(string(r.Output), "continued") {
+		t.Errorf("exit code %d, output %q", r.ExitCode, r.Output)
 	}
 }
 

@@ -72,6 +72,7 @@ func clusterOf(c *call) (explain.Cluster, error) {
 	}
 	others := peers{c.api.backend}
 	cluster := explain.Of(client, k, gateway.CandidatesOf(others.members(client)))
+	cluster.ID = c.api.backend.Standing().ClusterID
 	cluster.AskPods = func(r *orrerypb.ExecutionRecord) ([]*podwait.Cause, []string) {
 		return podwait.Of(client, others, r)
 	}

@@ -8,3 +8,10 @@
 - apiGroups: [""]
   resources: [secrets]
   verbs: [create]
+# It works without the following. Events say why a pod waits. A pod that its namespace owns can be drained without --force.
+- apiGroups: [""]
+  resources: [events]
+  verbs: [list]
+- apiGroups: [""]
+  resources: [namespaces]
+  verbs: [get]

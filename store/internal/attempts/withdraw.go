@@ -3,6 +3,7 @@ package attempts
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
@@ -35,6 +36,9 @@ func Withdraw(tx *txn.Tx, x *txn.Execution, i int, reason string) (since int64) 
 	slot.BackoffTerm = tx.State.Term
 	tx.SaveSlot(x, i)
 	since = lacksMemberSince(tx, x) // reads StartedNs, which may be cleared next
+	if tx.Has(feature.Refusals) && reason == string(orrery.ReasonRefused) && x.Def != nil && jobs.RunsPods(&x.Def.Job) {
+		since = tx.At // it had a member all along, while its pod waited for Kubernetes
+	}
 	if !facts.HasStarted(x.ExecutionRecord) {
 		x.StartedNs = 0
 		x.StartNotified = tx.Has(feature.OneStart)

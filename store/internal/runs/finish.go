@@ -4,6 +4,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -171,8 +172,7 @@ func OutcomeOf(result *orrerypb.Result) orrery.Outcome {
 	if result.GetSucceeded() {
 		return orrery.OutcomeSucceeded
 	}
-	switch orrery.Reason(result.GetReason()) {
-	case orrery.ReasonRestarted, orrery.ReasonCutOff, orrery.ReasonShutdown:
+	if execution.IsLoss(orrery.Reason(result.GetReason())) {
 		return orrery.OutcomeLost
 	}
 	return orrery.OutcomeFailed

@@ -71,6 +71,7 @@ func (r *Mirror) Assigned(e *orrerypb.Event) *Attempt {
 // Resumed handles the event that the state has taken back the loss of an attempt, and returns the attempt.
 func (r *Mirror) Resumed(e *orrerypb.Event) *Attempt {
 	a := r.addFromEvent(e)
+	r.table.lostPods.remove(a.fence)
 	if a.member.HasSession() && a.member.Session.Incarnation == a.incarnation {
 		r.table.setHeld(a, true)
 	}
@@ -98,6 +99,7 @@ func (r *Mirror) Ended(e *orrerypb.Event) *Attempt {
 		r.members.NoteFreedCapacity()
 		if lost {
 			r.strays.addIfReturned(a, orrery.Reason(e.GetReason()))
+			r.table.lostPods.add(a, r.lead.Uptime())
 		}
 	}
 	if lost && r.lead.Env.Knob(actor.KnobKeepLostSlot) {

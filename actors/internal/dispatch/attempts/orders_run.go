@@ -149,6 +149,7 @@ func (o *Orders) sendRun(a *Attempt, secrets map[string][]byte) {
 		KillGraceNs:    int64(a.job.KillGrace),
 		Exclusive:      a.job.Delivery == orrery.DeliveryExclusive,
 		Restartable:    a.restartable,
+		LostBefore:     o.table.lostPods.before(a, o.lead.Uptime()),
 		Params:         wire.FromGiven(values.Given()),
 		Secrets:        secrets,
 		StartByNs:      o.startDeadlineNs(a),

@@ -30,6 +30,8 @@ type Table struct {
 	blockers     map[orrery.ExecutionID]int // how many attempts of an execution block their siblings; see [Offers]
 	highestFence orrery.Fence               // the highest fence that was ever in the table
 	complete     bool                       // the attempts from before this leadership have all been read
+
+	lostPods lostPods
 }
 
 // workload holds the attempts of one member.

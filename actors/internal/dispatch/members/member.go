@@ -120,6 +120,7 @@ func (m *Member) Candidate() orrery.Candidate {
 		Member: m.Name, Tags: m.Roster.Tags, Running: m.Load + m.Reserved,
 		Slots: m.Report.Capacity, Executors: m.executors(), Has: m.Report.resources, Missing: m.Report.Missing,
 		RunAs: m.Report.runAs, TagsLost: m.TagsLost(), Remote: m.Roster.Remote, Sick: m.Report.Sick,
+		NoPods: m.Report.noPods,
 	}
 	if m.Report.DefaultSlots {
 		return placement.WithShares(c, &m.Shares)

@@ -19,6 +19,7 @@ type Report struct {
 	BootID       string // changes each time the member's machine boots; "" if the member reports none
 	Lags         bool   // the member finds itself overloaded
 	Sick         bool   // the member's machine cannot finish its writes or start its jobs
+	noPods       bool   // the member has no access to Kubernetes
 
 	Capacity int // the total cost of the attempts that the member can run at once; 0 means no limit
 
@@ -51,9 +52,11 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 	r.ApplyVersion = h.GetApplyVersion()
 	r.BootID = h.GetBoot()
 	sick := h.GetTrouble() != ""
-	if sick != r.Sick {
+	if sick != r.Sick || h.GetNoPods() != r.noPods {
 		t.NoteFreedCapacity() // also for a new sickness: work that has waited for this member may now try the others
 	}
+
+	r.noPods = h.GetNoPods()
 
 	missing := placement.Missing(wire.OfferedFeatures(h))
 	if r.emitted && r.Sick == sick && r.Missing == missing && maps.Equal(r.resources, h.GetResources()) &&

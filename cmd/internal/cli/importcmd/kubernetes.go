@@ -24,7 +24,7 @@ import (
 
 // cronJobFields lists the fields of a job that a Kubernetes CronJob can express. See [conversion.ownedFields].
 var cronJobFields = strings.Fields(`schedule timezone dst disabled overlap queue_keep misfire_window start_deadline
-	delivery deadline timeout retries retry each parallel stop_after executor executor_config.pod`)
+	delivery deadline timeout retries retry each parallel stop_after executor executor_config.pod executor_config.ends_with`)
 
 // cronJobImport holds the flags and the intermediate results of `job import kubernetes`.
 type cronJobImport struct {

@@ -6,7 +6,6 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -19,6 +18,7 @@ import (
 // container is an attempt's container, and its [task.Task].
 type container struct {
 	engine
+	*task.Stopping
 	name  string
 	path  string // in the API
 	grace time.Duration
@@ -28,31 +28,18 @@ type container struct {
 
 	unmasked bool // it was taken over, and has secrets that are no longer known
 	absent   bool // this attempt has certainly created no container: the name may be another attempt's
-
-	termed, killed context.Context // end with Term and Kill
-	term, kill     context.CancelFunc
-	exited         atomic.Bool
 }
 
 func newContainer(e engine, name string, run *orrerypb.RunAttempt) *container {
-	c := &container{
+	return &container{
 		engine:       e,
+		Stopping:     task.NewStopping(),
 		name:         name,
 		path:         "/containers/" + name,
 		grace:        time.Duration(run.GetKillGraceNs()),
 		resultsLimit: task.ResultsLimit(run),
 	}
-	c.killed, c.kill = context.WithCancel(context.Background())
-	c.termed, c.term = context.WithCancel(c.killed)
-	return c
 }
-
-func (c *container) Term() bool {
-	c.term()
-	return !c.exited.Load()
-}
-
-func (c *container) Kill() { c.kill() }
 
 // starter returns a [task.Plan.Start] that runs the attempt in the background, so that a pull
 // delays no other start.
@@ -67,15 +54,18 @@ func (c *container) starter(run func() task.Exit) func(*task.Output, func(task.E
 // run creates and starts the container, and returns how it ended.
 func (c *container) run(j job) task.Exit {
 	c.absent = true
-	if err := c.ensureImage(c.termed, j); err != nil {
+	if err := c.ensureImage(c.Termed, j); err != nil {
 		return c.notStarted("get the image "+j.Image, err)
 	}
-	if err := c.chooseProgram(c.termed, &j); err != nil {
+	if err := c.chooseProgram(c.Termed, &j); err != nil {
 		return c.notStarted("inspect the image "+j.Image, err)
+	}
+	if len(j.Entrypoint) > 0 && !j.HostConfig.Init && !j.OpenStdin {
+		j.Entrypoint = append(task.InitFor(j.Entrypoint[0]), j.Entrypoint...)
 	}
 	j.Labels[secretsLabel] = locateSecrets(c.out.Secrets, j)
 	// If Term interrupted it, it could take effect after the removal.
-	err := c.call(c.killed, "POST", "/containers/create?name="+c.name, j.spec, nil)
+	err := c.call(c.Killed, "POST", "/containers/create?name="+c.name, j.spec, nil)
 	c.absent = hadNoEffect(err)
 	if err != nil {
 		return c.notStarted("create the container", err)
@@ -112,7 +102,7 @@ func (c *container) notStarted(step string, err error) task.Exit {
 		cause = health.NoEnginePhrase + ": " + lost.Error()
 		select {
 		case <-time.After(refusalPause):
-		case <-c.termed.Done():
+		case <-c.Termed.Done():
 		}
 	}
 	if cause == "" {
@@ -145,12 +135,12 @@ func (c *container) follow(attached io.ReadCloser) task.Exit {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	// The engine completes it without us.
-	go c.send(ctx, c.termed, fmt.Sprintf("/stop?t=%.0f", math.Ceil(c.grace.Seconds())))
-	go c.send(ctx, c.killed, "/kill")
+	go c.send(ctx, c.Termed, fmt.Sprintf("/stop?t=%.0f", math.Ceil(c.grace.Seconds())))
+	go c.send(ctx, c.Killed, "/kill")
 	for ; ; attached = nil {
 		watched := c.wait(attached)
 		found, err := c.inspect()
-		c.exited.Store(err != nil || found.ended())
+		c.Exited.Store(err != nil || found.ended())
 		switch {
 		case err != nil:
 			return task.Exit{
@@ -169,7 +159,7 @@ func (c *container) follow(attached io.ReadCloser) task.Exit {
 
 // exit returns the result of an ended container, after the rest of its output.
 func (c *container) exit(found description, watched bool) task.Exit {
-	e := task.Exit{Code: found.State.ExitCode}
+	e := task.Exit{Code: found.State.ExitCode, OutOfMemory: found.State.OOMKilled}
 	if !watched {
 		e.At = found.State.FinishedAt
 		log, err := c.openLog(false)

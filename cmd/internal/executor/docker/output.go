@@ -23,7 +23,7 @@ import (
 // log, it is exact, and works with every logging driver.
 func (c *container) attach(payload []byte) (io.ReadCloser, error) {
 	query := fmt.Sprintf("/attach?stream=true&stdout=true&stderr=true&stdin=%t", payload != nil)
-	stream, err := c.open(c.termed, "POST", c.path+query, http.Header{
+	stream, err := c.open(c.Termed, "POST", c.path+query, http.Header{
 		"Connection": {"Upgrade"},
 		"Upgrade":    {"tcp"},
 	}, nil)
@@ -112,7 +112,7 @@ func (c *container) copyIn(header tar.Header, content []byte) error {
 	_ = w.WriteHeader(&header)
 	_, _ = w.Write(content)
 	_ = w.Close()
-	answer, err := c.open(c.termed, "PUT", c.path+"/archive?path=/", nil, archive.Bytes())
+	answer, err := c.open(c.Termed, "PUT", c.path+"/archive?path=/", nil, archive.Bytes())
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
@@ -14,6 +13,7 @@ import (
 
 // attempt is the [task.Task] of a pod. One goroutine leads it from launch or takeOver, through follow, to its exit.
 type attempt struct {
+	*task.Stopping
 	site         *site
 	run          *orrerypb.RunAttempt
 	owner        Owner
@@ -23,7 +23,7 @@ type attempt struct {
 
 	keeper  task.Keeper
 	out     *task.Output
-	log     *podLog
+	logs    *podLogs
 	changed <-chan struct{} // signals a new view
 
 	mayExist  bool      // a create was sent, and not refused
@@ -32,14 +32,11 @@ type attempt struct {
 	progress  task.Progress
 	wait      *problem        // the latest; nil: there was none
 	noted     map[string]bool // the causes of waits that are in the output
-
-	termed, killed context.Context // end with Term and Kill
-	term, kill     context.CancelFunc
-	exited         atomic.Bool
 }
 
 func newAttempt(s *site, run *orrerypb.RunAttempt) *attempt {
 	a := &attempt{
+		Stopping:     task.NewStopping(),
 		site:         s,
 		run:          task.WithoutTables(run),
 		owner:        ownerOf(run, s.member, s.Client.Namespace()),
@@ -48,8 +45,6 @@ func newAttempt(s *site, run *orrerypb.RunAttempt) *attempt {
 		noted:        map[string]bool{},
 	}
 	a.name = a.owner.podName()
-	a.killed, a.kill = context.WithCancel(context.Background())
-	a.termed, a.term = context.WithCancel(a.killed)
 	return a
 }
 
@@ -62,7 +57,7 @@ func (a *attempt) plan(lead func() task.Exit) task.Plan {
 		CleanUp: a.remove,
 		Start: func(out *task.Output, ended func(task.Exit)) (task.Task, error) {
 			a.out = out
-			a.log = &podLog{namespace: a.site.Namespace, pod: a.name, out: out, keeper: a.keeper}
+			a.logs = &podLogs{ctx: context.Background(), namespace: a.site.Namespace, pod: a.name, out: out, keeper: a.keeper}
 			a.changed = a.site.watcher.subscribe(a.name)
 			go func() {
 				exit := lead()
@@ -74,16 +69,6 @@ func (a *attempt) plan(lead func() task.Exit) task.Plan {
 	}
 }
 
-func (a *attempt) Term() bool {
-	if a.exited.Load() {
-		return false
-	}
-	a.term()
-	return true
-}
-
-func (a *attempt) Kill() { a.kill() }
-
 // takeOver returns how the pod of an earlier supervisor ended.
 func (a *attempt) takeOver() task.Exit {
 	if !a.keeper.Saved().MayRun {
@@ -92,7 +77,7 @@ func (a *attempt) takeOver() task.Exit {
 	secrets, err := a.keeper.Secrets()
 	a.out.SetSecrets(secrets)
 	if err != nil {
-		a.log.withhold(err)
+		a.logs.withhold(err.Error())
 	}
 	return a.follow()
 }
@@ -102,7 +87,7 @@ const checkInterval = time.Second
 
 // follow waits until a pod whose gate may be open has ended, and returns how.
 func (a *attempt) follow() task.Exit {
-	termed := a.termed.Done()
+	termed := a.Termed.Done()
 	for {
 		v := a.site.watcher.view(a.name)
 		var wait *problem
@@ -125,11 +110,9 @@ func (a *attempt) follow() task.Exit {
 // tend does what a pod needs that has not ended, and returns what it waits for, or nil.
 func (a *attempt) tend(v view) *problem {
 	p := v.pod
-	a.exited.Store(p.main().exit() != nil)
-	if p.main().started() {
-		a.log.follow(p.main().Name)
-	}
-	wait := a.site.waitOf(p)
+	a.Exited.Store(p.WorkIsOver())
+	a.logs.follow(p)
+	wait := a.waitOf(p)
 	switch {
 	case p.Deleted():
 	case p.decisive().started():
@@ -144,13 +127,25 @@ func (a *attempt) tend(v view) *problem {
 	return cmp.Or(a.site.explain("stop the pod", a.stopIfDue(p)), wait)
 }
 
-// stopIfDue deletes a pod that must end. Its node kills it after its own grace, which only a lease shortens.
+// waitOf is [Namespace.waitOf], with what is known beyond the pod's status.
+func (a *attempt) waitOf(p *Pod) *problem {
+	wait := a.site.waitOf(p)
+	switch {
+	case wait == nil || !wait.isVague:
+		return wait
+	case a.wait != nil && a.wait.what == cannotPull: // a kubelet hides the error while it pulls again
+		return a.wait
+	case time.Since(a.idleSince) >= warningsEvery:
+		return wait.withWarning(a.site.warnings.about(a.site.Namespace, p))
+	}
+	return wait
+}
+
+// stopIfDue deletes a pod that must end.
 func (a *attempt) stopIfDue(p *Pod) (err error) {
 	switch {
-	case a.killed.Err() != nil && a.owner.Leased && p.Metadata.DeletionGracePeriodSeconds > 1:
-		_, err = a.site.delete(context.Background(), a.name, object{"gracePeriodSeconds": 1})
 	case p.Deleted():
-	case a.termed.Err() != nil, a.givenUp != nil:
+	case a.Termed.Err() != nil, a.givenUp != nil:
 		err = a.stopUnlessExited()
 	case a.inherited && p.Gated(): // the leader may have given the attempt up since
 		err = a.site.Stop(context.Background(), p)
@@ -164,12 +159,22 @@ func (a *attempt) stopIfDue(p *Pod) (err error) {
 // stopUnlessExited reads the pod, since the watcher may lag. A deletion would hide that it has ended by itself.
 func (a *attempt) stopUnlessExited() error {
 	p, err := a.site.get(context.Background(), a.name)
-	if err != nil || p.main().exit() != nil {
+	if err != nil || p.WorkIsOver() {
 		return unlessGone(err)
 	}
-	unchanged := object{"resourceVersion": p.Metadata.ResourceVersion}
-	_, err = a.site.delete(context.Background(), a.name, object{"preconditions": unchanged})
-	return err
+	return a.site.stopWithin(context.Background(), p, a.longestGrace())
+}
+
+// longestGrace returns how long the pod may take to stop, at most. Only a lease limits that. The first deletion must say so,
+// because a kubelet that is stopping a container ignores a second one.
+func (a *attempt) longestGrace() time.Duration {
+	switch {
+	case !a.owner.Leased:
+		return forever
+	case a.Killed.Err() != nil:
+		return time.Second
+	}
+	return time.Duration(a.run.GetKillGraceNs())
 }
 
 // maxNotes bounds the waits that are noted in an attempt's output.

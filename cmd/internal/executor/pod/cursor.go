@@ -44,10 +44,9 @@ func (c *cursor) copy(to logSink, stream io.Reader) error {
 	for midLine := false; ; {
 		text, err := r.ReadSlice('\n')
 		if !midLine && len(text) > 0 {
-			stamp, rest, whole := bytes.Cut(text, []byte(" "))
-			at, invalid := time.Parse(time.RFC3339Nano, string(stamp))
+			at, rest, invalid := cutStamp(text)
 			switch {
-			case !whole && err != nil && err != io.EOF:
+			case rest == nil && err != nil && err != io.EOF:
 				return err
 			case invalid != nil:
 				return fmt.Errorf("%w: %s", errNoLog, text)
@@ -77,4 +76,11 @@ func (c *cursor) copy(to logSink, stream io.Reader) error {
 			return err
 		}
 	}
+}
+
+// cutStamp splits a line after its timestamp. rest is nil if the line ends within its first word.
+func cutStamp(line []byte) (at time.Time, rest []byte, err error) {
+	stamp, rest, _ := bytes.Cut(line, []byte(" "))
+	at, err = time.Parse(time.RFC3339Nano, string(stamp))
+	return at, rest, err
 }

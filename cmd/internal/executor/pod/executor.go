@@ -7,6 +7,7 @@
 //     when the attempt is on disk. So a late create never runs.
 //   - Only Kubernetes says that it has ended. While the API is away, the attempt runs.
 //   - The patch that opens the gate adds a finalizer, which keeps the pod until its result is on disk.
+//   - An attempt only goes back to the queue if its pod has provably never run: see [Pod.NeverRan].
 package pod
 
 import (
@@ -33,8 +34,9 @@ type siteKey struct{ kubeconfig, namespace, member string }
 // site is what the attempts of a member in one namespace share.
 type site struct {
 	Namespace
-	member  string
-	watcher *watcher
+	member   string
+	watcher  *watcher
+	warnings warnings
 
 	turns   chan struct{}                  // holds a value for each step of a start that is under way
 	granted [len(neededRights)]atomic.Bool // those that the member was found to have

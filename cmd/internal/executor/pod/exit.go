@@ -2,7 +2,6 @@ package pod
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -12,48 +11,32 @@ import (
 
 // finish returns the result of a pod that has ended or is gone, after the rest of its output.
 func (a *attempt) finish(v view) task.Exit {
-	a.exited.Store(true)
+	a.Exited.Store(true)
 	a.report(nil, true)
 	p := v.pod
 	if p == nil {
-		return lost("its pod " + a.name + " is gone; it may have run")
+		return lost("its pod " + a.name + " is gone; it may have run, and another member may have reported its end")
 	}
-	c := p.decisive()
-	if c.started() {
-		a.log.complete(c.Name)
-	}
-	a.log.close()
-	e := exitOf(v)
+	e := collector{a.logs, expectsResults(a.run)}.collect(v)
+	hasStarted := p.decisive().started()
 	switch {
 	case e.Reason == "":
-		a.readMessage(p, &e)
-		a.noteOthers(p)
-	case a.givenUp != nil && !c.started():
+	case a.givenUp != nil && !hasStarted:
 		return a.gaveUp()
 	case a.inherited && p.Gated():
 		return a.neverOpened()
 	case a.givenUp != nil:
 		e.Message = "its pod was stopped at its start_timeout, just as it began to run"
-	case !c.started():
+	case !hasStarted:
 		e.Step = a.step()
-	}
-	e.OutputCut = a.log.cut
-	return e
-}
-
-// noteOthers notes each container beside the job's that has not succeeded, since the result does not show that.
-func (a *attempt) noteOthers(p *Pod) {
-	for _, c := range p.Status.ContainerStatuses {
-		switch exit := c.exit(); {
-		case c.Name == p.main().Name, !p.main().started():
-		case !c.started():
-			a.out.Note("the container " + c.Name + " has not started")
-		case exit == nil:
-			a.out.Note("the container " + c.Name + " was still running, and is stopped")
-		case exit.ExitCode != 0:
-			a.out.Note(fmt.Sprintf("the container %s has exited with %d", c.Name, exit.ExitCode))
+		if e.Reason == orrery.ReasonTimeout {
+			e.Message += ": could not " + e.Step
 		}
 	}
+	if e.Unstarted {
+		e.Code = task.ExitNotStarted
+	}
+	return e
 }
 
 // gaveUp returns the result of an attempt that has certainly not run.
@@ -73,7 +56,9 @@ func (a *attempt) step() string {
 }
 
 func (a *attempt) neverOpened() task.Exit {
-	return lost("its pod was never started: this member or its supervisor restarted before that")
+	e := lost("this member or its supervisor has restarted")
+	e.Unstarted = true
+	return e
 }
 
 func notStarted(why string) task.Exit {
@@ -96,22 +81,28 @@ func exitOf(v view) task.Exit {
 	if t == nil || v.interrupted || p.stoppedBefore(t) {
 		return interruption(p, t)
 	}
-	e := task.Exit{Code: t.ExitCode, At: t.FinishedAt, ByItself: !p.Deleted()}
+	e := task.Exit{Code: t.ExitCode, At: t.FinishedAt, ByItself: !p.Deleted(), OutOfMemory: t.Reason == outOfMemory}
 	if p.Deleted() {
 		e.At = e.At.Add(time.Second) // at the latest, in case Orrery has deleted it
 	}
 	switch {
-	case t.ExitCode == 0:
+	case !t.failed():
+		return e
 	case t.Reason == "StartError" || t.Reason == "ContainerCannotRun":
 		failure := problem{what: "the container cannot start", cause: t.Message, cure: "check its command and image"}
 		return notStarted(failure.Error())
-	case t.Reason == "OOMKilled":
+	case t.ExitCode == 0:
+		e.Message = "a process was killed: out of memory (OOMKilled), and the container went on without it; raise mem_limit"
+	case e.OutOfMemory:
 		e.Message = "killed: out of memory (OOMKilled); raise mem_limit"
 	default:
 		e.Message = fmt.Sprintf("exit status %d", t.ExitCode)
 	}
-	if !p.main().started() {
-		e.Message = "init container " + p.decisive().Name + ": " + e.Message
+	switch name := p.decisive().Name; {
+	case p.isInit(name):
+		e.Message = "init container " + name + ": " + e.Message
+	case name != p.main().Name:
+		e.Message = "container " + name + ": " + e.Message
 	}
 	return e
 }
@@ -123,10 +114,19 @@ func (p *Pod) Outcome() string {
 		return "timeout"
 	case e.Reason == orrery.ReasonRestarted:
 		return "interrupted"
-	case e.Code != 0:
+	case !e.Succeeded():
 		return "failed"
 	}
-	return "succeeded"
+	return Succeeded
+}
+
+// Succeeded is the [Pod.Outcome] of a success.
+const Succeeded = "succeeded"
+
+// HasSucceeded reports whether the pod has certainly done its work, even to somebody who has not watched it. A program that is
+// told to stop may exit with 0, and only an eviction records when it was told.
+func (p *Pod) HasSucceeded() bool {
+	return p.Ended() && p.Outcome() == Succeeded && (!p.Deleted() || p.condition("DisruptionTarget", "True") != nil)
 }
 
 // stoppedBefore reports whether the status shows that a container was told to stop before its exit.
@@ -146,7 +146,7 @@ func (p *Pod) stoppedBefore(t *termination) bool {
 		return !t.FinishedAt.Before(p.Metadata.DeletionTimestamp.Add(-grace))
 	}
 	// The node's confirmation overwrites the time of the deletion.
-	signalled := t.Reason != "OOMKilled" && (t.ExitCode == exitKilled || t.ExitCode == exitTerminated)
+	signalled := t.Reason != outOfMemory && (t.ExitCode == exitKilled || t.ExitCode == exitTerminated)
 	return signalled || t.FinishedAt.After(p.Metadata.DeletionTimestamp)
 }
 
@@ -175,41 +175,4 @@ func interruption(p *Pod, t *termination) task.Exit {
 		e.Code = t.ExitCode
 	}
 	return e
-}
-
-// A kubelet silently cuts the termination message of a container, and those of a pod to equal shares.
-const (
-	maxMessage     = 4 << 10
-	maxPodMessages = 12 << 10
-)
-
-func (p *Pod) messageLimit() int {
-	containers := len(p.Spec.Containers) + len(p.Spec.InitContainers) + len(p.Spec.EphemeralContainers)
-	return min(maxMessage, maxPodMessages/max(1, containers))
-}
-
-// readMessage reads the results from the termination message. A program that was written for Kubernetes may leave any
-// text there, which only fails the attempt if results are expected.
-func (a *attempt) readMessage(p *Pod, e *task.Exit) {
-	message := p.decisive().exit().Message
-	switch {
-	case message == "":
-		return
-	case a.log.withheld:
-		e.BadResults = orrery.Invalidf("results: this member can no longer mask the secrets in them")
-		return
-	case len(message) >= p.messageLimit():
-		e.BadResults = orrery.Invalidf("results: Kubernetes has cut $%s at %d bytes; write less, such as the name of a file",
-			orrery.ResultsVariable, p.messageLimit())
-		return
-	}
-	e.Results, e.BadResults = task.ReadResults(strings.NewReader(message), maxMessage, nil)
-	if e.BadResults != nil && !a.expectsResults() {
-		e.BadResults = nil
-		a.out.Note("termination message, not read as results: " + task.OneLine(a.out.Masks.Apply(message)))
-	}
-}
-
-func (a *attempt) expectsResults() bool {
-	return task.NamesResults(a.run) || a.run.GetHandOver() != nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 )
 
-// These statuses come from kubelets and controllers that the tests with a cluster lack.
+// The tests with a node cannot provoke all of these statuses.
 func TestJudgeStatus(t *testing.T) {
 	const (
 		running = `"running": {}`
@@ -42,6 +42,10 @@ func TestJudgeStatus(t *testing.T) {
 			"", `"phase": "Failed",`, `"terminated": {"exitCode": 137, "reason": "ContainerStatusUnknown"}`,
 			"restarted 0 its pod p has ended without an exit code",
 		},
+		"a child is out of memory": {
+			"", `"phase": "Succeeded",`, `"terminated": {"exitCode": 0, "reason": "OOMKilled", "finishedAt": "NOW"}`,
+			" 0 a process was killed: out of memory (OOMKilled), and the container went on without it; raise mem_limit",
+		},
 		"out of memory": {
 			deleted, `"phase": "Failed",`, `"terminated": {"exitCode": 137, "reason": "OOMKilled", "finishedAt": "EARLIER"}`,
 			" 137 killed: out of memory (OOMKilled); raise mem_limit",
@@ -68,6 +72,34 @@ func TestJudgeStatus(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyProofSaysThatAPodNeverRan(t *testing.T) {
+	const (
+		creating = `"state": {"waiting": {"reason": "ContainerCreating"}}`
+		unknown  = `"state": {"terminated": {"exitCode": 137, "reason": "ContainerStatusUnknown"}}`
+		failed   = `"phase": "Failed",`
+	)
+	for name, c := range map[string]struct {
+		node, status, container string
+		want                    bool
+	}{
+		"no node has got it":              {"", "", creating, true},
+		"its kubelet has settled it":      {"n", failed, unknown, true},
+		"its kubelet has refused it":      {"n", failed + `"reason": "OutOfcpu",`, creating, true},
+		"its kubelet has not answered":    {"n", "", creating, false},
+		"its node was deleted":            {"n", failed, creating, false},
+		"it was evicted while it ran":     {"n", failed + `"reason": "Evicted",`, creating + `, "restartCount": 1`, false},
+		"its container has vanished":      {"n", failed, unknown + `, "lastState": {"terminated": {"exitCode": 137}}`, false},
+		"its container was being started": {"n", failed, unknown + `, "containerID": "containerd://1"`, false},
+	} {
+		var p Pod
+		text := fmt.Sprintf(`{"metadata": {"deletionTimestamp": "2020-01-01T00:00:00Z"}, "spec": {"nodeName": %q},
+			"status": {%s "containerStatuses": [{%s}]}}`, c.node, c.status, c.container)
+		if err := json.Unmarshal([]byte(text), &p); err != nil || p.NeverRan() != c.want {
+			t.Errorf("%s: %t, %v", name, p.NeverRan(), err)
 		}
 	}
 }

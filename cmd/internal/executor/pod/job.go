@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,7 +27,8 @@ type job struct {
 	login  []byte        // as Docker's config.json; nil: none
 	items  task.Items
 
-	timeout time.Duration // the option; 0: none
+	timeout  time.Duration // the option; 0: none
+	endsWith string        // likewise
 }
 
 // itemsFolder holds $ORRERY_ITEMS.
@@ -36,7 +38,7 @@ var pullPolicies = map[string]string{"missing": "IfNotPresent", "always": "Alway
 
 func parseJob(run *orrerypb.RunAttempt) (j job, err error) {
 	o := options.Read(run.GetExecutorConfig())
-	j = job{shared: task.Environment(run), timeout: o.Duration("timeout")}
+	j = job{shared: task.Environment(run), timeout: o.Duration("timeout"), endsWith: o.Word("ends_with")}
 	j.items, err = task.ItemsOf(run)
 	if err != nil {
 		return job{}, err
@@ -54,6 +56,10 @@ func parseJob(run *orrerypb.RunAttempt) (j job, err error) {
 		return job{}, err
 	}
 	j.setLimits(run, o)
+	spec := child(j.template, "spec")
+	for _, container := range slices.Concat(children(spec, "initContainers"), children(spec, "containers")) {
+		addInit(container)
+	}
 	return j, o.Err()
 }
 
@@ -103,6 +109,19 @@ func (j *job) setProgram(run *orrerypb.RunAttempt, o *orrery.OptionValues) error
 	return err
 }
 
+// addInit lets TERM reach all processes of a container that runs a shell. Without a command, the image's entrypoint usually
+// runs the arguments.
+func addInit(container object) {
+	field := "command"
+	if container[field] == nil {
+		field = "args"
+	}
+	words, _ := container[field].([]any)
+	if len(words) > 0 && container["stdin"] != true {
+		container[field] = append(literals(task.InitFor(fmt.Sprint(words[0]))), words...)
+	}
+}
+
 // standalone makes a program of a command that has no entrypoint.
 func standalone(p task.Program) task.Program {
 	if p.Script != "" {
@@ -116,7 +135,7 @@ func (j *job) setImage(o *orrery.OptionValues) error {
 		j.container["image"] = o.Text("image")
 	}
 	if o.Has("pull") {
-		j.container["imagePullPolicy"] = pullPolicies[o.Word("pull")]
+		j.container["imagePullPolicy"] = cmp.Or(pullPolicies[o.Word("pull")], o.Word("pull"))
 	}
 	if !o.Has("login") {
 		return nil
@@ -169,7 +188,7 @@ func (j *job) setLimits(run *orrerypb.RunAttempt, o *orrery.OptionValues) {
 // literal keeps Kubernetes from expanding $(NAME) and $$ in an argument or a variable.
 func literal(text string) string { return strings.ReplaceAll(text, "$", "$$") }
 
-func literals(texts []string) (escaped []string) {
+func literals(texts []string) (escaped []any) {
 	for _, text := range texts {
 		escaped = append(escaped, literal(text))
 	}

@@ -2,7 +2,6 @@ package pod
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
@@ -14,21 +13,30 @@ type launcher struct {
 	*attempt
 	manifest   manifest
 	pod        *Pod // once it was created
+	succeeded  *Pod // of an earlier attempt; nil: the work is still to be done
 	secretSent bool // its create may have taken effect
 }
 
 // launch creates and starts the pod, and returns how it ended.
 func (a *attempt) launch(j job) task.Exit {
-	m, err := j.manifest(a.owner, a.out)
+	m, err := j.manifest(a.owner, a.out, a.run)
 	if err != nil {
 		return notStarted(err.Error())
 	}
 	l := &launcher{attempt: a, manifest: m}
-	ctx, cancel := context.WithTimeout(a.termed, a.startTimeout)
+	ctx, cancel := context.WithTimeout(a.Termed, a.startTimeout)
 	defer cancel()
-	a.givenUp = l.prepare(ctx)
+	a.givenUp = l.makeRoom(ctx) // before the create, which may need the quota of those pods
+	if a.givenUp == nil && l.succeeded != nil {
+		return a.adopt(l.succeeded)
+	}
+	if a.givenUp == nil {
+		a.givenUp = l.prepare(ctx)
+	}
 	if a.givenUp != nil {
-		return a.gaveUp()
+		e := a.gaveUp()
+		e.Unstarted = true
+		return e
 	}
 	// After any other failure the gate may be open, and the pod may run.
 	if failure := l.persist(ctx, "open the pod's gate", l.open); failure != nil && failure.final {
@@ -37,21 +45,38 @@ func (a *attempt) launch(j job) task.Exit {
 	return a.follow()
 }
 
-// prepare does all that precedes the opening.
-func (l *launcher) prepare(ctx context.Context) *problem {
-	for _, step := range []struct {
-		name string
-		try  func(context.Context) error
-	}{
-		{"check this member's rights", l.site.checkRights},
-		{"stop the pods of earlier attempts", l.stopEarlier}, // before the create, which may need their quota
-		{"create the pod", l.createPod},
-		{"create the pod's Secret", l.createSecret},
-		{"watch the pod", l.checkWatched},
-	} {
-		if failure := l.persist(ctx, step.name, refusing(step.try)); failure != nil {
+// step is a part of a start.
+type step struct {
+	name string
+	try  func(context.Context) error
+}
+
+// takeSteps repeats each step until it succeeds. It returns the problem of the first that does not.
+func (l *launcher) takeSteps(ctx context.Context, steps ...step) *problem {
+	for _, s := range steps {
+		if failure := l.persist(ctx, s.name, refusing(s.try)); failure != nil {
 			return failure
 		}
+	}
+	return nil
+}
+
+// makeRoom ends the pods that must not run beside this one.
+func (l *launcher) makeRoom(ctx context.Context) *problem {
+	return l.takeSteps(ctx,
+		step{"check this member's rights", l.site.checkRights},
+		step{"stop the pods of earlier attempts", l.stopEarlier},
+		step{"stop the pods of lost attempts", l.stopLost})
+}
+
+// prepare creates the pod behind its gate, and records that the gate may open.
+func (l *launcher) prepare(ctx context.Context) *problem {
+	failure := l.takeSteps(ctx,
+		step{"create the pod", l.createPod},
+		step{"create the pod's Secret", l.createSecret},
+		step{"watch the pod", l.checkWatched})
+	if failure != nil {
+		return failure
 	}
 	if err := l.keeper.Save(task.Checkpoint{MayRun: true}); err != nil {
 		return &problem{
@@ -105,33 +130,6 @@ func (l *launcher) inTurn(ctx context.Context, try func(context.Context) error) 
 	}
 }
 
-// stopEarlier succeeds when no earlier attempt of the slot runs. A lost member cannot stop its pods.
-func (l *launcher) stopEarlier(ctx context.Context) error {
-	if l.owner.Attempt.N <= 1 {
-		return nil
-	}
-	pods, err := l.site.List(ctx, slotKey+"="+l.owner.slot())
-	if err != nil {
-		return err
-	}
-	for _, p := range pods {
-		owner, _ := p.Owner()
-		switch {
-		case owner.Fence > l.owner.Fence:
-			return &problem{what: "a later attempt has a pod", cause: p.Metadata.Name, final: true}
-		case p.Ended():
-			continue
-		case p.overdue():
-			return l.site.waitOf(p)
-		}
-		if err := l.site.Stop(ctx, p); err != nil {
-			return err
-		}
-		return &problem{what: fmt.Sprintf("the pod %s of attempt %d is being stopped", p.Metadata.Name, owner.Attempt.N)}
-	}
-	return nil
-}
-
 // createPod first looks for the pod of an unanswered create: if that has filled the quota, another create would be
 // refused for it.
 func (l *launcher) createPod(ctx context.Context) (err error) {
@@ -140,6 +138,9 @@ func (l *launcher) createPod(ctx context.Context) (err error) {
 		if kube.CodeOf(err) != http.StatusNotFound {
 			return err
 		}
+	}
+	if owner := l.site.asOwner(ctx); owner != nil {
+		child(l.manifest.pod, "metadata")["ownerReferences"] = []object{owner}
 	}
 	l.pod = new(Pod)
 	err = l.site.create(ctx, "pods", l.manifest.pod, l.pod)

@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // manifest is what an attempt creates: a pod, and a Secret of the same name with what readers of pods must not see.
@@ -28,7 +29,7 @@ const (
 const maxSecret = 1 << 20
 
 // manifest completes the job's template. Call it once.
-func (j job) manifest(owner Owner, out *task.Output) (manifest, error) {
+func (j job) manifest(owner Owner, out *task.Output, run *orrerypb.RunAttempt) (manifest, error) {
 	m := manifest{name: owner.podName(), pod: j.template, secret: map[string][]byte{}}
 	m.pod["apiVersion"] = "v1"
 	m.pod["kind"] = "Pod"
@@ -36,7 +37,7 @@ func (j job) manifest(owner Owner, out *task.Output) (manifest, error) {
 	metadata["name"] = m.name
 	maps.Copy(child(metadata, "labels"), owner.labels())
 	maps.Copy(child(metadata, "annotations"), owner.annotations())
-	child(metadata, "annotations")[containerKey] = j.container["name"]
+	maps.Copy(child(metadata, "annotations"), j.annotations(run, len(out.Secrets) > 0))
 	add(spec, "schedulingGates", object{"name": gate})
 
 	m.setVariables(j.container, slices.Concat(j.shared, j.own), out.Secrets)
@@ -55,6 +56,23 @@ func (j job) manifest(owner Owner, out *task.Output) (manifest, error) {
 		return manifest{}, fmt.Errorf("write $%s: %w", jobs.ItemsVariable, err)
 	}
 	return m, nil
+}
+
+// annotations says how the pod's end is to be read, for members that do not have the attempt.
+func (j job) annotations(run *orrerypb.RunAttempt, hasSecrets bool) object {
+	all := object{containerKey: j.container["name"], endsWithKey: j.endsWith}
+	switch {
+	case hasSecrets, len(run.GetHandOver().GetSecret()) > 0:
+	case expectsResults(run):
+		all[resultsKey] = resultsExpected
+	default:
+		all[resultsKey] = resultsOptional
+	}
+	return all
+}
+
+func expectsResults(run *orrerypb.RunAttempt) bool {
+	return task.NamesResults(run) || run.GetHandOver() != nil
 }
 
 // setVariables puts variables before those of a container, which can then refer to them. They replace those of the same

@@ -1,15 +1,13 @@
 package pod
 
 import (
-	"cmp"
-	"crypto/sha256"
 	"fmt"
 	"regexp"
 	"strconv"
-	"strings"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
+	"github.com/orrery-scheduler/orrery/internal/podname"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -31,6 +29,14 @@ const (
 	homeKey      = "orrery/home"
 	leasedKey    = "orrery/leased"
 	containerKey = "orrery/container" // the job's: admission may put another one first
+	endsWithKey  = "orrery/ends-with" // the option
+	resultsKey   = "orrery/results"   // how another member may read the pod; absent: it has secrets
+)
+
+// The values of resultsKey.
+const (
+	resultsExpected = "expected"
+	resultsOptional = "optional" // the termination message may be free text
 )
 
 // OfAnyCluster is the label selector of all pods that Orrery has created.
@@ -99,32 +105,17 @@ func (o Owner) annotations() object {
 
 // slot returns the label that an attempt shares with its retries.
 func (o Owner) slot() string {
-	return digest(clusterid.Origin(o.Cluster), o.Job, o.Attempt.Execution, o.Attempt.Slot)
+	return podname.Digest(clusterid.Origin(o.Cluster), o.Job, o.Attempt.Execution, o.Attempt.Slot)
 }
 
-var (
-	labelForm = regexp.MustCompile(`^[[:alnum:]](?:[\w.-]{0,61}[[:alnum:]])?$`)
-	notInName = regexp.MustCompile(`[^a-z0-9]+`)
-)
+var labelForm = regexp.MustCompile(`^[[:alnum:]](?:[\w.-]{0,61}[[:alnum:]])?$`)
 
-// podName returns the name of the attempt's pod and Secret. It fits a host name, of 63 bytes. A later release must
-// compute the same, to take the pod over.
-func (o Owner) podName() string {
-	job := notInName.ReplaceAllString(strings.ToLower(o.Job), "-")
-	job = strings.Trim(job[:min(len(job), 28)], "-")
-	unique := digest(o.Cluster, o.Member, o.Attempt, o.Fence)
-	return fmt.Sprintf("%s-%d-%s", cmp.Or(job, "job"), o.Attempt.Execution, unique)
-}
+func (o Owner) podName() string { return podname.Of(o.Cluster, o.Member, o.Job, o.Attempt, o.Fence) }
 
 // label returns a name if it is a valid label, or else its digest.
 func label(name string) string {
 	if labelForm.MatchString(name) {
 		return name
 	}
-	return digest(name)
-}
-
-// digest returns 12 hexadecimal digits.
-func digest(values ...any) string {
-	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendln(nil, values...)))
+	return podname.Digest(name)
 }

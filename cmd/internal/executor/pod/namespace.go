@@ -36,6 +36,16 @@ func (n Namespace) get(ctx context.Context, name string) (*Pod, error) {
 	return p, n.Client.Call(ctx, kube.Request{Method: "GET", Path: n.path("pods", name)}, p)
 }
 
+// asOwner returns a reference to the namespace as the controller of a pod, or nil if it cannot be read. kubectl drain refuses to
+// evict a pod without a controller. The uid must be fresh, because Kubernetes deletes a pod whose owner is gone.
+func (n Namespace) asOwner(ctx context.Context) object {
+	var namespace struct{ Metadata struct{ UID string } }
+	if err := n.Client.Call(ctx, kube.Request{Path: "/api/v1/namespaces/" + n.Name}, &namespace); err != nil {
+		return nil
+	}
+	return object{"apiVersion": "v1", "kind": "Namespace", "name": n.Name, "uid": namespace.Metadata.UID, "controller": true}
+}
+
 // create creates a resource. Unless it is strict, Kubernetes drops a misspelt field.
 func (n Namespace) create(ctx context.Context, resource string, body object, answer any) error {
 	strict := url.Values{"fieldValidation": {"Strict"}}
@@ -71,14 +81,17 @@ func (n Namespace) delete(ctx context.Context, name string, options object) (*Po
 	return p, nil
 }
 
-// Stop asks a pod to end within its own grace. The finalizer keeps its result. A pod that was gated is only deleted if
-// it has not changed since; otherwise the error has the code 409.
-func (n Namespace) Stop(ctx context.Context, p *Pod) error {
-	conditions := object{"uid": p.Metadata.UID}
-	if p.Gated() {
-		conditions["resourceVersion"] = p.Metadata.ResourceVersion
+// Stop asks a pod to end within its own grace. The finalizer keeps its result. If the pod has changed since it was read, it
+// may have started or ended: then it is left alone, and the error has the code 409.
+func (n Namespace) Stop(ctx context.Context, p *Pod) error { return n.stopWithin(ctx, p, forever) }
+
+// stopWithin is like [Namespace.Stop], with a limit for the grace.
+func (n Namespace) stopWithin(ctx context.Context, p *Pod, limit time.Duration) error {
+	options := object{"preconditions": object{"uid": p.Metadata.UID, "resourceVersion": p.Metadata.ResourceVersion}}
+	if seconds(limit) < p.Spec.TerminationGracePeriodSeconds {
+		options["gracePeriodSeconds"] = seconds(limit)
 	}
-	_, err := n.delete(ctx, p.Metadata.Name, object{"preconditions": conditions})
+	_, err := n.delete(ctx, p.Metadata.Name, options)
 	return err
 }
 

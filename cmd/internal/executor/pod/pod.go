@@ -1,8 +1,11 @@
 package pod
 
 import (
+	"fmt"
 	"slices"
 	"time"
+
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // Pod is the part of a Kubernetes pod that Orrery reads.
@@ -16,10 +19,10 @@ type Pod struct {
 		DeletionGracePeriodSeconds int64
 	}
 	Spec struct {
-		NodeName                                        string
-		ActiveDeadlineSeconds                           int64
-		SchedulingGates                                 []named
-		Containers, InitContainers, EphemeralContainers []containerSpec
+		NodeName                                             string
+		ActiveDeadlineSeconds, TerminationGracePeriodSeconds int64
+		SchedulingGates                                      []named
+		Containers, InitContainers, EphemeralContainers      []containerSpec
 	}
 	Status struct {
 		Phase, Reason, Message                   string
@@ -39,12 +42,15 @@ type condition struct {
 }
 
 type containerStatus struct {
-	Name  string
-	State struct {
-		Waiting    *struct{ Reason, Message string }
-		Running    *struct{}
-		Terminated *termination
-	}
+	Name, ContainerID string
+	RestartCount      int
+	State, LastState  containerState
+}
+
+type containerState struct {
+	Waiting    *struct{ Reason, Message string }
+	Running    *struct{}
+	Terminated *termination
 }
 
 type termination struct {
@@ -53,15 +59,48 @@ type termination struct {
 	FinishedAt      time.Time // cut to seconds, by the node's clock
 }
 
+// Reasons of a termination.
+const (
+	outOfMemory   = "OOMKilled"              // any of its processes, so the code may be 0
+	statusUnknown = "ContainerStatusUnknown" // the kubelet cannot find the container, which may never have existed
+)
+
+// failed reports whether a container has exited without success. t may be nil.
+func (t *termination) failed() bool { return t != nil && (t.ExitCode != 0 || t.Reason == outOfMemory) }
+
+// describe returns a predicate, such as "has exited with 1".
+func (t *termination) describe() string {
+	if t.Reason == outOfMemory {
+		return "has run out of memory (OOMKilled)"
+	}
+	return fmt.Sprintf("has exited with %d", t.ExitCode)
+}
+
 // exit returns how a container has exited, or nil. A kubelet makes up a code for one that it cannot find.
 func (c containerStatus) exit() *termination {
-	if t := c.State.Terminated; t != nil && t.Reason != "ContainerStatusUnknown" {
+	if t := c.State.Terminated; t != nil && t.Reason != statusUnknown {
 		return t
 	}
 	return nil
 }
 
 func (c containerStatus) started() bool { return c.State.Running != nil || c.exit() != nil }
+
+func (c containerStatus) hasLog() bool { return c.started() || c.LastState.Terminated != nil }
+
+// containers returns the statuses of all containers, the init containers first.
+func (p *Pod) containers() []containerStatus {
+	return slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses)
+}
+
+func (p *Pod) isInit(name string) bool {
+	return slices.ContainsFunc(p.Spec.InitContainers, func(c containerSpec) bool { return c.Name == name })
+}
+
+// isSidecar reports whether a container is an init container that runs beside the others.
+func (p *Pod) isSidecar(name string) bool {
+	return slices.Contains(p.Spec.InitContainers, containerSpec{name, "Always"})
+}
 
 // main returns the status of the job's container. It is zero until a node reports one.
 func (p *Pod) main() containerStatus {
@@ -76,20 +115,72 @@ func (p *Pod) main() containerStatus {
 // currentInit returns the first init container that has not succeeded and is no sidecar. It is zero without one.
 func (p *Pod) currentInit() containerStatus {
 	for _, c := range p.Status.InitContainerStatuses {
-		sidecar := slices.Contains(p.Spec.InitContainers, containerSpec{c.Name, "Always"})
-		if !sidecar && (c.exit() == nil || c.exit().ExitCode != 0) {
+		if !p.isSidecar(c.Name) && (c.exit() == nil || c.exit().ExitCode != 0) {
 			return c
 		}
 	}
 	return containerStatus{}
 }
 
-// decisive returns the job's container, or the init container that has kept it from starting.
+// decisive returns the container whose end decides the result, or the init container that has kept it from starting.
 func (p *Pod) decisive() containerStatus {
 	if !p.main().started() && p.currentInit().started() {
 		return p.currentInit()
 	}
-	return p.main()
+	return p.awaited()
+}
+
+// awaited returns the job's container. With ends_with: all, it returns one that has not exited, or else the first that has
+// failed, or else the last to exit.
+func (p *Pod) awaited() containerStatus {
+	all := p.Status.ContainerStatuses
+	if p.Metadata.Annotations[endsWithKey] != option.EndsWithAll || len(all) == 0 {
+		return p.main()
+	}
+	for _, matches := range []func(containerStatus) bool{
+		func(c containerStatus) bool { return c.State.Running != nil },
+		func(c containerStatus) bool { return c.exit() == nil },
+		func(c containerStatus) bool { return c.exit().failed() },
+	} {
+		if i := slices.IndexFunc(all, matches); i >= 0 {
+			return all[i]
+		}
+	}
+	return slices.MaxFunc(all, func(a, b containerStatus) int { return a.exit().FinishedAt.Compare(b.exit().FinishedAt) })
+}
+
+// WorkIsOver reports whether the containers that the attempt waits for have exited.
+func (p *Pod) WorkIsOver() bool { return p.awaited().exit() != nil }
+
+// showsRun reports whether the status has a trace of a container that may have run. A kubelet that has lost a running
+// container shows it as waiting again, but with a last state.
+func (p *Pod) showsRun() bool {
+	return slices.ContainsFunc(p.containers(), func(c containerStatus) bool {
+		return c.hasLog() || c.ContainerID != "" || c.RestartCount > 0
+	})
+}
+
+// NeverRan reports whether the pod has provably run no container, and never will. A status without a trace of one is no proof,
+// since it may be stale. Either no node has got the pod, or its kubelet has written the final status.
+func (p *Pod) NeverRan() bool {
+	if p.showsRun() {
+		return false
+	}
+	if p.Spec.NodeName == "" {
+		return p.Deleted()
+	}
+	// The controller that cleans up after a lost node sets the phase too, but neither a reason nor the states of containers.
+	isSettled := func(c containerStatus) bool { return c.State.Terminated != nil }
+	return p.Status.Phase == "Failed" && (p.Status.Reason != "" || slices.ContainsFunc(p.containers(), isSettled))
+}
+
+// Times returns when the pod has started, and when its decisive container has exited, by the node's clock. Each is zero if it
+// is unknown.
+func (p *Pod) Times() (started, exited time.Time) {
+	if t := p.decisive().exit(); t != nil {
+		exited = t.FinishedAt
+	}
+	return p.Status.StartTime, exited
 }
 
 // condition returns the condition of a type if it has that status, or else nil.
@@ -111,9 +202,9 @@ func (p *Pod) Kept() bool { return slices.Contains(p.Metadata.Finalizers, finali
 // Deleted reports whether the pod is being deleted. It may still run.
 func (p *Pod) Deleted() bool { return !p.Metadata.DeletionTimestamp.IsZero() }
 
-// ExitCode returns the exit code of the job's container, or false if it has none.
+// ExitCode returns the exit code that counts for the job, or false if there is none.
 func (p *Pod) ExitCode() (int, bool) {
-	if t := p.main().exit(); t != nil {
+	if t := p.awaited().exit(); t != nil {
 		return t.ExitCode, true
 	}
 	return 0, false
@@ -122,9 +213,9 @@ func (p *Pod) ExitCode() (int, bool) {
 // nodePatience is how long a node may take to report what it has done.
 const nodePatience = 30 * time.Second
 
-// Ended reports whether the job's container does not run and never will, and the status says all that it will say.
+// Ended reports whether the job's work does not run and never will, and the status says all that it will say.
 func (p *Pod) Ended() bool {
-	switch exit := p.main().exit(); {
+	switch exit := p.awaited().exit(); {
 	case p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed":
 		return true
 	case exit != nil:

@@ -24,6 +24,7 @@ type problem struct {
 
 	final    bool // waiting will not help
 	obstacle bool // it keeps the pod from starting, and is no routine
+	isVague  bool // only the pod's events can say more
 }
 
 func (p *problem) Error() string { return p.line(nil) }
@@ -49,7 +50,20 @@ func (p problem) after(timeout time.Duration) *problem {
 	return &p
 }
 
+// withWarning returns a vague problem with Kubernetes' warning about the pod as its cause. warning may be "".
+func (p *problem) withWarning(warning string) *problem {
+	if warning == "" {
+		return p
+	}
+	if _, cause, isPull := strings.Cut(warning, pullPhrase); isPull {
+		return &problem{what: cannotPull, cause: cause, cure: cureImage, obstacle: true}
+	}
+	return &problem{what: "the pod cannot start yet", cause: warning, cure: "correct the job, or create what it names", obstacle: true}
+}
+
 const (
+	cannotPull = "cannot pull the image"
+
 	cureRights = "add that to the Role of this member's service account"
 	cureImage  = "check the image's name, and login or imagePullSecrets"
 )
@@ -59,7 +73,8 @@ const (
 	forbiddenPhrase = "is forbidden: "
 	fullQuotaPhrase = "exceeded quota"
 	newQuotaPhrase  = "status unknown for quota"
-	imagePhrase     = "Image" // in the reasons for a failed pull
+	imagePhrase     = "Image"                 // in the reasons for a failed pull
+	pullPhrase      = "Failed to pull image " // in the warning about one
 )
 
 // explain returns the problem of a step that has failed with err, or nil for nil.
@@ -121,7 +136,7 @@ func mayHaveCreated(err error) bool {
 	return kube.CodeOf(err) == 0 || kube.CodeOf(err) >= http.StatusInternalServerError || alreadyExists(err)
 }
 
-// waitOf returns what a pod that has not ended waits for. It is nil if the pod runs, or is ending in time.
+// waitOf returns what a pod that has not ended waits for. It is nil if the pod runs well, or is ending in time.
 func (n Namespace) waitOf(p *Pod) *problem {
 	switch unscheduled := p.condition("PodScheduled", "False"); {
 	case p.overdue():
@@ -129,7 +144,7 @@ func (n Namespace) waitOf(p *Pod) *problem {
 			what: "the node " + p.Spec.NodeName + " does not confirm that the pod has ended",
 			cure: fmt.Sprintf("if that node is off: kubectl delete pod --force -n %s %s", n.Name, p.Metadata.Name),
 		}
-	case p.Deleted(), p.decisive().started():
+	case p.Deleted(), p.WorkIsOver():
 		return nil
 	case len(p.Spec.SchedulingGates) > 0:
 		return n.starting("it has the scheduling gate " + p.Spec.SchedulingGates[0].Name)
@@ -141,12 +156,33 @@ func (n Namespace) waitOf(p *Pod) *problem {
 			obstacle: true,
 		}
 	}
-	for _, c := range slices.Concat(p.Status.InitContainerStatuses, []containerStatus{p.main()}) {
+	if crash := crashOf(p); crash != nil || p.decisive().started() {
+		return crash
+	}
+	for _, c := range append(slices.Clip(p.Status.InitContainerStatuses), p.awaited()) {
 		if w := c.State.Waiting; w != nil && w.Reason != "PodInitializing" {
 			return n.waitOfContainer(c)
 		}
 	}
 	return n.starting("")
+}
+
+// crashOf returns the failure of a container that the job's may be waiting for, or nil.
+func crashOf(p *Pod) *problem {
+	for _, c := range p.containers() {
+		crash := &problem{cure: "see the lines with [" + c.Name + "] in the output"}
+		last := cmp.Or(c.exit(), c.LastState.Terminated)
+		switch {
+		case c.State.Running != nil || last == nil:
+		case p.isSidecar(c.Name) && !p.currentInit().exit().failed(): // otherwise the node is stopping it
+			crash.what = "the sidecar " + c.Name + " " + last.describe() + ", and is restarted"
+			return crash
+		case !p.isInit(c.Name) && c.Name != p.main().Name && c.exit().failed():
+			crash.what = "the container " + c.Name + " " + last.describe()
+			return crash
+		}
+	}
+	return nil
 }
 
 func (n Namespace) waitOfContainer(c containerStatus) *problem {
@@ -156,7 +192,7 @@ func (n Namespace) waitOfContainer(c containerStatus) *problem {
 	case w.Reason == "ContainerCreating":
 		return p
 	case strings.Contains(w.Reason, imagePhrase):
-		p.what = "cannot pull the image"
+		p.what = cannotPull
 		p.cure = cureImage
 		p.final = w.Reason == "InvalidImageName" || w.Reason == "ErrImageNeverPull"
 	default:
@@ -169,7 +205,7 @@ func (n Namespace) waitOfContainer(c containerStatus) *problem {
 // starting is the wait of every new pod. If it lasts, as for a missing volume, only the pod's events say why.
 func (n Namespace) starting(cause string) *problem {
 	cure := "if that lasts, see kubectl events --types Warning -n " + n.Name
-	return &problem{what: "the pod is starting", cause: cause, cure: cure}
+	return &problem{what: "the pod is starting", cause: cause, cure: cure, isVague: true}
 }
 
 // joinWords joins the texts that are not empty with colons.

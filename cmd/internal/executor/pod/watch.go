@@ -27,6 +27,7 @@ type view struct {
 	pod         *Pod // the first version in which it had ended, or else the latest; nil: it was never seen
 	gone        bool // it was seen, and no longer exists
 	interrupted bool // its deletion was seen before an exit
+	ran         bool // some version showed that a container may have run
 
 	listed bool  // the pods were listed, so one that was never seen did not exist then
 	err    error // why all this may be stale
@@ -87,6 +88,7 @@ func (s *subscription) observe(p *Pod) {
 	case s.pod == nil || !s.pod.Ended():
 		s.pod = p
 		s.interrupted = s.interrupted || (p.Deleted() && p.decisive().exit() == nil)
+		s.ran = s.ran || p.showsRun()
 	}
 	select {
 	case s.changed <- struct{}{}:

@@ -14,12 +14,13 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/text"
+	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/health"
 	"github.com/orrery-scheduler/orrery/internal/work"
 )
 
 // exitForced is reported for a terminated process that exited with 0, as it did not finish its
-// work.
+// work. A pod keeps its own code, which Kubernetes shows too.
 const exitForced = 128 + 15
 
 // noticedLate is how old an end must be before the clock of another machine dates it better than this one.
@@ -42,25 +43,39 @@ func (s *Supervisor) exited(p *process, e task.Exit) {
 		panic("supervisor: a task has succeeded without calling Begin") // after a crash, it would have run twice
 	}
 	refusal := cmp.Or(p.refusal, e.Refusal)
-	isSuccess := e.Code == 0 || e.Accepted
 	switch {
 	case s.finished: // the journal may be closed: the next supervisor finds the result
 	case refusal != "" && (p.reason == "" || p.reason == orrery.ReasonTimeout): // the disk may have used up the timeout
 		s.refuse(p, refusal)
+	case e.Unstarted && execution.IsLoss(cmp.Or(p.reason, e.Reason)):
+		s.refuse(p, unstartedCause(p.failureLine(cmp.Or(p.reason, e.Reason), e)))
 	case p.reason != "" && !e.ByItself && (e.At.IsZero() || e.At.After(p.stopped)):
-		e.Code = cmp.Or(e.Code, exitForced)
+		if p.remote == nil {
+			e.Code = cmp.Or(e.Code, exitForced)
+		}
 		e.Refusal = ""
 		s.end(p, p.reason, e)
-	case e.Reason != "":
-		s.end(p, e.Reason, e)
-	case isSuccess && e.BadResults != nil:
-		s.end(p, orrery.ReasonResults, task.Exit{Message: p.out.Masks.Apply(e.BadResults.Error()), Cost: e.Cost})
-	case isSuccess:
-		s.end(p, orrery.ReasonNone, e)
 	default:
-		s.end(p, orrery.ReasonExit, e)
+		reason, own := ownEnd(e, p.out.Masks)
+		s.end(p, reason, own)
 	}
 }
+
+// ownEnd returns the reason and the exit that count for a task that Orrery has not ended.
+func ownEnd(e task.Exit, masks task.Masks) (orrery.Reason, task.Exit) {
+	switch {
+	case e.Reason != "":
+		return e.Reason, e
+	case !e.Succeeded():
+		return orrery.ReasonExit, e
+	case e.BadResults != nil:
+		return orrery.ReasonResults, task.Exit{Message: masks.Apply(e.BadResults.Error()), Cost: e.Cost}
+	}
+	return orrery.ReasonNone, e
+}
+
+// unstartedCause returns the refusal of a task that would have been lost for a reason, but has not started.
+func unstartedCause(why string) string { return health.UnstartedPhrase + ": " + why }
 
 // refuse ends an attempt that has had no effect because of a fault of this machine, such as "too many open files". The
 // leader places the attempt again.
@@ -184,7 +199,9 @@ func (s *Supervisor) completeResult(p *process) {
 		p.result.Output = []byte(p.refusal + "\n")
 		return
 	}
-	s.setResults(p)
+	if err := p.setResults(); err != nil { // the jobs that take them fail, and say so
+		s.log.Error("cannot hand on secret results", "job", p.run.GetJob(), "attempt", p.id, "error", err)
+	}
 	p.setOutput(p.out.Tail, truncated)
 	p.result.Excerpt = p.excerpt()
 	s.runProcessors(p, truncated)
@@ -248,7 +265,9 @@ func (s *Supervisor) logUnforgotten(err error) {
 func (p *process) failureLine(reason orrery.Reason, e task.Exit) string {
 	line, end := "", "killed"
 	switch {
-	case e.Survived:
+	case e.Unstarted && reason != orrery.ReasonTimeout:
+		end = "not started"
+	case e.Survived, p.remote != nil && e.Code == 0:
 		end = "asked to stop"
 	case orrery.IsCall(p.run.GetExecutor()):
 		end = "aborted"

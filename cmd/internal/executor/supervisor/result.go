@@ -5,12 +5,32 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
+	"github.com/orrery-scheduler/orrery/internal/execution"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
+
+// ResultOf returns the result of a pod that no supervisor holds, without its times. out must have no secrets to mask. If the
+// pod never ran, isRefusal is set, and the attempt can be placed again.
+func ResultOf(out *task.Output, e task.Exit) (_ orrery.Result, isRefusal bool) {
+	if e.Unstarted && execution.IsLoss(e.Reason) {
+		cause := unstartedCause(e.Message) + "\n"
+		return orrery.Result{Reason: orrery.ReasonStartFailed, ExitCode: task.ExitNotStarted, Output: []byte(cause)}, true
+	}
+	reason, e := ownEnd(e, nil)
+	p := &process{run: &orrerypb.RunAttempt{HandOver: &orrerypb.HandOver{}}, out: out, results: e.Results, outputCut: e.OutputCut}
+	p.result = orrery.Result{Reason: reason, ExitCode: e.Code, Succeeded: reason == orrery.ReasonNone}
+	p.failure = p.failureLine(reason, e)
+	_ = p.setResults() // nothing is sealed
+	p.setOutput(out.Tail, false)
+	p.result.Excerpt = p.excerpt()
+	return p.result, false
+}
 
 // setResults masks the secrets in what p has written to its results file, since results are stored and shown like
 // output. The jobs after it get the real values, sealed.
-func (s *Supervisor) setResults(p *process) {
+func (p *process) setResults() error {
 	handOver, key := p.run.GetHandOver(), p.settings.GetResultsKey()
 	var secret []string
 	if len(key) > 0 {
@@ -19,13 +39,11 @@ func (s *Supervisor) setResults(p *process) {
 	shown, hidden := orrery.HideResults(p.results, secret, p.out.Masks.ApplyWith)
 	p.result.Results = shown
 	if handOver == nil {
-		return
+		return nil
 	}
 	sealed, err := vault.SealResults(key, hidden)
-	if err != nil { // the jobs that take them fail, and say so
-		s.log.Error("cannot hand on secret results", "job", p.run.GetJob(), "attempt", p.id, "error", err)
-	}
 	p.result.Handed = &orrery.Handed{Sealed: sealed}
+	return err
 }
 
 // setOutput sets the record's output from the end of what p wrote. The output is no longer than
@@ -43,6 +61,9 @@ func (p *process) setOutput(t *spool.Tail, truncated bool) {
 	stream := t // a processor's answer also replaces stdout
 	if t == p.out.Tail {
 		stream = p.out.Stdout
+	}
+	if p.out.HasSides() {
+		t = stream
 	}
 	output, _ := t.Show(p.failure, orrery.MaxChainOutput)
 	stdout, cut := stream.Show("", orrery.MaxChainOutput)

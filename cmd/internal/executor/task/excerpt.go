@@ -2,6 +2,7 @@ package task
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"time"
 
@@ -52,10 +53,14 @@ func (e *streamEnds) add(stream spool.Stream, p []byte, at time.Time) {
 
 // Excerpt returns the last lines of stdout followed by those of stderr, in at most [orrery.MaxOutputTail] bytes, with
 // secrets masked. It returns nil if the end of the mixed output explains a failure as well: one of the streams is
-// empty, as stderr is for a pod, or stdout has continued long after stderr.
+// empty, as stderr is for a pod, or stdout has continued long after stderr. If there is a [Side], the excerpt has only the
+// container that has failed.
 func (o *Output) Excerpt() []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.sides.used {
+		return slices.Clone(lastLines(cmp.Or(o.sides.blamed, o.Stdout).Bytes(), excerptStderrLines, orrery.MaxOutputTail))
+	}
 	if o.ends.stderr == nil || o.ends.stale {
 		return nil
 	}

@@ -36,6 +36,7 @@ type Output struct {
 	Tail    *spool.Tail
 	Stdout  *spool.Tail // of that stream alone
 	ends    streamEnds
+	sides   sides
 	maskers [spool.Stderr + 1]masker    // by stream
 	stored  [spool.Stderr + 1]position  // the end of each stream, after masking
 	replays [spool.Stderr + 1]*position // how much of it was written again, see Rewind; nil: all
@@ -82,6 +83,9 @@ func ResumeOutput(dir *spool.Dir, id orrery.AttemptID) *Output {
 	o := TailOnly(nil)
 	o.spooler.file = dir.Resume(id, func(r spool.Record) {
 		o.store(r.Stream, r.Data)
+		if r.Stream == spool.Stderr {
+			o.sides.countStored(r.Data)
+		}
 		if r.Stream == spool.Stdout || !spool.IsOwn(r.Data) {
 			o.ends.add(r.Stream, r.Data, r.At)
 		}

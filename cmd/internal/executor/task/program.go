@@ -1,6 +1,9 @@
 package task
 
 import (
+	"path"
+	"slices"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -29,4 +32,18 @@ func ReadProgram(run *orrerypb.RunAttempt, o *orrery.OptionValues, value func(na
 		p.Args = command.Args[1:]
 	}
 	return p, err
+}
+
+// forwardTerm runs its arguments, and sends TERM to all their processes when it is told to stop. Some images name another
+// signal for that.
+const forwardTerm = `trap 'trap "" TERM; kill -TERM 0; wait $! 2>/dev/null; exit $?' TERM INT QUIT; "$@" & wait $! 2>/dev/null`
+
+// InitFor returns the words to put before a container's program, so that it stops as a shell job does. Only process 1 is
+// signalled, and the kernel drops a signal that it does not handle, so a script would continue. The result is nil unless the
+// program is a shell, because nothing else shows that the image has one. The program gets no input.
+func InitFor(program string) []string {
+	if !slices.Contains([]string{"sh", "ash", "bash", "dash"}, path.Base(program)) {
+		return nil
+	}
+	return []string{program, "-c", forwardTerm, "init"}
 }

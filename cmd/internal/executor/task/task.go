@@ -60,13 +60,15 @@ type Task interface {
 	Kill() // ends it
 }
 
-// Exit is the result of a task. Code 0 is a success.
+// Exit is the result of a task. Code 0 is a success, unless OutOfMemory is set.
 type Exit struct {
 	Code    int
 	Message string // why it failed; "": the code says it all
 
 	// Accepted is set if the job counts Code as a success, although it is not 0.
 	Accepted bool
+	// OutOfMemory is set if the kernel has killed any process of a container, which may have gone on without it.
+	OutOfMemory bool
 	// RetryAfter is how long the server of a failed call has asked to be left alone; 0: it has not.
 	RetryAfter time.Duration
 
@@ -75,6 +77,9 @@ type Exit struct {
 	// Refusal is the [MachineCause] of a failure. Set it only if the task has certainly had no effect, and never will:
 	// the attempt is then placed again.
 	Refusal string
+	// Unstarted is set if the task has certainly had no effect, and never will. The attempt is then placed again instead of
+	// being lost.
+	Unstarted bool
 	// Err is the error that has ended a task with [Plan.CallsBegin]. If the task has not begun, the supervisor derives
 	// Refusal from it.
 	Err error
@@ -93,6 +98,9 @@ type Exit struct {
 	OutputCut bool // some of its output could not be read
 	Survived  bool // it continues, as it belongs to another user and may not be signalled
 }
+
+// Succeeded reports whether the task's own end is a success.
+func (e Exit) Succeeded() bool { return (e.Code == 0 || e.Accepted) && !e.OutOfMemory }
 
 // ExitNotStarted is a shell's exit code for a command that it cannot run.
 const ExitNotStarted = 127

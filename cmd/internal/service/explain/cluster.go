@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -17,6 +18,7 @@ func Of(c *gateway.Client, k gateway.Catalog, members []orrery.Candidate) Cluste
 		Members:      members,
 		Disconnected: gateway.OnlyRemote(failed),
 		Failed:       gateway.WithoutRemote(failed),
+		RestoredAt:   wire.Time(k.Restored.GetAtNs()),
 		IsListed:     c.Listed(),
 		Config:       k.Config,
 		Pauses:       k.Pauses,

@@ -128,7 +128,7 @@ func (c Cluster) describe(r *orrerypb.ExecutionRecord, job orrery.Job) api.Why {
 			w.Text += " Its next attempt has to wait: " + lacks + "."
 		}
 	}
-	w.Text += c.pods.describe(r) + c.aboutUnattended(job, r.GetSlots()...) + aboutLeftOut(r)
+	w.Text += c.pods.describe(r) + c.aboutOnlyPod(r, job) + c.aboutUnattended(job, r.GetSlots()...) + aboutLeftOut(r)
 	w.Rule = decided.text
 	w.RuleIsDefault = decided.isDefault
 	if r.GetPause() != "" && orrery.Outcome(r.GetOutcome()) != orrery.OutcomeSkipped {

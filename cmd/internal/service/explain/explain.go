@@ -71,6 +71,9 @@ type Cluster struct {
 	// Confine returns where and as whom a job may run, or nil. It may be nil itself.
 	Confine func(*orrery.Job) *orrery.Confinement
 
+	ID         string    // of the cluster, with the suffix of a recovery; "": unknown
+	RestoredAt time.Time // of its latest restore; zero: there was none, or it is unknown
+
 	// AskPods is [podwait.Of]. nil: no member is asked.
 	AskPods func(*orrerypb.ExecutionRecord) (causes []*podwait.Cause, silent []string)
 

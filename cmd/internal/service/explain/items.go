@@ -149,7 +149,7 @@ func (c Cluster) Item(r *orrerypb.ExecutionRecord, slot int) (api.Why, error) {
 		c = c.withPods(r, job)
 		w.Text, decided = c.whySlot(r, s, job)
 		w.Text = strings.Join(append([]string{w.Text}, whyRetried(s, job)...), " ")
-		w.Text += c.pods.of(r, s).describe(r) + c.aboutUnattended(job, s)
+		w.Text += c.pods.of(r, s).describe(r) + c.aboutPod(r, job, slices.Index(r.GetSlots(), s)) + c.aboutUnattended(job, s)
 	case outcome == orrery.OutcomeSkipped && r.GetProgress().GetCanary():
 		w.Text, decided = "It never started: the canary did not succeed.", parallelRule(job)
 	case outcome == orrery.OutcomeSkipped:

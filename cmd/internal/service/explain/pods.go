@@ -9,7 +9,10 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/podname"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -94,6 +97,35 @@ func aboutUnseenEnd(a *orrerypb.AttemptRecord, job orrery.Job) string {
 		return ""
 	}
 	return ", but its pod may have done the work"
+}
+
+// aboutOnlyPod is [Cluster.aboutPod] for an execution with one slot, and "" for any other.
+func (c Cluster) aboutOnlyPod(r *orrerypb.ExecutionRecord, job orrery.Job) string {
+	if len(r.GetSlots()) != 1 || api.HasItems(r) {
+		return ""
+	}
+	return c.aboutPod(r, job, 0)
+}
+
+// aboutPod returns a sentence, with a leading space, that names the pod of a slot's latest attempt. It is "" if there may be none,
+// or if the job or the cluster may have had another name then.
+func (c Cluster) aboutPod(r *orrerypb.ExecutionRecord, job orrery.Job, slot int) string {
+	if c.ID == "" || !jobs.RunsPods(&job) || job.Name != r.GetJobName() || slot < 0 || len(r.GetSlots()[slot].GetAttempts()) == 0 {
+		return ""
+	}
+	all := r.GetSlots()[slot].GetAttempts()
+	a := all[len(all)-1]
+	mayPredateID := c.ID != clusterid.Origin(c.ID) || wire.Time(a.GetAssignedNs()).Before(c.RestoredAt)
+	hasEnded := a.GetEndedNs() != 0
+	if hasEnded && (mayPredateID || a.GetResult().GetStartedNs() == 0) {
+		return ""
+	}
+	id := orrery.AttemptID{Execution: orrery.ExecutionID(r.GetId()), Slot: slot, N: int(a.GetN())}
+	name := podname.Of(c.ID, a.GetMember(), r.GetJobName(), id, orrery.Fence(a.GetFence()))
+	if hasEnded {
+		return " Its pod was " + name + "."
+	}
+	return " Its pod is " + name + "."
 }
 
 // aboutUnattended returns a sentence, with a leading space, if a pod among some slots has a silent member.

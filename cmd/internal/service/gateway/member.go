@@ -68,6 +68,8 @@ type Standing struct {
 
 	// Cluster is, on a server, the origin of the cluster's id. "": not known yet.
 	Cluster string
+	// ClusterID is the whole id, on any member. "": not known yet.
+	ClusterID string
 
 	// ArchiveError says, on a server, why it does not find the cluster's archive at its address, and ArchiveFailing
 	// since when. "": it does.

@@ -184,20 +184,18 @@ func podsErrorOf(m Member) string {
 	return api.PlainClause(lister.PodsError())
 }
 
-// checkPodAccess reports the members that cannot use their namespace. They still get their share of pods.
+// checkPodAccess reports the members that cannot use their namespace.
 func checkPodAccess(s *api.Status, members []api.Member, health []api.Health) {
 	for i, m := range members {
 		if health[i].PodsError != "" {
 			memberTrouble.report(s, subject{name: m.Name + ":kubernetes"},
-				"%s %s; %s", m.Name, health[i].PodsError, cureForPodAccess(m.Name))
+				"%s %s; %s", m.Name, health[i].PodsError, cureForPodAccess)
 		}
 	}
 }
 
-func cureForPodAccess(member string) string {
-	return "check kubernetes-namespace, the Role and the connection to Kubernetes; " +
-		"orrery member drain " + member + " keeps work away meanwhile"
-}
+const cureForPodAccess = "check kubernetes-namespace, the Role and the connection to Kubernetes; " +
+	"until then it gets pods only if no other member can"
 
 // cautionForPods returns what to consider before an execution is retried whose pod nobody has seen end, or "".
 func cautionForPods(job orrery.Job, x *orrerypb.ExecutionRecord) string {

@@ -44,7 +44,7 @@ var troubles = []struct {
 	},
 	{
 		func(h api.Health) bool { return h.PodsError != "" },
-		"remote workers that cannot list their pods: %s; their logs have the cause; " + cureForPodAccess("NAME"),
+		"remote workers that cannot list their pods: %s; their logs have the cause; " + cureForPodAccess,
 	},
 }
 

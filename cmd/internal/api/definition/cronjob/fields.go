@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/orrery-scheduler/orrery/internal/check"
+	"github.com/orrery-scheduler/orrery/internal/option"
 )
 
 // level is a place in a CronJob, with the fields that Kubernetes 1.37 has there.
@@ -26,17 +27,8 @@ var (
 		activeDeadlineSeconds podFailurePolicy successPolicy backoffLimit backoffLimitPerIndex maxFailedIndexes selector
 		manualSelector template ttlSecondsAfterFinished completionMode suspend podReplacementPolicy managedBy
 		scheduling`)}
-	podLevel = level{place: "the pod's spec", passedOn: true, fields: strings.Fields(`volumes initContainers
-		containers ephemeralContainers restartPolicy terminationGracePeriodSeconds activeDeadlineSeconds dnsPolicy
-		nodeSelector serviceAccountName serviceAccount automountServiceAccountToken nodeName hostNetwork hostPID hostIPC
-		shareProcessNamespace securityContext imagePullSecrets hostname subdomain affinity schedulerName tolerations
-		hostAliases priorityClassName priority dnsConfig readinessGates runtimeClassName enableServiceLinks
-		preemptionPolicy overhead topologySpreadConstraints setHostnameAsFQDN os hostUsers schedulingGates
-		resourceClaims resources hostnameOverride schedulingGroup evictionResponders`)}
-	containerLevel = level{place: "a container", passedOn: true, fields: strings.Fields(`name image command args
-		workingDir ports envFrom env resources resizePolicy restartPolicy restartPolicyRules volumeMounts volumeDevices
-		livenessProbe readinessProbe startupProbe lifecycle terminationMessagePath terminationMessagePolicy
-		imagePullPolicy securityContext stdin stdinOnce tty`)}
+	podLevel       = level{place: "the pod's spec", passedOn: true, fields: option.PodSpecFields}
+	containerLevel = level{place: "a container", passedOn: true, fields: option.ContainerFields}
 )
 
 // maxUnknown limits the notes about the fields of one map. With more, it is something else altogether.

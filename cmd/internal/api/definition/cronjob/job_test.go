@@ -111,7 +111,7 @@ var examples = map[string]example{
 			"{nodeSelectorTerms: [{matchExpressions: [{key: a}]}, {matchExpressions: [{key: b}]}]}}}",
 		has: "key:a}],matchFields|key:b}],matchFields", notes: "tolerations",
 	},
-	"two containers": {container: "}, {name: proxy, image: proxy", has: "proxy", notes: "first container, main,"},
+	"two containers": {container: "}, {name: proxy, image: proxy", has: "ends_with:all"},
 	"the Job's name": {
 		container: `env: [{name: JOB, valueFrom: {fieldRef: {fieldPath: "metadata.labels['job-name']"}}}]`,
 		has:       "$(ORRERY_JOB)-$(ORRERY_EXECUTION)", lacks: "fieldRef", notes: "JOB is now",

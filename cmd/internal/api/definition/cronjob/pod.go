@@ -55,6 +55,9 @@ func (c *conversion) convertPod() {
 	}
 	text, _ := orrery.OptionValue("pod", pod) // checkSource has encoded the same values
 	c.job.ExecutorConfig = map[string]string{"pod": text}
+	if len(spec.list("containers")) > 1 {
+		c.job.ExecutorConfig["ends_with"] = option.EndsWithAll
+	}
 	if option.MentionsParam(text) || option.CheckReferences(text) != nil {
 		c.fail(`the pod has text like {{param …}}, {{secret …}} or secret://, which Orrery would read as a reference: ` +
 			"move it into a ConfigMap")
@@ -113,10 +116,6 @@ func (c *conversion) convertContainers() {
 		c.convertVariables(container)
 	}
 	first := containers[0]
-	if len(containers) > 1 {
-		c.note("only the first container, %s, decides the result, and the others are stopped when it ends, whereas "+
-			"Kubernetes waited for all: put the one that does the work first, or split the job", first.text("name"))
-	}
 	if first.has("terminationMessagePolicy") {
 		delete(first.fields, "terminationMessagePolicy")
 		c.note("terminationMessagePolicy is dropped: the execution has the output")

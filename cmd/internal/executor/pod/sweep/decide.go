@@ -1,4 +1,5 @@
-// Package sweep removes the pods that no supervisor will remove, and stops those that a silent member cannot stop.
+// Package sweep removes the pods that no supervisor will remove, stops those that a silent member cannot stop, and reports the
+// ends that it cannot report.
 //
 // A [Sweeper] on each member lists the pods, and sends a [Question] about them to the leader, whose [Judge] has the
 // state but may have no access to Kubernetes. Without an answer, no pod is touched. [Purge] works without a cluster.
@@ -16,6 +17,7 @@ const (
 	Keep   Action = ""
 	Stop   Action = "stop"   // end it, but leave its finalizer, so that its member can still read its result
 	Remove Action = "remove" // delete it with its finalizer
+	Report Action = "report" // ask again with its result; the next sweep finds that in the state
 )
 
 // Verdict is the decision about a pod.
@@ -48,22 +50,31 @@ const (
 	unassigned          // its execution does not have it: it was withdrawn before its start, or is from another state
 )
 
-// progressOf finds the attempt of a pod in its execution, which is nil if the state does not have it.
-func progressOf(c Case, x *orrerypb.ExecutionRecord) progress {
-	if x == nil {
-		return forgotten
+// slotOf returns the slot of a pod in its execution, or nil. x may be nil.
+func slotOf(c Case, x *orrerypb.ExecutionRecord) *orrerypb.SlotRecord {
+	if c.Slot < 0 || c.Slot >= len(x.GetSlots()) {
+		return nil
 	}
-	if c.Slot < 0 || c.Slot >= len(x.Slots) {
-		return unassigned
-	}
-	slot := x.Slots[c.Slot]
-	cancelled := x.Cancelling != "" || slot.Cancelling
-	for _, a := range slot.Attempts {
+	return x.Slots[c.Slot]
+}
+
+// attemptOf returns the attempt of a pod in its execution, or nil. x may be nil.
+func attemptOf(c Case, x *orrerypb.ExecutionRecord) *orrerypb.AttemptRecord {
+	for _, a := range slotOf(c, x).GetAttempts() {
 		if orrery.Fence(a.Fence) == c.Fence && a.Member == c.Member {
-			return progressOfAttempt(a, cancelled)
+			return a
 		}
 	}
-	if len(slot.Attempts) > 0 && c.N < int(slot.Attempts[0].N) { // a slot keeps only its latest attempts
+	return nil
+}
+
+// progressOf finds the attempt of a pod in its execution, which is nil if the state does not have it.
+func progressOf(c Case, x *orrerypb.ExecutionRecord) progress {
+	slot := slotOf(c, x)
+	if a := attemptOf(c, x); a != nil {
+		return progressOfAttempt(a, x.Cancelling != "" || slot.Cancelling)
+	}
+	if kept := slot.GetAttempts(); x == nil || (len(kept) > 0 && c.N < int(kept[0].N)) { // a slot keeps only its latest attempts
 		return forgotten
 	}
 	return unassigned
@@ -85,12 +96,35 @@ func progressOfAttempt(a *orrerypb.AttemptRecord, cancelled bool) progress {
 	return lost
 }
 
-// decide returns what happens to a pod. x is its execution, or nil if the state does not have it. Both x and member
-// must have been read after the pod was listed.
+// needsReport reports whether the state waits for the result of a pod, and should take it from the member that asks. The
+// arguments are those of [decide].
+func needsReport(c Case, x *orrerypb.ExecutionRecord, member Presence) bool {
+	attempt := progressOf(c, x)
+	switch {
+	case c.End == nil, c.End.Unreadable, member == Present:
+		return false
+	case attempt == reported, attempt == forgotten, attempt == unassigned:
+		return false
+	case c.End.InDoubt && attempt != open: // Orrery itself may have stopped it
+		return false
+	}
+	return member != Silent || c.End.Deleted || c.End.Overdue
+}
+
+// isAwaitedByRetry reports whether a pod has done the work of a slot that is still open. The next attempt takes its result.
+func isAwaitedByRetry(c Case, x *orrerypb.ExecutionRecord) bool {
+	isOpen := attemptOf(c, x) != nil && orrery.State(slotOf(c, x).State) != orrery.StateClosed
+	return isOpen && c.End != nil && c.End.Succeeded
+}
+
+// decide returns what happens to a pod that needs no report. x is its execution, or nil if the state does not have it.
+// Both x and member must have been read after the pod was listed.
 func decide(c Case, x *orrerypb.ExecutionRecord, member Presence) Verdict {
 	switch attempt := progressOf(c, x); {
-	case member == Present, attempt == open:
+	case member == Present, attempt == open, isAwaitedByRetry(c, x):
 		return Verdict{}
+	case c.Former && (attempt == unassigned || attempt == forgotten):
+		return removeIfStale(c) // it may show a run that the recovery has forgotten
 	case attempt == unassigned && !c.Gated, attempt == forgotten && c.Elsewhere && member != Removed:
 		return Verdict{} // this cluster may be a copy of the disks of the one that runs it
 	case attempt == cancelling:
@@ -105,8 +139,17 @@ func decide(c Case, x *orrerypb.ExecutionRecord, member Presence) Verdict {
 		return stop(c, "its attempt is lost, and must not overlap with another")
 	case attempt == lost:
 		return Verdict{}
+	case attempt == reported && c.End != nil && !c.End.Deleted:
+		return Verdict{} // its member stores the rest of its log when it returns
 	}
 	return Verdict{Remove, "no result of its attempt is expected, and its member is silent"}
+}
+
+func removeIfStale(c Case) Verdict {
+	if !c.Stale {
+		return Verdict{}
+	}
+	return Verdict{Remove, "it is from before a recovery, and has been idle for a day"}
 }
 
 func stop(c Case, why string) Verdict {

@@ -3,6 +3,8 @@ package sweep
 import (
 	"context"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -31,14 +33,31 @@ type Case struct {
 
 	Leased    bool `json:"leased,omitzero"`    // a lease would end it, if it were a process
 	Gated     bool `json:"gated,omitzero"`     // it has never started
+	Former    bool `json:"former,omitzero"`    // it is from before a recovery of the quorum
+	Stale     bool `json:"stale,omitzero"`     // it has been gated or ended for a day
 	Stopped   bool `json:"stopped,omitzero"`   // it has ended, or is being deleted
 	Elsewhere bool `json:"elsewhere,omitzero"` // its member is installed in another namespace than the one that asks
+
+	End *End `json:"end,omitzero"` // nil: it has not ended, or the member that asks has release 1.2.0
+}
+
+// End describes a pod that has ended.
+type End struct {
+	Deleted   bool `json:"deleted,omitzero"`   // only the finalizer keeps it, and a drain of its node waits for that
+	Overdue   bool `json:"overdue,omitzero"`   // its member should have reported it by now, and another can read all of it
+	Succeeded bool `json:"succeeded,omitzero"` // it has certainly done its work
+	InDoubt   bool `json:"in_doubt,omitzero"`  // it has exited with 0, perhaps because it was deleted
+
+	// After the verdict [Report], the member asks again with one of these.
+	Result     []byte `json:"result,omitzero"`     // an encoded AttemptDone
+	Unreadable bool   `json:"unreadable,omitzero"` // it has results with secrets, which only its own member can mask
 }
 
 // Asker is the member that a question comes from.
 type Asker struct {
 	Member string
 	Scope  string // of a remote worker, which learns nothing of other scopes; otherwise [orrery.AllScopes]
+	Remote bool   // it is a remote worker, which is not believed about the end of an attempt that it does not hold
 }
 
 // Judge answers questions on the leader.
@@ -50,10 +69,13 @@ type Judge struct {
 
 	// Execution reads an execution with all its slots, linearizably. It returns nil if the state does not have it.
 	Execution func(context.Context, orrery.ExecutionID) (*orrerypb.ExecutionRecord, error)
+
+	// Finish passes a result to the Dispatcher. It may be lost, and a repetition is harmless.
+	Finish func(*orrerypb.AttemptDone)
 }
 
-// Answer decides about each pod of a question. It changes nothing, so a lie affects only the liar's verdicts. After
-// any error there are none.
+// Answer decides about each pod of a question, and records the results in it. A remote worker's lie affects only its own
+// verdicts. After any error there are none.
 func (j Judge) Answer(ctx context.Context, from Asker, q Question) ([]Verdict, error) {
 	if q.Cluster == "" || q.Cluster != j.Cluster {
 		return nil, orrery.Invalidf("pods of the cluster %.64q: expected %q", q.Cluster, j.Cluster)
@@ -78,9 +100,35 @@ func (j Judge) Answer(ctx context.Context, from Asker, q Question) ([]Verdict, e
 			}
 			executions[c.Execution] = x
 		}
-		if x := executions[c.Execution]; x == nil || from.Scope == orrery.AllScopes || from.Scope == x.Scope {
+		x := executions[c.Execution]
+		if x != nil && from.Scope != orrery.AllScopes && from.Scope != x.Scope {
+			continue
+		}
+		if from.Remote || !needsReport(c, x, member) {
 			verdicts[i] = decide(c, x, member)
+			continue
+		}
+		verdicts[i] = Verdict{Report, "it has ended, and its member cannot report that"}
+		if err := j.finish(c, x); err != nil {
+			return nil, err
 		}
 	}
 	return verdicts, nil
+}
+
+// finish records the result of a case in the name of the pod's member, if the case has one.
+func (j Judge) finish(c Case, x *orrerypb.ExecutionRecord) error {
+	if len(c.End.Result) == 0 {
+		return nil
+	}
+	done := new(orrerypb.AttemptDone)
+	if err := proto.Unmarshal(c.End.Result, done); err != nil {
+		return orrery.Invalidf("the result of a pod: %v", err)
+	}
+	a := attemptOf(c, x)
+	done.Member = a.Member
+	done.Admission = a.Admission
+	done.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(c.Slot), N: a.N, Fence: a.Fence}
+	j.Finish(done)
+	return nil
 }

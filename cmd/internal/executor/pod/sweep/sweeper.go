@@ -5,12 +5,15 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/internal/clusterid"
 )
 
 // The pause between sweeps grows with the list, so that a member reads about 20 pods a second.
@@ -58,7 +61,7 @@ func (s *Sweeper) noteList(err error) {
 	}
 }
 
-// stranger is a member that the leader cannot speak for: one from before a recovery, or of a copy of this cluster.
+// stranger is a member that the leader cannot speak for: one of a copy of this cluster.
 type stranger struct{ cluster, member string }
 
 // Run sweeps until ctx ends.
@@ -107,7 +110,7 @@ func (s *Sweeper) candidates(cluster string, pods []*pod.Pod) (found []*pod.Pod)
 		own := owner.Member == s.Member
 		switch {
 		case !marked, isReleased(p), own && s.Holds(owner.Fence):
-		case owner.Cluster == cluster && (!own || owner.Home == s.Pods.Client.Namespace()):
+		case (owner.Cluster == cluster || isFormer(owner.Cluster, cluster)) && (!own || owner.Home == s.Pods.Client.Namespace()):
 			found = append(found, p)
 		case p.Ended(), p.Gated():
 			idle[stranger{owner.Cluster, owner.Member}] = true
@@ -115,6 +118,11 @@ func (s *Sweeper) candidates(cluster string, pods []*pod.Pod) (found []*pod.Pod)
 	}
 	s.reportStrangers(idle)
 	return found
+}
+
+// isFormer reports whether a pod's cluster may be the current one before a recovery of its quorum.
+func isFormer(ofPod, current string) bool {
+	return ofPod != current && current != clusterid.Origin(current) && clusterid.SameCluster(ofPod, current)
 }
 
 // isReleased reports whether the rest of a pod's removal is up to Kubernetes.
@@ -125,7 +133,7 @@ func (s *Sweeper) reportStrangers(idle map[stranger]bool) {
 	for who := range idle {
 		counts[who] = s.strangers[who] + 1
 		if counts[who] == warnAfter {
-			s.Log.Warn("pods from before a recovery, or of a copy of this cluster, are left alone: "+
+			s.Log.Warn("pods of a copy of this cluster are left alone: "+
 				"if their member is gone, use orrery pod list and orrery pod delete",
 				"namespace", s.Pods.Name, "cluster", who.cluster, "member", who.member)
 		}
@@ -137,23 +145,36 @@ func (s *Sweeper) reportStrangers(idle map[stranger]bool) {
 func (s *Sweeper) settle(ctx context.Context, cluster string, pods []*pod.Pod) error {
 	q := Question{Cluster: cluster}
 	for _, p := range pods {
-		q.Cases = append(q.Cases, s.caseOf(p))
+		q.Cases = append(q.Cases, s.caseOf(cluster, p))
 	}
-	verdicts, err := s.Ask(ctx, q)
+	verdicts, err := s.ask(ctx, q)
 	if err != nil {
-		return fmt.Errorf("ask the leader: %w", err)
-	}
-	if len(verdicts) != len(pods) {
-		return fmt.Errorf("the leader has answered for %d pods: expected %d", len(verdicts), len(pods))
+		return err
 	}
 	for i, p := range pods {
-		err = cmp.Or(err, s.carryOut(ctx, p, verdicts[i]))
+		err = cmp.Or(err, s.carryOut(ctx, cluster, p, verdicts[i]))
 	}
 	return err
 }
 
-func (s *Sweeper) caseOf(p *pod.Pod) Case {
+// ask returns a verdict for each case.
+func (s *Sweeper) ask(ctx context.Context, q Question) ([]Verdict, error) {
+	verdicts, err := s.Ask(ctx, q)
+	if err != nil {
+		return nil, fmt.Errorf("ask the leader: %w", err)
+	}
+	if len(verdicts) != len(q.Cases) {
+		return nil, fmt.Errorf("the leader has answered for %d pods: expected %d", len(verdicts), len(q.Cases))
+	}
+	return verdicts, nil
+}
+
+// staleAfter is the age for [Case.Stale]. It leaves a person the time to look at a pod.
+const staleAfter = 24 * time.Hour
+
+func (s *Sweeper) caseOf(cluster string, p *pod.Pod) Case {
 	owner, _ := p.Owner()
+	_, exited := p.Times()
 	return Case{
 		Member:    owner.Member,
 		Execution: owner.Attempt.Execution,
@@ -161,15 +182,23 @@ func (s *Sweeper) caseOf(p *pod.Pod) Case {
 		N:         owner.Attempt.N,
 		Fence:     owner.Fence,
 		Leased:    owner.Leased,
-		Gated:     p.Gated(),
-		Stopped:   p.Ended() || p.Deleted(),
+		Gated:     p.Gated() || p.NeverRan(),
+		Former:    owner.Cluster != cluster,
+		Stale:     (p.Gated() || p.Ended()) && time.Since(cmp.Or(exited, p.Metadata.CreationTimestamp)) >= staleAfter,
+		Stopped:   p.Ended() || p.Deleted() || p.WorkIsOver(),
 		Elsewhere: owner.Home != s.Pods.Client.Namespace(),
+		End:       endOf(p),
 	}
 }
 
-func (s *Sweeper) carryOut(ctx context.Context, p *pod.Pod, v Verdict) (err error) {
+func (s *Sweeper) carryOut(ctx context.Context, cluster string, p *pod.Pod, v Verdict) (err error) {
+	if v.Action == Report {
+		v, err = s.report(ctx, cluster, p)
+	}
 	var done string
 	switch v.Action {
+	case Report:
+		done = "reported a pod"
 	case Stop:
 		err = s.Pods.Stop(ctx, p)
 		done = "stopped a pod"
@@ -177,6 +206,9 @@ func (s *Sweeper) carryOut(ctx context.Context, p *pod.Pod, v Verdict) (err erro
 		err = s.Pods.Remove(ctx, p.Metadata.Name)
 		done = "removed an abandoned pod"
 	default:
+		return err
+	}
+	if kube.CodeOf(err) == http.StatusConflict { // it has changed, so the next sweep decides again
 		return nil
 	}
 	if err != nil {

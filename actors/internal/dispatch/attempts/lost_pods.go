@@ -1,0 +1,64 @@
+package attempts
+
+import (
+	"slices"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// A lease ends a process before its attempt is lost, but it cannot end the pod of a dead member. So the order for a pod names
+// the lost attempts whose place it may take, and its member ends their pods first.
+
+const (
+	lostPodsFor = 10 * time.Minute // by then, the sweeps of other members have stopped the pod
+	maxLostPods = 1000             // bounds an order at some 20 kB
+)
+
+// lostPods has the recently lost attempts that a lease would have ended, the oldest first.
+type lostPods []lostPod
+
+type lostPod struct {
+	*Attempt
+	at actor.Uptime
+}
+
+// add records the loss of an attempt, if it is such a pod.
+func (l *lostPods) add(a *Attempt, now actor.Uptime) {
+	if a.job == nil || !jobs.RunsPods(a.job) || !a.restartable || a.job.Delivery != orrery.DeliveryExclusive {
+		return
+	}
+	*l = append(*l, lostPod{a, now})
+	*l = (*l)[max(0, len(*l)-maxLostPods):]
+}
+
+// remove forgets an attempt that was resumed.
+func (l *lostPods) remove(fence orrery.Fence) {
+	*l = slices.DeleteFunc(*l, func(p lostPod) bool { return p.fence == fence })
+}
+
+// before returns the attempts whose pods must end before that of a starts. It is nil if a has no pod.
+func (l *lostPods) before(a *Attempt, now actor.Uptime) (refs []*orrerypb.AttemptRef) {
+	if !jobs.RunsPods(a.job) {
+		return nil
+	}
+	*l = slices.DeleteFunc(*l, func(p lostPod) bool { return now.Sub(p.at) > lostPodsFor })
+	for _, p := range *l {
+		if p.execution.GetUid() == a.execution.GetUid() || sharesResource(p.job, a.job) {
+			refs = append(refs, p.ref())
+		}
+	}
+	return refs
+}
+
+func sharesResource(a, b *orrery.Job) bool {
+	for name := range a.Uses {
+		if name != orrery.ResourceSlots && b.Uses[name] > 0 {
+			return true
+		}
+	}
+	return false
+}

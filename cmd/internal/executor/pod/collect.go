@@ -1,0 +1,106 @@
+package pod
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+)
+
+// collector reads what an ended pod has left: the rest of its logs, its exit code and its results.
+type collector struct {
+	*podLogs
+	expectsResults bool
+}
+
+// IsReadable reports whether a member without the attempt's secrets can read the pod's log and results.
+func (p *Pod) IsReadable() bool {
+	kind := p.Metadata.Annotations[resultsKey]
+	return kind == resultsExpected || kind == resultsOptional
+}
+
+// Collect returns the end of the output and the exit of an ended pod that no supervisor of this member holds. ok is false if
+// the pod has succeeded with results that it cannot mask. After ctx has ended, the output says that it is incomplete.
+func (n Namespace) Collect(ctx context.Context, p *Pod) (_ *task.Output, e task.Exit, ok bool) {
+	out := task.TailOnly(nil)
+	logs := &podLogs{ctx: ctx, namespace: n, pod: p.Metadata.Name, out: out}
+	if !p.IsReadable() {
+		logs.withhold("another member has read the pod")
+	}
+	e = collector{logs, p.Metadata.Annotations[resultsKey] != resultsOptional}.collect(view{pod: p})
+	out.Flush()
+	return out, e, !logs.withheld || e.BadResults == nil || p.Outcome() != Succeeded
+}
+
+// collect returns the result of a pod that has ended or is gone, after the rest of its output. v must have the pod.
+func (c collector) collect(v view) task.Exit {
+	p := v.pod
+	isCut := c.complete(p)
+	e := exitOf(v)
+	e.OutputCut = isCut
+	e.Unstarted = !v.ran && p.NeverRan()
+	if e.Reason == "" {
+		c.blame(p.decisive().Name)
+		c.readMessage(p, &e)
+		c.noteOthers(p)
+	}
+	return e
+}
+
+// noteOthers notes each container beside the decisive one that has not succeeded, since the result does not show that.
+func (c collector) noteOthers(p *Pod) {
+	if !p.main().started() {
+		return
+	}
+	for _, other := range p.containers() {
+		switch exit := other.exit(); {
+		case other.Name == p.decisive().Name:
+		case p.isInit(other.Name):
+			if other.RestartCount > 0 {
+				c.out.Note(fmt.Sprintf("the sidecar %s has exited early; restarts: %d", other.Name, other.RestartCount))
+			}
+		case !other.started():
+			c.out.Note("the container " + other.Name + " has not started")
+		case exit == nil:
+			c.out.Note("the container " + other.Name + " was still running, and is stopped")
+		case exit.failed():
+			c.out.Note("the container " + other.Name + " " + exit.describe())
+		}
+	}
+}
+
+// A kubelet silently cuts the termination message of a container, and those of a pod to equal shares.
+const (
+	maxMessage     = 4 << 10
+	maxPodMessages = 12 << 10
+)
+
+func (p *Pod) messageLimit() int {
+	containers := len(p.Spec.Containers) + len(p.Spec.InitContainers) + len(p.Spec.EphemeralContainers)
+	return min(maxMessage, maxPodMessages/max(1, containers))
+}
+
+// readMessage reads the results from the termination message. A program that was written for Kubernetes may leave any
+// text there, which only fails the attempt if results are expected.
+func (c collector) readMessage(p *Pod, e *task.Exit) {
+	message := cmp.Or(p.main().exit(), p.decisive().exit()).Message
+	switch {
+	case message == "":
+		return
+	case c.withheld:
+		e.BadResults = orrery.Invalidf("results: this member can no longer mask the secrets in them")
+		return
+	case len(message) >= p.messageLimit():
+		e.BadResults = orrery.Invalidf("results: Kubernetes has cut $%s at %d bytes; write less, such as the name of a file",
+			orrery.ResultsVariable, p.messageLimit())
+		return
+	}
+	e.Results, e.BadResults = task.ReadResults(strings.NewReader(message), maxMessage, nil)
+	if e.BadResults != nil && !c.expectsResults {
+		e.BadResults = nil
+		c.out.Note("termination message, not read as results: " + task.OneLine(c.out.Masks.Apply(message)))
+	}
+}
