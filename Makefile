@@ -52,23 +52,29 @@ test-soak: ## run the tests named *_soak: long searches and large loads
 test-sandbox: ## run the sandbox's tests named *_long, which only compute
 	LONG=1 $(GOTEST) -count=1 -timeout 1h $(call named,_long) $(sandbox_packages)
 
-KUBE_APISERVER ?= $(CURDIR)/out/kube-apiserver
-apiserver_module = cmd/internal/lab/kubetest/testdata/apiserver
+KUBE ?= $(CURDIR)/out/kube
+kube_module = cmd/internal/lab/kubetest/testdata/kube
+kube_version = $(shell awk '$$1 == "k8s.io/kubernetes" { print $$2 }' $(kube_module)/go.mod)
 
+# Each package starts a cluster of its own, so they run one at a time.
 .PHONY: test-kubernetes
-test-kubernetes: kube-apiserver ## run the tests named *_kubernetes against Kubernetes' API server; needs etcd
-	LONG=1 KUBE_APISERVER=$(KUBE_APISERVER) $(GOTEST) -count=1 -timeout 20m $(call named,_kubernetes) $(call packages_of,_kubernetes)
+test-kubernetes: kube ## run the tests named *_kubernetes on a real node; needs root, cgroup v1, containerd and etcd
+	LONG=1 KUBE=$(KUBE) $(GOTEST) -count=1 -p 1 -timeout 30m $(call named,_kubernetes) $(call packages_of,_kubernetes)
 
 .PHONY: kubelab
-kubelab: kube-apiserver ## keep the Kubernetes of those tests running, to try things by hand
-	KUBE_APISERVER=$(KUBE_APISERVER) go run ./cmd/internal/lab/kubetest/kubelab
+kubelab: kube ## keep the Kubernetes of those tests running, to try things by hand
+	KUBE=$(KUBE) go run ./cmd/internal/lab/kubetest/kubelab
 
-.PHONY: kube-apiserver
-kube-apiserver: $(KUBE_APISERVER)
+.PHONY: kube
+kube: $(KUBE) out/helm
 
-# Optimizing it would take longer than the tests. It appears whole or not at all, since two lanes of CI may build it.
-$(CURDIR)/out/kube-apiserver: $(wildcard $(apiserver_module)/*)
-	CGO_ENABLED=0 go build -C $(apiserver_module) -buildvcs=false -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o $@.$$$$ . && mv $@.$$$$ $@
+# Optimizing them would take longer than the tests. Each appears whole or not at all, since two lanes of CI may build it.
+$(CURDIR)/out/kube: $(wildcard $(kube_module)/*)
+	CGO_ENABLED=0 GOFLAGS= go build -C $(kube_module) -buildvcs=false -gcflags='all=-N -l -dwarf=false' -gcflags=std= \
+		-ldflags='-s -w -X k8s.io/component-base/version.gitVersion=$(kube_version)' -o $@.$$$$ . && mv $@.$$$$ $@
+
+out/helm: deploy/tools.mod
+	go build -modfile=deploy/tools.mod -gcflags='k8s.io/...=-N -l -dwarf=false' -o $@.$$$$ helm.sh/helm/v4/cmd/helm && mv $@.$$$$ $@
 
 .PHONY: test-seeds
 test-seeds: ## run the random tests with a new seed, or with SEED=N
@@ -190,8 +196,8 @@ packages-test: ## install, upgrade, remove and purge this platform's packages un
 
 .PHONY: manifests
 # Kubernetes' types are most of the build, and need no optimization here.
-manifests: ## validate deploy/kubernetes and the chart, check that they are equal, and run the setup commands
-	go run -modfile=deploy/tools.mod -gcflags='k8s.io/...=-N -l -dwarf=false' cmd/internal/lab/manifests/*.go | .ci/kubernetes
+manifests: ## validate deploy/kubernetes and the chart, check that they are equal, and print them
+	go run -modfile=deploy/tools.mod -gcflags='k8s.io/...=-N -l -dwarf=false' cmd/internal/lab/manifests/*.go
 
 .PHONY: image
 image: ## build the container image orrery; it has a shell if the host has a static busybox

@@ -77,7 +77,7 @@ func TestRetryJoinRunsAProgramForEachTry_long(t *testing.T) {
 	server.stopCleanly()
 }
 
-// addServerPod creates a running pod that is not ready, with the address of an agent. No kubelet has its node.
+// addServerPod creates a running pod that is not ready, with the address of an agent. No node gets it.
 func addServerPod(t *testing.T, ns *kubetest.Namespace, app string, cfg config.Config) {
 	type object = map[string]any
 	ip, port, _ := net.SplitHostPort(cfg.BindAddr)
@@ -87,11 +87,9 @@ func addServerPod(t *testing.T, ns *kubetest.Namespace, app string, cfg config.C
 			"labels":      object{"app": app, "role": "server"},
 			"annotations": object{"consul.hashicorp.com/auto-join-port": port},
 		},
-		"spec": object{"nodeName": "elsewhere", "containers": []object{{"name": "orrery", "image": "idle"}}},
+		"spec": object{"schedulerName": "none", "containers": []object{{"name": "orrery", "image": "idle"}}},
 	})
-	status := kubetest.PodStatus{
-		Phase: "Running", PodIP: ip, Conditions: []kubetest.Condition{{Type: "Ready", Status: "False"}},
-	}
+	status := object{"phase": "Running", "podIP": ip, "conditions": []object{{"type": "Ready", "status": "False"}}}
 	err := ns.Admin.Call(t.Context(), kube.Request{
 		Method: "PATCH", Path: ns.Path("pods/" + cfg.NodeName + "/status"),
 		ContentType: "application/merge-patch+json", Body: object{"status": status},

@@ -3,6 +3,7 @@ package executor_test
 import (
 	"fmt"
 	"io"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +13,9 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
+	"github.com/orrery-scheduler/orrery/internal/health"
 	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 func (m *podMember) get(path string, answer any) {
@@ -25,9 +28,35 @@ func (m *podMember) get(path string, answer any) {
 // awaitEnded waits until Kubernetes says that all pods have ended.
 func (m *podMember) awaitEnded() {
 	m.t.Helper()
-	eventually(m.t, "the end of all pods", func() bool {
+	m.until("the end of all pods", func() bool {
 		return !slices.ContainsFunc(m.ns.Pods(), func(p kubetest.Pod) bool { return !p.Status.Ended() })
 	})
+}
+
+// firstLine returns the beginning of a pod's log, or Kubernetes' excuse for having none.
+func (m *podMember) firstLine(pod string) string {
+	query := url.Values{"limitBytes": {"100"}}
+	stream, err := m.ns.Admin.Open(m.t.Context(), kube.Request{Path: m.ns.Path("pods/" + pod + "/log"), Query: query, Accept: "*/*"})
+	if err != nil {
+		return err.Error()
+	}
+	defer stream.Close()
+	text, _ := io.ReadAll(stream)
+	return string(text)
+}
+
+// awaitRotation waits until the log of a pod no longer begins with the line of [awaitFile]. The kubelet has rotated it.
+func (m *podMember) awaitRotation(pod string) {
+	m.t.Helper()
+	m.until("the rotation", func() bool { return !strings.HasPrefix(m.firstLine(pod), "begun") })
+}
+
+// expectRequeued waits until an attempt has ended in a way that lets the leader place it again.
+func (m *podMember) expectRequeued(fence orrery.Fence, cause string) {
+	m.t.Helper()
+	if r := m.expect(fence, orrery.ReasonRefused, health.UnstartedPhrase, cause); !r.Started.IsZero() {
+		m.t.Errorf("attempt %d has started at %v", fence, r.Started)
+	}
 }
 
 // hold keeps the next such request from the server.
@@ -76,9 +105,8 @@ func testPodEndsUnwatched(t *testing.T, m *podMember) {
 	m.crash()
 	m.unblock()
 	m.awaitEnded()
-	deleted := m.ns.Pods()[1].Name
-	m.ns.Delete(deleted)
-	m.ns.RemoveLog(deleted)
+	m.ns.Delete(m.ns.Pods()[1].Name)
+	m.ns.Revoke("get", "pods/log")
 	m.boot()
 	if r := m.expect(1, ""); r.Results["n"] != "1" {
 		t.Errorf("results: %v", r.Results)
@@ -99,14 +127,19 @@ func testPodUnknownSecret(_ *testing.T, m *podMember) {
 	m.expectClean(1)
 }
 
-func testPodRotation(_ *testing.T, m *podMember) {
-	m.begin(m.order(1, awaitFile+"echo later"))
+// overflowLog writes more than the 10 MiB at which a kubelet rotates a log.
+const overflowLog = "yes $(printf %01000d 0) | head -n 11000; "
+
+func testPodRotation(t *testing.T, m *podMember) {
+	m.begin(m.order(1, awaitFile+overflowLog+"until [ -e rotated ]; do sleep 0.2; done; echo later"))
 	m.crash()
-	m.ns.RotateLog(m.ns.Pods()[0].Name)
 	m.unblock()
+	m.awaitRotation(m.ns.Pods()[0].Name)
+	m.touch("rotated")
 	m.boot()
-	m.expect(1, "", "has rotated the log")
-	m.expectOutput(1, "begun\nlater\n")
+	if r := m.expect(1, "", "later\n"); !r.Truncated || !strings.Contains(m.stored(1, spool.Stderr), "has rotated the log") {
+		t.Errorf("no note of the rotation: %q", m.stored(1, spool.Stderr))
+	}
 }
 
 func testDeathBeforeGate(_ *testing.T, m *podMember) {
@@ -115,7 +148,7 @@ func testDeathBeforeGate(_ *testing.T, m *podMember) {
 	m.await(secret.Reached())
 	m.crash()
 	m.boot()
-	m.expect(1, orrery.ReasonRestarted, "never started")
+	m.expectRequeued(1, "has restarted")
 	m.expectClean(0)
 }
 
@@ -124,7 +157,7 @@ func testLateOpening(_ *testing.T, m *podMember) {
 	m.Start(m.order(1, "true"))
 	m.await(opening.Reached())
 	m.killSupervisor()
-	m.expect(1, orrery.ReasonRestarted, "never started")
+	m.expectRequeued(1, "has restarted")
 	opening.Release()
 	m.await(opening.Answered())
 	m.expectClean(0)
@@ -213,7 +246,7 @@ func testCancelTooLate(t *testing.T, m *podMember) {
 	list := m.hold("list", "pods")
 	reads := m.ns.Proxy.Count("get", "pods")
 	m.ns.Proxy.Back()
-	eventually(t, "many tries to stop it", func() bool { return m.ns.Proxy.Count("get", "pods") > reads+7 })
+	m.until("many tries to stop it", func() bool { return m.ns.Proxy.Count("get", "pods") > reads+7 })
 	list.Release()
 	if r := m.expect(1, ""); r.Finished.After(ended) {
 		t.Errorf("it had ended by %v, and is recorded with %v", ended, r.Finished)
@@ -221,22 +254,55 @@ func testCancelTooLate(t *testing.T, m *podMember) {
 	m.expectClean(1)
 }
 
-func testRetryStopsEarlier(t *testing.T, m *podMember) {
-	m.begin(m.order(1, "trap 'touch stopped; exit 1' TERM; "+awaitFile))
+// stopsSlowly is a script that continues after TERM, until unblock is called.
+const stopsSlowly = "trap 'until [ -e unblocked ]; do sleep 0.2; done; touch stopped; exit 0' TERM; echo begun; sleep 1000 & wait"
+
+// checkStartsAfter checks that a member starts an attempt only when it has stopped the pod of another member's.
+func checkStartsAfter(t *testing.T, m *podMember, change func(*orrerypb.RunAttempt)) {
+	m.begin(m.order(1, stopsSlowly, "pod", `{"spec": {"terminationGracePeriodSeconds": 3600}}`))
 	m.crash()
-	m.ns.Freeze()
 	other := newPodMember(t, m.ns, "m2")
-	retry := m.order(2, "test -e stopped")
-	retry.Run.Attempt = wire.FromAttempt(orrery.AttemptID{Execution: 1, N: 2}, 2)
-	other.Start(retry)
+	next := m.order(2, "test -e stopped")
+	change(next.Run)
+	other.Start(next)
 	other.expectWait("of attempt 1 is being stopped")
 	if pods := m.ns.Pods(); len(pods) != 1 {
 		t.Errorf("%d pods while the first one runs", len(pods))
 	}
-	m.ns.Thaw()
+	m.unblock()
 	other.expect(2, "")
 	m.boot()
 	m.expectClean(2)
+}
+
+func asRetry(run *orrerypb.RunAttempt) {
+	run.Attempt = wire.FromAttempt(orrery.AttemptID{Execution: 1, N: 2}, 2)
+}
+
+// The first pod exits with 0 because it is stopped, which is no success that the retry could take.
+func testRetryStopsEarlier(t *testing.T, m *podMember) { checkStartsAfter(t, m, asRetry) }
+
+func testLostPodIsStoppedFirst(t *testing.T, m *podMember) {
+	checkStartsAfter(t, m, func(run *orrerypb.RunAttempt) {
+		run.LostBefore = []*orrerypb.AttemptRef{wire.FromAttempt(orrery.AttemptID{Execution: 1, N: 1}, 1)}
+	})
+}
+
+func testRetryAfterSuccess(t *testing.T, m *podMember) {
+	const script = awaitFile + "echo $PW; echo n=1 >$ORRERY_RESULTS"
+	m.begin(m.order(1, script, "env", "PW=secret://db"))
+	m.crash()
+	m.unblock()
+	m.awaitEnded()
+	other := newPodMember(t, m.ns, "m2")
+	retry := m.order(2, script, "env", "PW=secret://db")
+	asRetry(retry.Run)
+	other.Start(retry)
+	if r := other.expect(2, "", "of an earlier attempt has succeeded", "begun\n[redacted]\n"); r.Results["n"] != "1" {
+		t.Errorf("results: %v", r.Results)
+	}
+	m.boot()
+	m.expectClean(1)
 }
 
 // While requests, answers and supervisors are lost, an attempt either has its own exit code and output, or never ran.
@@ -253,13 +319,13 @@ func testLossyAPI(t *testing.T, m *podMember) {
 			m.boot(withVault(io.Discard))
 		}
 	}
-	eventually(t, "the end of all attempts", func() bool { return m.Count() == 0 })
+	m.until("the end of all attempts", func() bool { return m.Count() == 0 })
 	m.ns.Proxy.SetRule(nil)
 	m.crash()
 	m.boot()
 	ran := 0
 	for i, p := range m.found[:waves*size] {
-		if strings.Contains(string(p.Ended.Output), "never started") {
+		if p.Ended.Reason == orrery.ReasonRefused {
 			continue
 		}
 		ran++

@@ -2,6 +2,7 @@ package executor_test
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -28,6 +29,18 @@ func TestPods_kubernetes(t *testing.T) {
 		"restricted":                testPodRestricted,
 		"full quota":                testPodQuota,
 		"timeout and cancel":        testPodTermination,
+		"all containers":            testPodEndsWithAll,
+		"logs of other containers":  testLogsOfOtherContainers,
+		"a crashing sidecar":        testCrashingSidecar,
+		"warnings":                  testPodWarnings,
+		"out of memory":             testPodOutOfMemory,
+		"a cancelled script":        testCancelledScript,
+		"a long log":                testLongLog,
+		"drained before its start":  testDrainedBeforeStart,
+		"drained while it starts":   testDrainedWhileStarting,
+		"evicted by its node":       testEvictedByNode,
+		"a retry after a success":   testRetryAfterSuccess,
+		"a lost pod with the turn":  testLostPodIsStoppedFirst,
 		"evicted or deleted":        testPodEvicted,
 		"restarts":                  testPodSurvives,
 		"ends unwatched":            testPodEndsUnwatched,
@@ -72,6 +85,16 @@ func (m *podMember) boot(change ...func(*executor.Config)) {
 	})...)
 }
 
+// until is like eventually, but leaves the processors to Kubernetes.
+func (m *podMember) until(what string, ok func() bool) {
+	m.t.Helper()
+	for deadline := time.Now().Add(2 * within); !ok(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			m.t.Fatalf("timed out waiting for %s; the waits are %v", what, m.Waits())
+		}
+	}
+}
+
 // crash ends the agent and its supervisor.
 func (m *podMember) crash() {
 	m.Close()
@@ -93,10 +116,18 @@ func (m *podMember) order(fence uint64, script string, options ...string) actors
 // awaitFile is a script that writes "begun", and continues once unblock is called.
 const awaitFile = "echo begun; while [ ! -e unblocked ]; do sleep 0.2; done; "
 
-func (m *podMember) unblock() {
-	if err := os.WriteFile(filepath.Join(m.shared, "unblocked"), nil, 0o600); err != nil {
+func (m *podMember) unblock() { m.touch("unblocked") }
+
+func (m *podMember) touch(name string) {
+	if err := os.WriteFile(filepath.Join(m.shared, name), nil, 0o600); err != nil {
 		m.t.Fatal(err)
 	}
+}
+
+// work returns the words that pods have appended to the file work.
+func (m *podMember) work() []string {
+	text, _ := os.ReadFile(filepath.Join(m.shared, "work")) // it appears with the first
+	return strings.Fields(string(text))
 }
 
 // begin starts an attempt, and waits for its first line.
@@ -126,7 +157,7 @@ func (m *podMember) expect(fence orrery.Fence, reason orrery.Reason, parts ...st
 
 func (m *podMember) expectWait(text string) {
 	m.t.Helper()
-	eventually(m.t, "a wait for "+text, func() bool {
+	m.until("a wait for "+text, func() bool {
 		return slices.ContainsFunc(m.Waits(), func(w executor.Wait) bool { return strings.Contains(w.Text, text) })
 	})
 }
@@ -134,7 +165,7 @@ func (m *podMember) expectWait(text string) {
 // expectClean checks that nothing is left, and that n pods have run, each once.
 func (m *podMember) expectClean(n int) {
 	m.t.Helper()
-	eventually(m.t, "an empty namespace", func() bool { return len(m.ns.Pods())+len(m.ns.Secrets()) == 0 })
+	m.until("an empty namespace", func() bool { return len(m.ns.Pods())+len(m.ns.Secrets()) == 0 })
 	starts := m.ns.Starts()
 	for name, count := range starts {
 		if count != 1 {
@@ -147,9 +178,12 @@ func (m *podMember) expectClean(n int) {
 }
 
 func testPodOptions(t *testing.T, m *podMember) {
+	if err := errors.Join(os.Chmod(filepath.Dir(m.shared), 0o755), os.Chmod(m.shared, 0o755)); err != nil { // for its user
+		t.Fatal(err)
+	}
 	p := m.order(1, awaitFile+`echo "$A $B $C $PW"; echo n=3 >$ORRERY_RESULTS`,
 		"env", `{"A": "$$ $(ORRERY_JOB)", "PW": "secret://db"}`, "login", `ci:{{secret "db"}}`,
-		"mem_limit", "512MB", "cpus", "0.5", "user", "7:8", "pull", "always", "timeout", "1h",
+		"image", "registry.example.com/private", "mem_limit", "512MB", "cpus", "500m", "user", "7:8", "pull", "Always", "timeout", "1h",
 		"pod", `{"metadata": {"labels": {"app": "x"}}, "spec": {"containers": [{"name": "z", "args": ["dropped"], "env": [
 			{"name": "A", "value": "replaced"}, {"name": "B", "value": "$(customer)"}, {"name": "C", "value": "{{param \"customer\"}}"}
 		]}, {"name": "a-sidecar", "image": "idle"}]}}`)
@@ -187,7 +221,7 @@ func testPodEnds(t *testing.T, m *podMember) {
 	}{
 		{m.order(1, "printf half; exit 3"), orrery.ReasonExit, []string{"exit status 3; output:\nhalf"}},
 		{m.order(2, "/no/program", "shell", ""), failed, []string{"/no/program", "; check its command"}},
-		{m.order(3, "seq -f n%g=1 1000 >$ORRERY_RESULTS"), orrery.ReasonResults, []string{"cut $ORRERY_RESULTS at 4096"}},
+		{m.order(3, "seq 1000 | sed s/.*/n\\&=1/ >$ORRERY_RESULTS"), orrery.ReasonResults, []string{"cut $ORRERY_RESULTS at 4096"}},
 		{m.order(4, "echo all done >$ORRERY_RESULTS"), orrery.ReasonResults, nil},
 		{m.order(5, "echo all done >/dev/termination-log"), "", []string{"not read as results: all done"}},
 		{
@@ -207,7 +241,7 @@ func testPodEnds(t *testing.T, m *podMember) {
 		{
 			m.order(11, "true", "pod", spec(`"initContainers": [
 				{"name": "fetch", "image": "sh", "command": ["sh", "-c", "echo no $ORRERY_JOB; exit 4"]}]`)),
-			orrery.ReasonExit, []string{"init container fetch: exit status 4; output:\nno backup"},
+			orrery.ReasonExit, []string{"init container fetch: exit status 4; output:\n[fetch] no backup"},
 		},
 		{m.order(12, "", "shell", "", "entrypoint", "echo", "args", `["$ORRERY_JOB", "$$$$"]`), "", []string{"backup $$\n"}},
 		{m.order(13, "true", "namespace", "of-a-plugin"), failed, []string{"has no such option"}},
@@ -216,14 +250,17 @@ func testPodEnds(t *testing.T, m *podMember) {
 			m.order(15, "true", "pod", spec(`"containers": [{}, {"name": "b", "image": "missing"}]`)),
 			"", []string{"the container b has not started"},
 		},
+		{m.order(16, "true", "image", "registry.example.com/private", "start_timeout", "15s"), failed, []string{"cannot pull the image"}},
 	}
-	for _, c := range cases {
-		m.Start(c.order)
+	for some := range slices.Chunk(cases, 8) { // more would slow the node down beyond their timeouts
+		for _, c := range some {
+			m.Start(c.order)
+		}
+		for _, c := range some {
+			m.expect(orrery.Fence(c.order.Run.Attempt.Fence), c.reason, c.output...)
+		}
 	}
-	for i, c := range cases {
-		m.expect(orrery.Fence(i+1), c.reason, c.output...)
-	}
-	eventually(t, "an empty namespace", func() bool { return len(m.ns.Pods()) == 0 })
+	m.until("an empty namespace", func() bool { return len(m.ns.Pods()) == 0 })
 }
 
 func testPodItems(_ *testing.T, m *podMember) {
@@ -271,7 +308,7 @@ func testPodQuota(t *testing.T, m *podMember) {
 	m.begin(m.order(1, awaitFile))
 	m.Start(m.order(2, "echo second"))
 	m.expectWait("exceeded quota")
-	eventually(t, "one attempt that needs its member", func() bool { return m.Dependent() == 1 })
+	m.until("one attempt that needs its member", func() bool { return m.Dependent() == 1 })
 	m.Start(m.order(3, "true", "start_timeout", "8s"))
 	m.expect(3, orrery.ReasonStartFailed, "of 8s: cannot create the pod: exceeded quota", "; raise the quota")
 	m.unblock()

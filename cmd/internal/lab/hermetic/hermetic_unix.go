@@ -26,7 +26,7 @@ const heapGrowth = 400
 // kept matches the variables of the caller that tests inherit.
 var kept = regexp.MustCompile(`^(` + strings.Join([]string{
 	`PATH|TMPDIR|DOCKER_HOST|XDG_RUNTIME_DIR|SUDO_UID|SSL_CERT_(FILE|DIR)`, // tools
-	`KUBE_APISERVER`, // a server that is already built
+	`KUBE`, // a Kubernetes that is already built
 	`GO(ROOT|FLAGS|TOOLCHAIN|TMPDIR|WORK|CACHEPROG|COVERDIR)|CGO_\w+|CC`, // builds
 	`GO(PROXY|NOPROXY|PRIVATE|SUMDB|NOSUMDB|INSECURE|AUTH)`,              // downloads
 	`GO(DEBUG|MAXPROCS|RACE|TRACEBACK)`,                                  // debugging

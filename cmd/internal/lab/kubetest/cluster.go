@@ -1,22 +1,23 @@
-//go:build unix
+//go:build linux
 
 package kubetest
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/source"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
-	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network/networktest"
 )
 
 const (
@@ -33,111 +34,116 @@ type T interface {
 	Fatalf(format string, args ...any)
 }
 
+// NodeName is the name of the real node.
+const NodeName = "node"
+
 // Cluster is a running Kubernetes. Parallel tests may share it.
 type Cluster struct {
-	URL             string       // of the API server
+	URL             string       // of the API server, on loopback
 	Admin           *kube.Client // has all rights
 	AdminKubeconfig string       // the path of its file
 
 	root        string // of the repository
 	certificate certificate
-	node        *node
+	machine     *machine
 	namespaces  atomic.Int64 // how many were created
 }
 
 // Start runs a cluster until the test ends. It skips the test unless LONG is set. The test's name must end in
-// _kubernetes. The server is $KUBE_APISERVER, or else the one that `make kube-apiserver` has built.
+// _kubernetes. The programs are in $KUBE, or else in the file that `make kube` has built.
 func Start(t testing.TB) *Cluster {
 	t.Helper()
 	longtest.Kubernetes(t)
-	if _, err := exec.LookPath("etcd"); err != nil {
-		longtest.Missing(t, "etcd", "apt-get install etcd-server")
+	for _, need := range []struct{ tool, file, cure string }{
+		{"etcd", "etcd", "apt-get install etcd-server"},
+		{"containerd", "containerd", "apt-get install containerd"},
+		{"cni", "/usr/lib/cni/bridge", "apt-get install containernetworking-plugins"},
+		{"busybox", "busybox", "apt-get install busybox-static"},
+	} {
+		if _, err := exec.LookPath(need.file); err != nil {
+			longtest.Missing(t, need.tool, need.cure)
+		}
 	}
-	return StartOn(t, networktest.Port(t))
+	if _, err := os.Stat("/sys/fs/cgroup/memory/tasks"); err != nil || os.Geteuid() != 0 {
+		longtest.Missing(t, "cgroups", "the node needs root and cgroup v1")
+	}
+	return Run(t)
 }
 
-// StartOn is like [Start] with the API server on a given port, and never skips.
-func StartOn(t T, port string) *Cluster {
+// Run is like [Start], but never skips.
+func Run(t T) *Cluster {
 	t.Helper()
 	tree, err := source.Find(context.Background())
 	must(t, err)
-	c := &Cluster{URL: "https://127.0.0.1:" + port, root: tree.Root, certificate: newCertificate(t)}
+	program := cmp.Or(os.Getenv("KUBE"), filepath.Join(tree.Root, "out", "kube"))
+	if _, err := os.Stat(program); err != nil {
+		t.Fatalf("%v: build it with `make kube`, or name another in KUBE", err)
+	}
+	c := &Cluster{root: tree.Root, certificate: newCertificate(t)}
 	token := rand.Text()
-	c.AdminKubeconfig = c.certificate.kubeconfig(t, c.URL, token, "default")
+	c.machine = startMachine(t, program, map[string][]byte{
+		"cert":       c.certificate.public,
+		"key":        c.certificate.private,
+		"tokens":     []byte(token + ",admin,admin,system:masters\n"),
+		"kubeconfig": c.certificate.kubeconfig("https://"+apiIP, token, "default"),
+	})
+	c.URL = "https://" + c.machine.forward(t, apiIP+":443")
+	c.AdminKubeconfig = writeKubeconfig(t, c.certificate.kubeconfig(c.URL, token, "default"))
 	c.Admin, err = kube.Connect(c.AdminKubeconfig)
 	must(t, err)
 	t.Cleanup(c.Admin.Close)
-	c.startServers(t, port, token)
-	c.node = startNode(t, c.Admin, c.certificate)
+	serveImages(t, c.machine)
+	serveNames(t, c.machine, c.Admin)
+	c.awaitReady(t)
 	return c
 }
 
-func (c *Cluster) startServers(t T, port, token string) {
+func (c *Cluster) awaitReady(t T) {
 	t.Helper()
-	program := os.Getenv("KUBE_APISERVER")
-	if program == "" {
-		program = filepath.Join(c.root, "out", "kube-apiserver")
+	ask := func(path string, answer any) error {
+		c.machine.check(t)
+		return c.Admin.Call(context.Background(), get(path), answer)
 	}
-	if _, err := os.Stat(program); err != nil {
-		t.Fatalf("%v: build it with `make kube-apiserver`, or name another in KUBE_APISERVER", err)
-	}
-	dir := t.TempDir()
-	must(t, os.Chmod(dir, 0o700)) // etcd asks for no password
-	must(t, os.WriteFile(filepath.Join(dir, "cert"), c.certificate.public, 0o600))
-	must(t, os.WriteFile(filepath.Join(dir, "key"), c.certificate.private, 0o600))
-	must(t, os.WriteFile(filepath.Join(dir, "tokens"), []byte(token+",admin,admin,system:masters\n"), 0o600))
-
-	const clients, peers = "unix://clients:0", "unix://peers:0" // sockets in dir; etcd demands a port
-	checkEtcd := startServer(t, dir, "etcd", "--data-dir=data", "--unsafe-no-fsync", "--enable-grpc-gateway=false",
-		"--listen-client-urls="+clients, "--advertise-client-urls="+clients,
-		"--listen-peer-urls="+peers, "--initial-advertise-peer-urls="+peers, "--initial-cluster=default="+peers)
-	await(t, "etcd", func() error {
-		checkEtcd()
-		_, err := os.Stat(filepath.Join(dir, "clients:0"))
-		return err
-	})
-	checkServer := startServer(t, dir, program, "--etcd-servers="+clients,
-		"--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--secure-port="+port,
-		"--tls-cert-file=cert", "--tls-private-key-file=key", "--token-auth-file=tokens", "--authorization-mode=RBAC",
-		"--service-account-key-file=key", "--service-account-signing-key-file=key", "--service-account-issuer="+c.URL,
-		"--kubelet-certificate-authority=cert", "--kubelet-preferred-address-types=InternalIP",
-		"--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.0.0.0/24")
-	await(t, "the API server", func() error {
-		checkEtcd()
-		checkServer()
-		return c.Admin.Call(context.Background(), get("/readyz"), nil)
-	})
-}
-
-// startServer runs a program until the test ends. check fails the test if the program has ended.
-func startServer(t T, dir, program string, args ...string) (check func()) {
-	log, err := os.Create(filepath.Join(dir, filepath.Base(program)+".log"))
-	must(t, err)
-	defer log.Close()
-	cmd := exec.Command(program, args...)
-	cmd.Dir = dir
-	cmd.Env = []string{"GOGC=400"} // trades memory for processor time
-	cmd.Stdout = log
-	cmd.Stderr = log
-	p, err := startProcess(cmd)
-	must(t, err)
-	t.Cleanup(func() {
-		p.signal(syscall.SIGKILL)
-		p.wait()
-	})
-	return func() {
-		select {
-		case <-p.done:
-			t.Fatalf("%s ended with exit code %d:\n%s", program, p.wait(), tail(log.Name(), 4096))
-		default:
+	await(t, "the API server", func() error { return ask("/readyz", nil) })
+	must(t, os.WriteFile(c.machine.path("api-is-ready"), nil, 0o600))
+	await(t, "the node", func() error {
+		var node struct{ Spec struct{ Taints []any } } // a new node has one until it is ready
+		if err := ask("/api/v1/nodes/"+NodeName, &node); err != nil || node.Spec.Taints == nil {
+			return err
 		}
-	}
+		return errors.New("it is not ready")
+	})
 }
 
-// tail returns the last bytes of a file, or "" if it cannot be read.
-func tail(path string, size int) string {
-	text, _ := os.ReadFile(path)
-	return string(text[max(0, len(text)-size):])
+// Env returns the variables with which the commands kubectl and helm reach the cluster as its admin.
+func (c *Cluster) Env() []string {
+	path := c.machine.path("bin") + ":" + os.Getenv("PATH") + ":" + filepath.Join(c.root, "out")
+	return []string{"KUBECONFIG=" + c.AdminKubeconfig, "PATH=" + path}
+}
+
+// Kubectl runs kubectl as the admin, and returns its stdout and stderr. It fails the test unless kubectl succeeds.
+func (c *Cluster) Kubectl(t T, args ...string) string {
+	t.Helper()
+	cmd := exec.Command(c.machine.path("bin/kubectl"), args...)
+	cmd.Env = append(os.Environ(), c.Env()...)
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("kubectl %q: %v: %s", args, err, output)
+	}
+	return string(output)
+}
+
+// Forward returns an address on loopback that leads to the IP address and port of a pod, until the test ends.
+func (c *Cluster) Forward(t T, to string) string { return c.machine.forward(t, to) }
+
+// LoadImage gives the node the image in an archive of `docker save`.
+func (c *Cluster) LoadImage(t T, archive io.Reader) {
+	t.Helper()
+	cmd := exec.Command("ctr", "--address", c.machine.path("containerd.sock"), "--namespace", "k8s.io", "images", "import", "-")
+	cmd.Stdin = archive
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("ctr images import: %v: %s", err, output)
+	}
 }
 
 // await calls try until it succeeds.

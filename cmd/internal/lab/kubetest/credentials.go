@@ -1,4 +1,4 @@
-//go:build unix
+//go:build linux
 
 package kubetest
 
@@ -25,7 +25,7 @@ import (
 // validFor is how long certificates and tokens last: longer than anyone tries things by hand.
 const validFor = 7 * 24 * time.Hour
 
-// certificate is signed by itself, for 127.0.0.1. All servers of a cluster share it.
+// certificate is signed by itself, for loopback and the addresses of the machine. All servers of a cluster share it.
 type certificate struct{ public, private []byte } // PEM
 
 func newCertificate(t T) certificate {
@@ -35,7 +35,7 @@ func newCertificate(t T) certificate {
 		Subject:               pkix.Name{CommonName: "kubetest"},
 		NotBefore:             time.Unix(0, 0),
 		NotAfter:              time.Now().Add(validFor),
-		IPAddresses:           []net.IP{net.IPv4(127, 0, 0, 1)},
+		IPAddresses:           []net.IP{net.IPv4(127, 0, 0, 1), net.ParseIP(nodeIP), net.ParseIP(apiIP)},
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 	}
@@ -49,11 +49,11 @@ func newCertificate(t T) certificate {
 	}
 }
 
-// serve serves HTTP/2 and HTTP/1.1 on loopback until the test ends.
-func (c certificate) serve(t T, handler http.Handler) *httptest.Server {
+// serve serves HTTP/2 and HTTP/1.1 until the test ends.
+func (c certificate) serve(t T, listener net.Listener, handler http.Handler) *httptest.Server {
 	pair, err := tls.X509KeyPair(c.public, c.private)
 	must(t, err)
-	server := httptest.NewUnstartedServer(handler)
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler}}
 	server.EnableHTTP2 = true
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, NextProtos: []string{"h2", "http/1.1"}}
 	server.Config.ErrorLog = log.New(io.Discard, "", 0) // clients are killed on purpose
@@ -62,16 +62,19 @@ func (c certificate) serve(t T, handler http.Handler) *httptest.Server {
 	return server
 }
 
-// kubeconfig writes a file, and returns its path.
-func (c certificate) kubeconfig(t T, server, token, namespace string) string {
-	text := fmt.Sprintf(`apiVersion: v1
+func (c certificate) kubeconfig(server, token, namespace string) []byte {
+	return fmt.Appendf(nil, `apiVersion: v1
 kind: Config
 current-context: test
 contexts: [{name: test, context: {cluster: test, user: test, namespace: %q}}]
 clusters: [{name: test, cluster: {server: %q, certificate-authority-data: %q}}]
 users: [{name: test, user: {token: %q}}]
 `, namespace, server, base64.StdEncoding.EncodeToString(c.public), token)
+}
+
+// writeKubeconfig writes a file, and returns its path.
+func writeKubeconfig(t T, text []byte) string {
 	path := filepath.Join(t.TempDir(), "kubeconfig")
-	must(t, os.WriteFile(path, []byte(text), 0o600))
+	must(t, os.WriteFile(path, text, 0o600))
 	return path
 }

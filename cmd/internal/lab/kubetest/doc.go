@@ -1,14 +1,13 @@
-// Package kubetest runs Kubernetes for tests: the real kube-apiserver with RBAC and Debian's etcd, on this machine
-// alone. A [Namespace] has an account with the chart's Role, whose requests pass through a [Proxy] that loses and
-// delays them.
+// Package kubetest runs a real Kubernetes with one node for tests: the API server, the scheduler, the controller manager,
+// the kubelet and containerd. They are confined to namespaces and cgroups of their own, and reach no other machine. That
+// needs root and cgroup v1.
 //
-// The scheduler, the kubelet, the garbage collector and the controller of quotas are imitations. The one node runs
-// each container's command and arguments as a process of this machine, without isolation:
+// A [Namespace] has an account with the chart's Role, whose requests pass through a [Proxy] that loses and delays them.
 //
-//   - An image whose name contains "missing" cannot be pulled. The image "idle" starts no process: it logs "idle", and
-//     runs until [Namespace.EndIdle] or its deletion. Other images are ignored, so they have no entrypoint.
-//   - The termination message and volumes of Secrets are temporary files. Their paths in the container are replaced
-//     in arguments and in the values of variables. Other volumes, users, limits and probes are ignored.
-//   - A nodeSelector can ask for kubernetes.io/os=linux and kubernetes.io/hostname=node. Any other is unschedulable.
-//   - No container is restarted. A process is not PID 1, so TERM ends it even without a handler.
+// Every container has this process's folder for temporary files at the same path, so a test can count work in files. A
+// registry serves busybox under any name of an image, except that:
+//
+//   - a name that contains "missing" cannot be pulled
+//   - a name that contains "private" needs a login with the user "ci"
+//   - the image "idle" logs "idle", and runs until it is stopped
 package kubetest

@@ -1,11 +1,10 @@
-//go:build unix
+//go:build linux
 
 package kubetest
 
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -40,7 +39,7 @@ type Namespace struct {
 	Proxy      *Proxy
 
 	t        T
-	node     *node
+	cluster  *Cluster
 	rules    []roleRule
 	hasQuota bool
 }
@@ -48,12 +47,11 @@ type Namespace struct {
 // Namespace creates a namespace. Pods that the test leaves in it run until the cluster ends.
 func (c *Cluster) Namespace(t T) *Namespace {
 	t.Helper()
-	n := &Namespace{Name: fmt.Sprint("jobs-", c.namespaces.Add(1)), Admin: c.Admin, t: t, node: c.node}
+	n := &Namespace{Name: fmt.Sprint("jobs-", c.namespaces.Add(1)), Admin: c.Admin, t: t, cluster: c}
 	text, err := os.ReadFile(filepath.Join(c.root, rulesFile))
 	must(t, err)
 	must(t, yaml.UnmarshalStrict(text, &n.rules))
 	n.call(post("/api/v1/namespaces", object{"metadata": named(n.Name)}), nil)
-	n.Create("serviceaccounts", object{"metadata": named("default")})
 	n.Create("serviceaccounts", object{"metadata": named(account)})
 	n.call(post(n.rbacPath("roles"), object{"metadata": named(account), "rules": n.rules}), nil)
 	n.call(post(n.rbacPath("rolebindings"), object{
@@ -62,11 +60,12 @@ func (c *Cluster) Namespace(t T) *Namespace {
 		"subjects": []object{{"kind": "ServiceAccount", "name": account, "namespace": n.Name}},
 	}), nil)
 	n.awaitRight("create", "pods", true)
+	n.awaitAdmission(true) // a controller creates the default account of pods
 	var issued struct{ Status struct{ Token string } }
 	request := object{"spec": object{"expirationSeconds": int(validFor / time.Second)}}
 	n.call(post(n.Path("serviceaccounts/"+account+"/token"), request), &issued)
 	n.Proxy = startProxy(t, c)
-	n.Kubeconfig = c.certificate.kubeconfig(t, n.Proxy.server.URL, issued.Status.Token, n.Name)
+	n.Kubeconfig = writeKubeconfig(t, c.certificate.kubeconfig(n.Proxy.server.URL, issued.Status.Token, n.Name))
 	return n
 }
 
@@ -104,11 +103,20 @@ func (n *Namespace) Secrets() []Secret {
 	return secrets
 }
 
-// Starts returns how often the first container of a pod was started, by the pod's name, also for pods that are gone.
+// Starts returns how often each pod has started a container, by the pod's name, also for pods that are gone. Of several
+// containers, the one with the most starts counts.
 func (n *Namespace) Starts() map[string]int {
-	n.node.mu.Lock()
-	defer n.node.mu.Unlock()
-	return maps.Clone(n.node.starts[n.Name])
+	starts := map[string]int{}
+	for names, count := range n.cluster.machine.starts(n.Name) {
+		starts[names[0]] = max(starts[names[0]], count)
+	}
+	return starts
+}
+
+// Kubectl is [Cluster.Kubectl] in the namespace.
+func (n *Namespace) Kubectl(args ...string) string {
+	n.t.Helper()
+	return n.cluster.Kubectl(n.t, append([]string{"--namespace", n.Name}, args...)...)
 }
 
 // Delete deletes a pod with its own grace, like `kubectl delete --wait=false`.
@@ -123,62 +131,26 @@ func (n *Namespace) Evict(pod string) {
 	n.Create("pods/"+pod+"/eviction", object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": named(pod)})
 }
 
-// RotateLog hides what a pod has logged so far from later requests. Open streams continue.
-func (n *Namespace) RotateLog(pod string) {
-	n.t.Helper()
-	n.changeLogs(pod, func(c *logContent) { c.first = len(c.entries) })
-}
-
-// RemoveLog acts as if the kubelet had removed a pod's containers, which it does to a deleted pod in spite of
-// finalizers. Later requests for the log get the status 200, and an error text without a timestamp.
-func (n *Namespace) RemoveLog(pod string) {
-	n.t.Helper()
-	n.changeLogs(pod, func(c *logContent) { c.removed = true })
-}
-
-func (n *Namespace) changeLogs(pod string, change func(*logContent)) {
-	n.t.Helper()
-	containers := n.node.containers(n.Name, pod)
-	if len(containers) == 0 {
-		n.t.Fatalf("kubetest: the node has no pod %s", pod)
-	}
-	for _, c := range containers {
-		c.log.change(change)
-	}
-}
-
-// Freeze stops the kubelet for this namespace, after the steps that it has begun. It starts, stops and reports
-// nothing, and logs hang. Processes continue, and pods are still bound.
-func (n *Namespace) Freeze() { n.node.setFrozen(n.Name, true) }
-
-// Thaw undoes [Namespace.Freeze].
-func (n *Namespace) Thaw() { n.node.setFrozen(n.Name, false) }
-
-// EndIdle ends the running containers of the image "idle" with an exit code, and returns their number.
-func (n *Namespace) EndIdle(code int) (ended int) {
-	for _, c := range n.node.containers(n.Name, "") {
-		if c.spec.Image == idleImage && c.exit(code) {
-			ended++
-		}
-	}
-	return ended
-}
-
-// SetQuota limits the number of pods with the quota "pods". The first call returns when admission enforces it; a
-// change may take a moment longer. A pod's place is free within two seconds of its end.
+// SetQuota limits the number of pods with the quota "pods", and waits until its controller has counted them.
 func (n *Namespace) SetQuota(pods int) {
 	n.t.Helper()
-	hard := object{"pods": strconv.Itoa(pods)}
 	path := n.Path("resourcequotas/pods")
 	if !n.hasQuota {
 		n.hasQuota = true
-		n.Create("resourcequotas", object{"metadata": named("pods")})
-		full := object{"hard": object{"pods": "0"}, "used": object{"pods": quotaUsed(n.Pods())}}
-		n.call(patch(path+"/status", object{"status": full}), nil)
-		n.awaitAdmission(false)
+		n.Create("resourcequotas", object{"metadata": named("pods"), "spec": object{"hard": object{"pods": "0"}}})
+		n.awaitAdmission(false) // it reads from a cache, which now has the quota
 	}
-	n.call(patch(path, object{"spec": object{"hard": hard}}), nil)
-	n.call(patch(path+"/status", object{"status": object{"hard": hard}}), nil)
+	n.call(patch(path, object{"spec": object{"hard": object{"pods": strconv.Itoa(pods)}}}), nil)
+	await(n.t, "the quota", func() error {
+		var quota struct {
+			Status struct{ Hard struct{ Pods string } }
+		}
+		n.call(get(path), &quota)
+		if quota.Status.Hard.Pods != strconv.Itoa(pods) {
+			return fmt.Errorf("it is still %q", quota.Status.Hard.Pods)
+		}
+		return nil
+	})
 }
 
 // SetLabel labels the namespace. After pod-security.kubernetes.io/enforce, it waits until admission follows.
@@ -210,8 +182,8 @@ func (n *Namespace) awaitAdmission(want bool) {
 	})
 }
 
-// Revoke takes one right from the account, such as "get" on "pods/log", and waits until that holds. Open streams
-// continue. restore gives back the chart's whole Role, and so does the next call before it takes another right.
+// Revoke takes one right from the account, such as "get" on "pods/log", and waits until that holds. Open
+// streams continue. restore gives back the chart's whole Role, and so does the next call before it takes another right.
 func (n *Namespace) Revoke(verb, resource string) (restore func()) {
 	n.t.Helper()
 	var left []roleRule

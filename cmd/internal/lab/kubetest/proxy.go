@@ -1,4 +1,4 @@
-//go:build unix
+//go:build linux
 
 package kubetest
 
@@ -7,6 +7,7 @@ import (
 	"context"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -34,7 +35,9 @@ func startProxy(t T, c *Cluster) *Proxy {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &Proxy{ctx: ctx, upstream: c.URL, counts: map[[2]string]int{}}
 	p.cut, p.cutNow = context.WithCancel(ctx)
-	p.server = c.certificate.serve(t, http.HandlerFunc(p.serve))
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	p.server = c.certificate.serve(t, listener, http.HandlerFunc(p.serve))
 	t.Cleanup(p.server.Client().CloseIdleConnections)
 	t.Cleanup(cancel)
 	return p

@@ -7,7 +7,7 @@
 //	TestName_alone       make test-alone: the same, for tests that measure time or need idle processors
 //	TestName_soak        make test-soak: long searches and large loads, before a release
 //	TestName_upgrade     make upgrade-test, which builds the former releases
-//	TestName_kubernetes  make test-kubernetes, which builds Kubernetes' API server
+//	TestName_kubernetes  make test-kubernetes, which builds Kubernetes
 //
 // Tests skip themselves only through this package, heavytest or -short, so each of them runs in `.ci/run release`.
 package longtest
@@ -51,7 +51,7 @@ func Kubernetes(t testing.TB) {
 	t.Helper()
 	requireSuffix(t, "_kubernetes")
 	if os.Getenv("LONG") == "" {
-		t.Skip("needs Kubernetes' API server: make test-kubernetes runs it")
+		t.Skip("needs Kubernetes: make test-kubernetes runs it")
 	}
 }
 

@@ -1,7 +1,7 @@
-//go:build unix
+//go:build linux
 
 // Kubelab keeps the Kubernetes of package kubetest running until it is interrupted, and prints how to reach it. Run it
-// in a checkout, with `make kubelab`. Pods are processes of the caller, without isolation.
+// in a checkout, with `make kubelab`. It needs root.
 package main
 
 import (
@@ -9,10 +9,10 @@ import (
 	"flag"
 	"fmt"
 	"log"
-	"net"
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
@@ -25,13 +25,12 @@ func main() {
 	defer stop()
 	var p program
 	defer p.cleanUp()
-	cluster := kubetest.StartOn(&p, p.freePort())
+	cluster := kubetest.Run(&p)
 	namespace := cluster.Namespace(&p)
 	if *quota >= 0 {
 		namespace.SetQuota(*quota)
 	}
-	fmt.Printf("NAMESPACE=%s\nMEMBER_KUBECONFIG=%s\nADMIN_KUBECONFIG=%s\n",
-		namespace.Name, namespace.Kubeconfig, cluster.AdminKubeconfig)
+	fmt.Printf("NAMESPACE=%s\nMEMBER_KUBECONFIG=%s\n%s\n", namespace.Name, namespace.Kubeconfig, strings.Join(cluster.Env(), "\n"))
 	<-ctx.Done()
 }
 
@@ -60,13 +59,4 @@ func (p *program) cleanUp() {
 	for _, f := range slices.Backward(p.cleanups) {
 		f()
 	}
-}
-
-func (p *program) freePort() string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		p.Fatalf("%v", err)
-	}
-	defer listener.Close()
-	return fmt.Sprint(listener.Addr().(*net.TCPAddr).Port)
 }

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"time"
 
+	"github.com/orrery-scheduler/orrery/cmd/internal/api"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 )
@@ -34,13 +36,13 @@ func podsOfASilentMember(s podSite) {
 	if x := s.ended("retried"); x.Attempt != 2 || x.ExitCode != 7 {
 		s.t.Errorf("the retry ended as %+v", x)
 	}
-	s.hasPods("cancelled:Failed", "exclusive:Failed", "harmless:Running", "patient:Running", "retried:Failed")
+	s.endsAs("cancelled", "cancelled") // m1 has reported the pods that were stopped, and has released them
+	s.hasPods("harmless:Running", "patient:Running")
 
 	s.finish("harmless")
 	s.finish("patient")
 	s.up()
 	s.endsWhole("patient")
-	s.endsAs("cancelled", "cancelled")
 	s.shows("execution list harmless", "failed") // no longer lost
 	s.isClean(6)
 }
@@ -57,9 +59,7 @@ func podsOfADeletedMember(s podSite) {
 	s.orrery("member delete m2 --addr " + s.Member("m3").URL()) // not the leader
 	s.endsAs("runs", "lost")
 	s.isClean(2)
-	s.await("the logs", `removed an abandoned pod.*job=ends.*exit_code=7`, func() (string, error) {
-		return s.Tail(tailLines), nil
-	})
+	s.shows("execution list ends", `failed .* 7 `) // no longer lost
 }
 
 func podAfterALostDisk(s podSite) {
@@ -72,6 +72,90 @@ func podAfterALostDisk(s podSite) {
 	s.gets("/v1/status", "execution "+id+" of cancelled may still run")
 	s.orrery("execution cancel " + id)
 	s.hasPods("open:Running")
+	s.finish("open")
+	if x := s.ended("open"); x.ExitCode != 7 {
+		s.t.Errorf("it ended as %+v", x)
+	}
+	s.isClean(2)
+}
+
+// A drain takes a member together with its pods, and the member cannot return before the drain has ended.
+func podOfADrainedMember(s podSite) {
+	s.feed(fmt.Sprintf(`
+name: measure
+kill_grace: 1s
+schedule: "@manually"
+%s
+kubernetes: {image: app, command: 'until [ -e %s ]; do sleep 0.2; done; echo rows=3 >$ORRERY_RESULTS'}
+---
+{name: bill, kill_grace: 1s, needs: [measure], params: {rows: {}}, command: 'test $rows = 3'}
+`, onM2, s.endFile("measure")), "job apply -f -")
+	s.orrery("job run measure")
+	s.begin("evicted", onM2)
+	s.hasPods("evicted:Running", "measure:Running")
+	s.stopContainer(s.Member("m2"))
+	s.finish("measure")
+	s.hasPods("evicted:Running", "measure:Succeeded")
+	for _, p := range s.ns.Pods() {
+		s.ns.Evict(p.Name)
+	}
+	s.isClean(2)
+	s.endsAs("measure", "succeeded")
+	s.endsAs("bill", "succeeded")
+	s.endsAs("evicted", "lost")
+	s.shows("execution why evicted", `was evicted.*Its pod was evicted-\d+-[0-9a-f]{12}\.`)
+}
+
+// The due time has waited for longer than a due time may wait for a member, and its job makes up none that are missed.
+func podAcrossARoll(s podSite) {
+	s.ns.SetQuota(0)
+	s.call("PUT", "/v1/cluster/config", api.ClusterConfig{LostAfter: api.Duration(lostAfter), MisfireAfter: api.Duration(time.Second)}, nil)
+	due := time.Now().Add(3 * time.Second).UTC().Format(time.RFC3339)
+	s.feed(`{name: once, kill_grace: 1s, schedule: "@at `+due+`", misfire: skip, kubernetes: {image: app, command: "true"}}`, "job apply -f -")
+	s.shows("execution why once", "exceeded quota")
+	s.must(s.Member("m1").PowerLoss())
+	s.ns.SetQuota(1)
+	s.up()
+	if x := s.ended("once"); x.State != "succeeded" || x.Attempt != 1 {
+		s.t.Errorf("it ended as %+v", x)
+	}
+	s.isClean(1)
+}
+
+func podsAvoidAMemberWithoutAccess(s podSite) {
+	m := s.Member("m2")
+	s.stopContainer(m)
+	s.must(m.Start("agent", "--config", filepath.Join(m.Dir, "orrery.json"), "--kubernetes-namespace", "mistyped"))
+	s.gets("/v1/problems", "trouble:m2:kubernetes")
+	s.feed(`{name: wide, kill_grace: 1s, schedule: "@manually", each: 6, parallel: 6, kubernetes: {image: app, command: "true"}}`, "job apply -f -")
+	s.orrery("job run wide")
+	s.endsAs("wide", "succeeded")
+	s.isClean(6)
+}
+
+// The pod of the lost attempt needs five seconds to stop. The next holder of the lock fails if it starts before that.
+func lostPodWithALock(s podSite) {
+	s.orrery("resource set db 1")
+	s.feed(fmt.Sprintf(`
+name: first
+kill_grace: 1s
+schedule: "@manually"
+uses: {db: 1}
+on_lost: fail
+%s
+kubernetes:
+  image: app
+  command: trap "sleep 5; touch %[2]s; exit 1" TERM; sleep 1000 & wait
+  pod: {spec: {terminationGracePeriodSeconds: 60}}
+---
+{name: second, kill_grace: 1s, schedule: "@manually", uses: {db: 1}, kubernetes: {image: app, command: 'test -e %[2]s'}}
+`, onM2, s.endFile("first")), "job apply -f -")
+	s.orrery("job run first")
+	s.hasPods("first:Running")
+	s.must(s.Member("m2").PowerLoss())
+	s.orrery("job run second")
+	s.endsAs("second", "succeeded")
+	s.isClean(2)
 }
 
 // createLate lets the create of a pod arrive when its member has lost its power, and has given the attempt up.
@@ -86,15 +170,16 @@ func createLate(s podSite, m *live.Member, restart func(), keys ...string) {
 		return fmt.Sprint(s.ns.Proxy.Count("create", "pods") > creates), nil
 	})
 	s.must(m.PowerLoss())
+	s.finish("late")
 	restart()
-	s.endsAs("late", "lost")
+	s.endsWhole("late") // it went back to the queue
 	hold.Release()
 	s.logs(m, `removed an abandoned pod.*job=late`)
 }
 
 func latePod(s podSite) {
 	createLate(s, s.Member("m1"), func() { s.up() })
-	s.isClean(0)
+	s.isClean(1)
 }
 
 func podOfARemoteWorker(s podSite) {
@@ -107,7 +192,7 @@ func podOfARemoteWorker(s podSite) {
 	s.begin("left", onW1)
 	s.must(w.PowerLoss())
 	s.orrery("member delete w1")
-	s.isClean(2)
+	s.isClean(3)
 }
 
 // The copy has the same namespace and member, and has ended the attempt that the original still runs.

@@ -4,7 +4,9 @@ package livetest
 
 import (
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,11 +19,12 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/live"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/longtest"
+	"github.com/orrery-scheduler/orrery/cmd/internal/lab/witness"
 )
 
 func TestMembersAndTheirPods_kubernetes(t *testing.T) {
 	k := kubetest.Start(t)
-	t.Run("500 at once", func(t *testing.T) { manyPods(newPodSite(t, k.Namespace(t), 1, 0)) }) // alone: it is busy
+	t.Run("500 at once", func(t *testing.T) { manyPods(newPodSite(t, k.Namespace(t), 1, 0), k.AddEmptyNode(t)) }) // alone: it is busy
 	for _, c := range []struct {
 		name            string
 		servers, agents int
@@ -30,6 +33,10 @@ func TestMembersAndTheirPods_kubernetes(t *testing.T) {
 		{"a silent member", 1, 1, podsOfASilentMember},
 		{"a deleted member", 1, 2, podsOfADeletedMember},
 		{"a lost disk", 1, 1, podAfterALostDisk},
+		{"a member's own drain", 1, 1, podOfADrainedMember},
+		{"a roll while the quota is full", 1, 0, podAcrossARoll},
+		{"a member without access", 1, 1, podsAvoidAMemberWithoutAccess},
+		{"a lost pod with a lock", 1, 1, lostPodWithALock},
 		{"a remote worker", 1, 0, podOfARemoteWorker},
 		{"a late create", 1, 0, latePod},
 		{"a lost leader", 3, 0, podsAndALostLeader},
@@ -38,6 +45,8 @@ func TestMembersAndTheirPods_kubernetes(t *testing.T) {
 		{"a moved data-dir", 1, 1, podAcrossAMove},
 		{"members that end their pods", 1, 1, podsEndWithTheirMembers},
 		{"a restored copy", 1, 0, podsBesideARestoredCopy},
+		{"CronJobs", 1, 0, cronJobsAgree},
+		{"an incident", 1, 0, incidentOfAWaitingPod},
 		{"a chain", 1, 0, chainOfPods},
 		{"a deleted job and a test", 1, 0, podsWithoutAJob},
 	} {
@@ -52,6 +61,19 @@ const (
 	onM2 = "tags: {who: m2}"
 	onW1 = "tags: {who: w1}"
 )
+
+func incidentOfAWaitingPod(s podSite) {
+	heard := &witness.Log{}
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(heard, r.Body) }))
+	defer receiver.Close()
+	s.feed(receiver.URL, "notify set hook --service webhook --incidents")
+	s.feed(`{name: typo, schedule: "@manually", kill_grace: 1s, kubernetes: {image: app, pod: {spec: {
+  volumes: [{name: v, configMap: {name: setings}}], containers: [{volumeMounts: [{name: v, mountPath: /v}]}]}}}}`, "job apply -f -")
+	s.orrery("job run typo")
+	s.shows("execution why typo", `configmap "setings" not found`)
+	s.shows("execution why typo", "Its pod is "+s.ns.Pods()[0].Name)
+	s.await("the incident", `opened.*setings`, func() (string, error) { return heard.String(), nil })
+}
 
 func chainOfPods(s podSite) {
 	s.feed(`
@@ -187,13 +209,13 @@ func podsWithoutAJob(s podSite) {
 	s.isClean(2)
 }
 
-func manyPods(s podSite) {
+func manyPods(s podSite, node *kubetest.EmptyNode) {
 	const pods = 500
 	s.feed(fmt.Sprintf(`
 {name: quick, kill_grace: 1s, schedule: "@manually", command: "true"}
 ---
-{name: wide, kill_grace: 1s, schedule: "@manually", each: %[1]d, parallel: %[1]d, kubernetes: {image: idle}}
-`, pods), "job apply -f -")
+{name: wide, kill_grace: 1s, schedule: "@manually", each: %[1]d, parallel: %[1]d, kubernetes: {image: idle, pod: %s}}
+`, pods, kubetest.OnEmptyNode), "job apply -f -")
 	timeShellJob := func(when string) {
 		var took []time.Duration
 		for range 9 {
@@ -209,13 +231,12 @@ func manyPods(s podSite) {
 	began := time.Now()
 	s.orrery("job run wide")
 	timeShellJob("while they start")
-	s.await("the starts", fmt.Sprint(pods), func() (string, error) { return fmt.Sprint(len(s.ns.Starts())), nil })
 	s.hasPods(slices.Repeat([]string{"wide:Running"}, pods)...)
 	s.t.Logf("%d pods run after %v", pods, time.Since(began))
 	timeShellJob("while they run")
-	s.ns.EndIdle(0)
+	node.EndAll()
 	s.endsAs("wide", "succeeded")
-	s.isClean(pods)
+	s.isClean(0) // that node starts nothing
 	if _, peak := s.ns.Proxy.Watches(); peak != 1 {
 		s.t.Errorf("%d watches were open at once, want 1", peak)
 	}
