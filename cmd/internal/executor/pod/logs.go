@@ -55,16 +55,15 @@ func (l *podLogs) start(p *Pod, c containerStatus) *containerLog {
 	return log
 }
 
-// complete copies the rest of each log of a pod that has ended. p is its last known version, or nil. It reports whether
-// lines of the job's container may be missing.
+// complete copies the rest of each log of a pod that has ended. It reports whether lines of the job's container may be missing.
 func (l *podLogs) complete(p *Pod) (isCut bool) {
-	if p != nil {
-		l.follow(p)
+	l.follow(p)
+	for _, c := range p.containers() {
+		if log := l.logs[c.Name]; log != nil {
+			log.drains.Store(c.State.Running == nil) // also if the status has lost its exit code
+		}
 	}
 	for _, log := range l.logs {
-		if p != nil && p.Deleted() { // its containers have exited, even if the status has lost their codes
-			log.drains.Store(true)
-		}
 		log.end()
 	}
 	for _, log := range l.logs {
