@@ -26,3 +26,10 @@ func TestAMessageQuotesTheExcerpt(t *testing.T) {
 		t.Errorf("templates get the output %q", r.Output)
 	}
 }
+
+func TestAMessageMarksAnOutputThatLacksItsBeginning(t *testing.T) {
+	r := report{Notice: orrery.Notice{Success: true, Output: "graded\n"}, isCut: true}
+	if got := r.message("").output; got != "…graded" {
+		t.Errorf("the message quotes %q", got)
+	}
+}

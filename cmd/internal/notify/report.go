@@ -33,6 +33,7 @@ type report struct {
 	owner       string      // owner_email of its job; "": none, or the job is gone
 	always      bool        // the job reports everything
 	likeCron    bool        // the job has notify.output
+	isCut       bool        // the output of its only part lacks its beginning
 	memberCount string      // how many members share the outcome; "": only one
 	excerpt     string      // of the output, which explains a failure; "": none
 }
@@ -101,6 +102,7 @@ func (s *Sender) reportOf(ctx context.Context, n *orrerypb.Notification) (*repor
 		if r.Members != "" && !api.HasItems(record) && (r.why == "" || len(record.GetSlots()) > maxPartsExplained) {
 			r.why = "It " + r.Members + "."
 		}
+		r.isCut = len(record.GetSlots()) == 1 && lastAttempt(record.GetSlots()[0]).GetResult().GetTruncated()
 		r.memberCount = countMembers(record, orrery.Outcome(n.GetOutcome()))
 		r.excerpt = excerptOf(record, orrery.Outcome(n.GetOutcome()), then)
 	}
@@ -316,7 +318,11 @@ func (r *report) ownOutput() string {
 		return r.excerpt
 	}
 	if r.Success {
-		return strings.TrimRight(plain(r.Output), "\n ")
+		text := strings.TrimRight(plain(r.Output), "\n ")
+		if r.isCut {
+			return "…" + text
+		}
+		return text
 	}
 	text := strings.TrimRight(plain(string(spool.Written([]byte(r.Output)))), "\n ")
 	if text == fmt.Sprintf("exit status %d", r.ExitCode) {
