@@ -54,20 +54,27 @@ type Cluster struct {
 func Start(t testing.TB) *Cluster {
 	t.Helper()
 	longtest.Kubernetes(t)
-	for _, need := range []struct{ tool, file, cure string }{
-		{"etcd", "etcd", "apt-get install etcd-server"},
-		{"containerd", "containerd", "apt-get install containerd"},
-		{"cni", "/usr/lib/cni/bridge", "apt-get install containernetworking-plugins"},
-		{"busybox", "busybox", "apt-get install busybox-static"},
-	} {
-		if _, err := exec.LookPath(need.file); err != nil {
-			longtest.Missing(t, need.tool, need.cure)
-		}
+	if lacks("etcd") {
+		longtest.Missing(t, "etcd", "apt-get install etcd-server")
+	}
+	if lacks("containerd") {
+		longtest.Missing(t, "containerd", "apt-get install containerd")
+	}
+	if lacks("/usr/lib/cni/bridge") {
+		longtest.Missing(t, "cni", "apt-get install containernetworking-plugins")
+	}
+	if lacks("busybox") {
+		longtest.Missing(t, "busybox", "apt-get install busybox-static")
 	}
 	if _, err := os.Stat("/sys/fs/cgroup/memory/tasks"); err != nil || os.Geteuid() != 0 {
 		longtest.Missing(t, "cgroups", "the node needs root and cgroup v1")
 	}
 	return Run(t)
+}
+
+func lacks(program string) bool {
+	_, err := exec.LookPath(program)
+	return err != nil
 }
 
 // Run is like [Start], but never skips.
