@@ -21,8 +21,8 @@ const MaxRefusals = 5
 // words, so they must not change.
 const NoEnginePhrase = "the container engine is unreachable"
 
-// UnstartedPhrase begins the cause of a start that was refused because its pod was evicted, or lost its supervisor, before it
-// ran. Such a refusal makes no member sick either.
+// UnstartedPhrase begins the text of a refusal whose pod was evicted before it ran, or whose member has restarted before that.
+// Such a refusal makes no member sick either.
 const UnstartedPhrase = "the pod has never run"
 
 // Trouble is the way in which a member is sick.

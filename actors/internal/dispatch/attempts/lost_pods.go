@@ -10,8 +10,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// A lease ends a process before its attempt is lost, but it cannot end the pod of a dead member. So the order for a pod names
-// the lost attempts whose place it may take, and its member ends their pods first.
+// A lease ends a process before its attempt is lost, but it cannot end the pod of a dead member. So the order for a pod lists
+// the recently lost attempts of the same job, or with a resource in common. Its member ends their pods first.
 
 const (
 	lostPodsFor = 10 * time.Minute // by then, the sweeps of other members have stopped the pod
@@ -26,7 +26,7 @@ type lostPod struct {
 	at actor.Uptime
 }
 
-// add records the loss of an attempt, if it is such a pod.
+// add records the loss of an attempt, if the attempt has a pod and must not run beside other work.
 func (l *lostPods) add(a *Attempt, now actor.Uptime) {
 	if a.job == nil || !jobs.RunsPods(a.job) || !a.restartable || a.job.Delivery != orrery.DeliveryExclusive {
 		return

@@ -50,7 +50,7 @@ func (c collector) collect(v view) task.Exit {
 	return e
 }
 
-// noteOthers notes each container beside the decisive one that has not succeeded, since the result does not show that.
+// noteOthers adds a note for each further container that has not succeeded, since the result shows only the decisive one.
 func (c collector) noteOthers(p *Pod) {
 	if !p.main().started() {
 		return

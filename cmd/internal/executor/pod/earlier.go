@@ -33,7 +33,8 @@ func (l *launcher) stopEarlier(ctx context.Context) error {
 	return l.stopAll(ctx, pods)
 }
 
-// stopLost succeeds when no pod runs whose place this attempt has taken, such as its turn or its lock.
+// stopLost succeeds when the pods of the lost attempts that the leader has listed have ended. They belong to an earlier
+// execution of this job, or hold a lock that this attempt has got.
 func (l *launcher) stopLost(ctx context.Context) error {
 	lost := l.run.GetLostBefore()
 	if len(lost) == 0 {

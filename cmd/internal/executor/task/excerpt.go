@@ -53,8 +53,8 @@ func (e *streamEnds) add(stream spool.Stream, p []byte, at time.Time) {
 
 // Excerpt returns the last lines of stdout followed by those of stderr, in at most [orrery.MaxOutputTail] bytes, with
 // secrets masked. It returns nil if the end of the mixed output explains a failure as well: one of the streams is
-// empty, as stderr is for a pod, or stdout has continued long after stderr. If there is a [Side], the excerpt has only the
-// container that has failed.
+// empty, as stderr is for a pod, or stdout has continued long after stderr. If several containers have written the output, the
+// excerpt has only the lines of the one that has failed.
 func (o *Output) Excerpt() []byte {
 	o.mu.Lock()
 	defer o.mu.Unlock()
