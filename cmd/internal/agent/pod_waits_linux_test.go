@@ -74,7 +74,7 @@ func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	owner.gets(away+"/why", "Pods continue without m4")
 	owner.gets(away+"/why", `"rule":"on_lost: wait","unsaid":true`)
 	front.gets("/v1/status", "m4 does not answer; pods continue")
-	owner.gets(away+"/why", "look at orrery pod list first")
+	owner.gets(away+"/why", "see with orrery pod list --namespace")
 	checkEndedPods(front, remote)
 
 	mistyped := workerConfig(t, front.api, front.workerToken("second", "1h"),

@@ -179,13 +179,19 @@ func testOpeningWins(_ *testing.T, m *podMember) {
 	m.expectClean(1)
 }
 
-func testDeathBeforeRemoval(_ *testing.T, m *podMember) {
-	m.begin(m.order(1, awaitFile+"exit 7"))
-	removal := m.hold("patch", "pods")
+// The supervisor has the result, but no agent passes it on. A retry must still be able to see the success.
+func testKeptUntilAcknowledged(t *testing.T, m *podMember) {
+	m.begin(m.order(1, awaitFile))
+	m.Close()
 	m.unblock()
-	m.await(removal.Reached())
-	m.killSupervisor()
-	m.expect(1, orrery.ReasonExit, "exit status 7")
+	m.boot()
+	m.expect(1, "")
+	m.crash()
+	m.boot()
+	m.expect(1, "")
+	if pods := m.ns.Pods(); len(pods) != 1 || !pods[0].DeletionTimestamp.IsZero() {
+		t.Errorf("the pods: %+v", pods)
+	}
 	m.expectClean(1)
 }
 
@@ -272,7 +278,7 @@ func checkStartsAfter(t *testing.T, m *podMember, change func(*orrerypb.RunAttem
 	m.unblock()
 	other.expect(2, "")
 	m.boot()
-	m.expectClean(2)
+	m.expectClean(2, other)
 }
 
 func asRetry(run *orrerypb.RunAttempt) {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +33,7 @@ func TestPods_kubernetes(t *testing.T) {
 		"all containers":            testPodEndsWithAll,
 		"logs of other containers":  testLogsOfOtherContainers,
 		"a crashing sidecar":        testCrashingSidecar,
+		"containers that disagree":  testContainersDisagree,
 		"warnings":                  testPodWarnings,
 		"out of memory":             testPodOutOfMemory,
 		"a cancelled script":        testCancelledScript,
@@ -49,7 +51,7 @@ func TestPods_kubernetes(t *testing.T) {
 		"death before the gate":     testDeathBeforeGate,
 		"opening after the death":   testLateOpening,
 		"opening before the delete": testOpeningWins,
-		"death before the removal":  testDeathBeforeRemoval,
+		"kept until acknowledged":   testKeptUntilAcknowledged,
 		"create unanswered":         testCreateUnanswered,
 		"late create":               testLateCreate,
 		"API away":                  testAPIAway,
@@ -162,10 +164,25 @@ func (m *podMember) expectWait(text string) {
 	})
 }
 
-// expectClean checks that nothing is left, and that n pods have run, each once.
-func (m *podMember) expectClean(n int) {
+// awaitEmpty acknowledges the results, as a leader would, until no pod or Secret is left.
+func (m *podMember) awaitEmpty(others ...*podMember) {
 	m.t.Helper()
-	m.until("an empty namespace", func() bool { return len(m.ns.Pods())+len(m.ns.Secrets()) == 0 })
+	m.until("an empty namespace", func() bool {
+		pods := m.ns.Pods()
+		for _, p := range pods {
+			fence, _ := strconv.ParseUint(p.Annotations["orrery/fence"], 10, 64) // 0 is no attempt
+			for _, member := range append(others, m) {
+				member.Forget(orrery.Fence(fence))
+			}
+		}
+		return len(pods)+len(m.ns.Secrets()) == 0
+	})
+}
+
+// expectClean checks that nothing is left, and that n pods have run, each once.
+func (m *podMember) expectClean(n int, others ...*podMember) {
+	m.t.Helper()
+	m.awaitEmpty(others...)
 	starts := m.ns.Starts()
 	for name, count := range starts {
 		if count != 1 {
@@ -260,7 +277,7 @@ func testPodEnds(t *testing.T, m *podMember) {
 			m.expect(orrery.Fence(c.order.Run.Attempt.Fence), c.reason, c.output...)
 		}
 	}
-	m.until("an empty namespace", func() bool { return len(m.ns.Pods()) == 0 })
+	m.awaitEmpty()
 }
 
 func testPodItems(_ *testing.T, m *podMember) {
@@ -349,7 +366,7 @@ func testPodEvicted(_ *testing.T, m *podMember) {
 	pods := m.ns.Pods()
 	m.ns.Evict(pods[0].Name)
 	m.ns.Delete(pods[1].Name)
-	m.expect(1, orrery.ReasonRestarted, "was evicted: EvictionByEvictionAPI")
+	m.expect(1, orrery.ReasonRestarted, "was evicted: EvictionByEvictionAPI", "exited with 0, so it may have finished")
 	m.expect(2, orrery.ReasonRestarted, "was deleted in Kubernetes")
 	m.crash()
 	m.ns.Evict(pods[2].Name)

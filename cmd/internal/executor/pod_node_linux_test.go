@@ -52,6 +52,26 @@ func testPodEndsWithAll(t *testing.T, m *podMember) {
 	m.expectClean(3)
 }
 
+// The texts tell of every container, whichever is the first.
+func testContainersDisagree(t *testing.T, m *podMember) {
+	beside := func(script, more string) string {
+		return `{"spec": {"containers": [{}, ` + m.container("b", script, more) + `]}}`
+	}
+	m.Start(m.order(1, "exit 3", "ends_with", "all", "timeout", "15s", "pod", beside("sleep 1000", "")))
+	m.Start(m.order(2, "true", "ends_with", "all", "start_timeout", "10s",
+		"pod", beside("true", `, "envFrom": [{"configMapRef": {"name": "setings"}}]`)))
+	grows := m.container("i", "head -c 200000000 /dev/zero | tail; sleep 2", `, "resources": {"limits": {"memory": "32Mi"}}`)
+	m.Start(m.order(3, "true", "pod", `{"spec": {"initContainers": [`+grows+`]}}`))
+
+	m.expectWait("the container job has exited with 3")
+	if r := m.expect(1, orrery.ReasonTimeout, "the container job has exited with 3"); r.Finished.Sub(r.Started) < 14*time.Second {
+		t.Errorf("it ran from %v to %v", r.Started, r.Finished)
+	}
+	m.expect(2, orrery.ReasonTimeout, "after the success of job, which a retry repeats", "setings")
+	m.expect(3, orrery.ReasonExit, "init container i: a process was killed: out of memory", "raise its memory limit")
+	m.expectClean(3)
+}
+
 // Each line is stored once, although the supervisor dies. The jobs after it get only those of the job's container.
 func testLogsOfOtherContainers(t *testing.T, m *podMember) {
 	first := m.container("fetch", "echo fetched; printf 'half'", "")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
@@ -46,8 +47,23 @@ func (c collector) collect(v view) task.Exit {
 		c.blame(p.decisive().Name)
 		c.readMessage(p, &e)
 		c.noteOthers(p)
+	} else {
+		c.noteEarlyFailures(p)
+	}
+	if e.Reason == "" && e.Succeeded() && !p.HasSucceeded() {
+		c.out.Note("the pod was deleted, perhaps before its end: a program that exits with 0 on SIGTERM may not have finished")
 	}
 	return e
+}
+
+// noteEarlyFailures adds a note for each container that had failed by itself before the pod was stopped.
+func (c collector) noteEarlyFailures(p *Pod) {
+	last := p.lastExit()
+	for _, other := range p.Status.ContainerStatuses {
+		if exit := other.exit(); exit.failed() && last != nil && last.FinishedAt.Sub(exit.FinishedAt) > time.Second && !p.stoppedBefore(exit) {
+			c.out.Note("the container " + other.Name + " " + exit.describe())
+		}
+	}
 }
 
 // noteOthers adds a note for each further container that has not succeeded, since the result shows only the decisive one.
@@ -59,8 +75,8 @@ func (c collector) noteOthers(p *Pod) {
 		switch exit := other.exit(); {
 		case other.Name == p.decisive().Name:
 		case p.isInit(other.Name):
-			if other.RestartCount > 0 {
-				c.out.Note(fmt.Sprintf("the sidecar %s has exited early; restarts: %d", other.Name, other.RestartCount))
+			if last := other.LastState.Terminated; last != nil {
+				c.out.Note(fmt.Sprintf("the sidecar %s %s; restarts: %d", other.Name, last.describe(), other.RestartCount))
 			}
 		case !other.started():
 			c.out.Note("the container " + other.Name + " has not started")

@@ -6,7 +6,7 @@
 //   - It is created behind a scheduling gate. Only the supervisor that created it opens the gate, by the pod's uid, and
 //     when the attempt is on disk. So a late create never runs.
 //   - Only Kubernetes says that it has ended. While the API is away, the attempt runs.
-//   - The patch that opens the gate adds a finalizer, which keeps the pod until its result is on disk.
+//   - The patch that opens the gate adds a finalizer, which keeps the pod until its result is recorded.
 //   - An attempt only goes back to the queue if its pod has provably never run: see [Pod.NeverRan].
 package pod
 

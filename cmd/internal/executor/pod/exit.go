@@ -2,6 +2,8 @@ package pod
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -22,7 +24,7 @@ func (a *attempt) finish(v view) task.Exit {
 	switch {
 	case e.Reason == "":
 	case a.givenUp != nil && !hasStarted:
-		return a.gaveUp()
+		return a.gaveUpAfter(p)
 	case a.inherited && p.Gated():
 		return a.neverOpened()
 	case a.givenUp != nil:
@@ -39,7 +41,21 @@ func (a *attempt) finish(v view) task.Exit {
 	return e
 }
 
-// gaveUp returns the result of an attempt that has certainly not run.
+// gaveUpAfter returns the result of a pod that was stopped because a container did not start. Others may have done their work.
+func (a *attempt) gaveUpAfter(p *Pod) task.Exit {
+	if done := p.succeededSoFar(); done != nil {
+		after := *a.givenUp
+		after.what = "after the success of " + strings.Join(done, ", ") + ", which a retry repeats: " + after.what
+		a.givenUp = &after
+	}
+	e := a.gaveUp()
+	if slices.ContainsFunc(p.Status.ContainerStatuses, containerStatus.started) { // so the attempt has started
+		e.Reason = orrery.ReasonTimeout
+	}
+	return e
+}
+
+// gaveUp returns the result of an attempt whose work has not begun.
 func (a *attempt) gaveUp() task.Exit {
 	e := notStarted(a.givenUp.line(a.out.Masks))
 	e.Step = a.step()
@@ -77,13 +93,17 @@ const (
 // not done, so its code only counts if it has exited before that.
 func exitOf(v view) task.Exit {
 	p := v.pod
-	t := p.decisive().exit()
-	if t == nil || v.interrupted || p.stoppedBefore(t) {
-		return interruption(p, t)
+	t, last := p.decisive().exit(), p.lastExit()
+	if t == nil || v.interrupted || p.stoppedBefore(last) {
+		return interruption(p, last)
 	}
-	e := task.Exit{Code: t.ExitCode, At: t.FinishedAt, ByItself: !p.Deleted(), OutOfMemory: t.Reason == outOfMemory}
+	e := task.Exit{Code: t.ExitCode, At: last.FinishedAt, ByItself: !p.Deleted(), OutOfMemory: t.Reason == outOfMemory}
 	if p.Deleted() {
 		e.At = e.At.Add(time.Second) // at the latest, in case Orrery has deleted it
+	}
+	cure := "; raise mem_limit"
+	if p.decisive().Name != p.main().Name {
+		cure = "; raise its memory limit under pod"
 	}
 	switch {
 	case !t.failed():
@@ -92,9 +112,9 @@ func exitOf(v view) task.Exit {
 		failure := problem{what: "the container cannot start", cause: t.Message, cure: "check its command and image"}
 		return notStarted(failure.Error())
 	case t.ExitCode == 0:
-		e.Message = "a process was killed: out of memory (OOMKilled), and the container went on without it; raise mem_limit"
+		e.Message = "a process was killed: out of memory (OOMKilled), and the container went on without it" + cure
 	case e.OutOfMemory:
-		e.Message = "killed: out of memory (OOMKilled); raise mem_limit"
+		e.Message = "killed: out of memory (OOMKilled)" + cure
 	default:
 		e.Message = fmt.Sprintf("exit status %d", t.ExitCode)
 	}
@@ -171,8 +191,12 @@ func interruption(p *Pod, t *termination) task.Exit {
 	case !p.Ended():
 		e.Message = pod + " is gone, or has lost its label " + memberKey
 	}
-	if t != nil {
-		e.Code = t.ExitCode
+	if t == nil {
+		return e
+	}
+	e.Code = t.ExitCode
+	if e.Code == 0 && p.WorkIsOver() {
+		e.Message += "; it then exited with 0, so it may have finished its work"
 	}
 	return e
 }

@@ -24,7 +24,7 @@ func TestJudgeStatus(t *testing.T) {
 		"but not for ever":           {"", `"phase": "Running",`, earlier, " 0 "},
 		"pressure on the node": {
 			"", `"phase": "Failed", "reason": "Evicted", "message": "low on disk",`, success,
-			"restarted 0 its pod p was ended by its node: Evicted: low on disk",
+			"restarted 0 its pod p was ended by its node: Evicted: low on disk; it then exited with 0, so it may have finished its work",
 		},
 		"refused by the node": {
 			"", `"phase": "Failed", "reason": "OutOfcpu",`, "", "restarted 0 its pod p was ended by its node: OutOfcpu",

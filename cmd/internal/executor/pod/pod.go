@@ -115,7 +115,7 @@ func (p *Pod) main() containerStatus {
 // currentInit returns the first init container that has not succeeded and is no sidecar. It is zero without one.
 func (p *Pod) currentInit() containerStatus {
 	for _, c := range p.Status.InitContainerStatuses {
-		if !p.isSidecar(c.Name) && (c.exit() == nil || c.exit().ExitCode != 0) {
+		if !p.isSidecar(c.Name) && (c.exit() == nil || c.exit().failed()) {
 			return c
 		}
 	}
@@ -130,23 +130,49 @@ func (p *Pod) decisive() containerStatus {
 	return p.awaited()
 }
 
-// awaited returns the job's container. With ends_with: all, it returns one that has not exited, or else the first that has
-// failed, or else the last to exit.
+// awaited returns the job's container. With ends_with: all, it returns one that has not exited, or else the first to fail, or
+// else the last to exit.
 func (p *Pod) awaited() containerStatus {
-	all := p.Status.ContainerStatuses
-	if p.Metadata.Annotations[endsWithKey] != option.EndsWithAll || len(all) == 0 {
+	if !p.endsWithAll() {
 		return p.main()
 	}
-	for _, matches := range []func(containerStatus) bool{
-		func(c containerStatus) bool { return c.State.Running != nil },
-		func(c containerStatus) bool { return c.exit() == nil },
-		func(c containerStatus) bool { return c.exit().failed() },
-	} {
-		if i := slices.IndexFunc(all, matches); i >= 0 {
-			return all[i]
+	all := p.Status.ContainerStatuses
+	if i := slices.IndexFunc(all, func(c containerStatus) bool { return c.State.Running != nil }); i >= 0 {
+		return all[i]
+	}
+	if i := slices.IndexFunc(all, func(c containerStatus) bool { return c.exit() == nil }); i >= 0 {
+		return all[i]
+	}
+	failed := slices.DeleteFunc(slices.Clone(all), func(c containerStatus) bool { return !c.exit().failed() })
+	if len(failed) > 0 {
+		return slices.MinFunc(failed, compareExits)
+	}
+	return slices.MaxFunc(all, compareExits)
+}
+
+func (p *Pod) endsWithAll() bool {
+	return p.Metadata.Annotations[endsWithKey] == option.EndsWithAll && len(p.Status.ContainerStatuses) > 0
+}
+
+// compareExits orders containers that have exited by the time of that.
+func compareExits(a, b containerStatus) int { return a.exit().FinishedAt.Compare(b.exit().FinishedAt) }
+
+// lastExit returns the exit with which the work of the pod has ended, or nil.
+func (p *Pod) lastExit() *termination {
+	if p.endsWithAll() && p.WorkIsOver() {
+		return slices.MaxFunc(p.Status.ContainerStatuses, compareExits).exit()
+	}
+	return p.decisive().exit()
+}
+
+// succeededSoFar returns the names of the containers that have exited with success.
+func (p *Pod) succeededSoFar() (names []string) {
+	for _, c := range p.containers() {
+		if c.exit() != nil && !c.exit().failed() && !p.isSidecar(c.Name) {
+			names = append(names, c.Name)
 		}
 	}
-	return slices.MaxFunc(all, func(a, b containerStatus) int { return a.exit().FinishedAt.Compare(b.exit().FinishedAt) })
+	return names
 }
 
 // WorkIsOver reports whether the containers that the attempt waits for have exited.
@@ -174,10 +200,10 @@ func (p *Pod) NeverRan() bool {
 	return p.Status.Phase == "Failed" && (p.Status.Reason != "" || slices.ContainsFunc(p.containers(), isSettled))
 }
 
-// Times returns when the pod has started, and when its decisive container has exited, by the node's clock. Each is zero if it
+// Times returns when the pod has started, and when its work has ended, by the node's clock. Each is zero if it
 // is unknown.
 func (p *Pod) Times() (started, exited time.Time) {
-	if t := p.decisive().exit(); t != nil {
+	if t := p.lastExit(); t != nil {
 		exited = t.FinishedAt
 	}
 	return p.Status.StartTime, exited
@@ -222,6 +248,8 @@ func (p *Pod) Ended() bool {
 		// A node reports its own eviction only with the final phase, which other containers would hold up.
 		lives := func(c containerStatus) bool { return c.State.Terminated == nil }
 		return slices.ContainsFunc(p.Status.ContainerStatuses, lives) || time.Since(exit.FinishedAt) > nodePatience
+	case p.decisive().exit() != nil && p.decisive().exit().ExitCode == 0:
+		return true // an init container has run out of memory: its kubelet neither goes on nor fails the pod
 	case !p.Deleted():
 		return false
 	case p.Spec.NodeName == "":

@@ -167,17 +167,20 @@ func (n Namespace) waitOf(p *Pod) *problem {
 	return n.starting("")
 }
 
-// crashOf returns the failure of a container that the job's may be waiting for, or nil.
+// crashOf returns the failure of a container that the others may be waiting for, or nil.
 func crashOf(p *Pod) *problem {
 	for _, c := range p.containers() {
 		crash := &problem{cure: "see the lines with [" + c.Name + "] in the output"}
+		if c.Name == p.main().Name {
+			crash.cure = "see the output, and cancel the execution if the others wait for it"
+		}
 		last := cmp.Or(c.exit(), c.LastState.Terminated)
 		switch {
 		case c.State.Running != nil || last == nil:
 		case p.isSidecar(c.Name) && !p.currentInit().exit().failed(): // otherwise the node is stopping it
 			crash.what = "the sidecar " + c.Name + " " + last.describe() + ", and is restarted"
 			return crash
-		case !p.isInit(c.Name) && c.Name != p.main().Name && c.exit().failed():
+		case !p.isInit(c.Name) && c.exit().failed():
 			crash.what = "the container " + c.Name + " " + last.describe()
 			return crash
 		}

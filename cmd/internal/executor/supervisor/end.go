@@ -151,7 +151,10 @@ func (s *Supervisor) record(batch ...*process) {
 	}
 	s.writeResults(batch...)
 	for _, p := range batch {
-		if p.cleanUp != nil {
+		switch {
+		case p.remote != nil && isReadableByOthers(p.result):
+			p.release = p.cleanUp
+		case p.cleanUp != nil:
 			s.cleanUp(p, p.cleanUp)
 		}
 		s.recorded(p)
@@ -237,6 +240,10 @@ func (s *Supervisor) forget(fence orrery.Fence) {
 		return
 	}
 	delete(s.processes, fence)
+	if p.release != nil {
+		s.releasing++
+		go s.releaseForgotten(p)
+	}
 	s.checkIdle()
 	if p.skipsJournal {
 		return

@@ -64,6 +64,21 @@ func (s *Supervisor) cleanUp(p *process, f func() error) {
 	}
 }
 
+// isReadableByOthers reports whether a pod has ended by itself. It then stays until the cluster has its result: while the agent is
+// away, another member can report it, and a retry can see that the work is done. Any other pod goes at once, because a drain may be
+// waiting for it.
+func isReadableByOthers(r orrery.Result) bool {
+	return r.Reason == orrery.ReasonNone || r.Reason == orrery.ReasonExit || r.Reason == orrery.ReasonResults
+}
+
+func (s *Supervisor) releaseForgotten(p *process) {
+	s.cleanUp(p, p.release)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.releasing--
+	s.checkIdle()
+}
+
 // resume takes over the detached attempts of the previous supervisor, with the plans of planner. If
 // the machine has rebooted, those that ran on it are ended as lost. Call it before serving agents.
 func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
@@ -79,6 +94,10 @@ func (s *Supervisor) resume(planner task.Planner, rebooted bool) {
 		}
 		if p.result.Reason == orrery.ReasonRefused && p.result.Started.IsZero() && plan.Remote == nil {
 			continue // it has no container, and the attempt that replaces it uses the same name
+		}
+		if !p.result.Finished.IsZero() && plan.Remote != nil && isReadableByOthers(p.result) {
+			p.release = plan.CleanUp
+			continue
 		}
 		if !p.result.Finished.IsZero() { // the previous supervisor may have died before it cleaned up
 			go s.cleanUp(p, plan.CleanUp)

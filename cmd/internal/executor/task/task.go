@@ -44,7 +44,8 @@ type Plan struct {
 	Connect func(n int, due time.Time)
 
 	// CleanUp is set if the task is detached: it outlives the supervisor, and the next one takes it over.
-	// It frees what the task has left, and is called when the result is on disk, possibly again.
+	// It frees what the task has left, and is called when the result is on disk, possibly again. For a remote task that has ended
+	// by itself, it is called when the cluster has the result.
 	CleanUp func() error
 
 	// Remote is set if a detached task runs on another machine, so that it also outlives a reboot, and a supervisor that

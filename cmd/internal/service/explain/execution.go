@@ -560,11 +560,11 @@ func (c Cluster) whySlot(
 		return fmt.Sprintf("%s. It was not retried, because %s has taken over its work.",
 			ended, formatExecution(s.GetTakenOverBy())), rule{}
 	case s.GetFinal() && outcome == orrery.OutcomeFailed && int(s.GetN()) <= job.Retry.Max:
-		return ended + ". It had already ended as lost, so it was not retried.", ruleOf("on_lost", job.OnLost, false)
+		return ended + ". It had already ended as lost, so it was not retried.", onLostRule(job)
 	case outcome == orrery.OutcomeLost && job.OnLost == orrery.OnLostFail:
-		return ended + ".", ruleOf("on_lost", job.OnLost, false)
+		return ended + ".", onLostRule(job)
 	case job.OnLost == orrery.OnLostWait && isLostFor(s, orrery.ReasonShutdown):
-		return ended + ". Only a person retries such an attempt.", ruleOf("on_lost", job.OnLost, false)
+		return ended + ". Only a person retries such an attempt.", onLostRule(job)
 	case int(s.GetN()) <= job.Retry.Max && job.Retry.On != orrery.RetryOnAny:
 		return ended + ".", ruleOf("retry.on", job.Retry.On, false)
 	case outcome == orrery.OutcomeLost && int(s.GetN()) > job.Retry.Max:

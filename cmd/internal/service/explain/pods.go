@@ -86,9 +86,12 @@ func PodsContinue(member string) string {
 		"if it is gone for good, " + DeleteWithPods(member)
 }
 
+// ListPods is the command that lists pods. It asks Kubernetes itself.
+const ListPods = "orrery pod list --namespace NAME --kubeconfig FILE"
+
 // DeleteWithPods says in a clause how to delete a member that has pods.
 func DeleteWithPods(member string) string {
-	return "look at orrery pod list first, to see which pods have finished, and then run orrery member delete " + member
+	return "see with " + ListPods + " which pods have finished, and then run orrery member delete " + member
 }
 
 // aboutUnseenEnd returns what to add to the loss of an attempt whose pod nobody has seen end, or "".

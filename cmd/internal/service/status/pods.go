@@ -206,6 +206,6 @@ func cautionForPods(job orrery.Job, x *orrerypb.ExecutionRecord) string {
 	if !jobs.RunsPods(&job) || job.Name != x.GetJobName() || !slices.ContainsFunc(x.GetSlots(), unseen) {
 		return ""
 	}
-	return "its pod may have done the work, or still run: see orrery pod list and what the job writes; " +
-		"only if neither, retry"
+	return "its pod may have done the work, or still run: see " + explain.ListPods +
+		" and what the job writes; only if neither, retry"
 }

@@ -106,6 +106,27 @@ kubernetes: {image: app, command: 'until [ -e %s ]; do sleep 0.2; done; echo row
 	s.shows("execution why evicted", `was evicted.*Its pod was evicted-\d+-[0-9a-f]{12}\.`)
 }
 
+// The supervisor of a stopped agent sees the pod succeed, but cannot report that.
+func podOfAStoppedAgent(s podSite) {
+	s.orrery("member drain m1")
+	s.feed(fmt.Sprintf(`
+name: once
+schedule: "@manually"
+kill_grace: 1s
+on_lost: retry
+retries: {count: 1, backoff: 100ms}
+delivery: at_least_once
+kubernetes: {image: app, command: 'until [ -e %s ]; do sleep 0.2; done'}`, s.endFile("once")), "job apply -f -")
+	s.orrery("job run once")
+	s.hasPods("once:Running")
+	s.orrery("member drain m1 --undo")
+	s.Member("m2").Kill()
+	s.finish("once")
+	s.endsAs("once", "succeeded")
+	s.up()
+	s.isClean(1)
+}
+
 // The due time has waited for longer than a due time may wait for a member, and its job makes up none that are missed.
 func podAcrossARoll(s podSite) {
 	s.ns.SetQuota(0)

@@ -47,6 +47,7 @@ func TestMembersAndTheirPods_kubernetes(t *testing.T) {
 		{"a restored copy", 1, 0, podsBesideARestoredCopy},
 		{"CronJobs", 1, 0, cronJobsAgree},
 		{"an incident", 1, 0, incidentOfAWaitingPod},
+		{"a stopped agent", 1, 1, podOfAStoppedAgent},
 		{"a chain", 1, 0, chainOfPods},
 		{"a deleted job and a test", 1, 0, podsWithoutAJob},
 	} {
