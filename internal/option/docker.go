@@ -85,12 +85,13 @@ var dockerSet = &Set{
 			About:   "run the command under the engine's init process, so that TERM ends programs that do not handle it",
 		},
 		{
-			Name:    "pull",
-			Kind:    KindWord,
-			Words:   []string{"missing", "always", "never"},
-			Default: "missing",
-			About:   "when to pull the image",
-			Also:    []string{"pull_policy", "imagePullPolicy"},
+			Name:     "pull",
+			Kind:     KindWord,
+			Words:    []string{"missing", "always", "never"},
+			synonyms: pullPolicies,
+			Default:  "missing",
+			About:    "when to pull the image",
+			Also:     []string{"pull_policy", "imagePullPolicy"},
 		},
 		{
 			Name:  "login",
@@ -114,7 +115,7 @@ var dockerSet = &Set{
 		{
 			Name:  "cpus",
 			Kind:  KindDecimal,
-			About: "CPU limit of the container in cores, such as 0.5 or 500m",
+			About: "CPU limit of the container in cores, such as 0.5",
 			Also:  []string{"cpu", "cpu_limit"},
 		},
 	},

@@ -18,13 +18,13 @@ const PluginKubernetes = "kubernetes-plugin"
 // EndsWithAll is the value of ends_with for a pod that ends when all its containers have ended.
 const EndsWithAll = "all"
 
-// pullPolicies are Kubernetes' words for the values of pull.
-var pullPolicies = []string{"IfNotPresent", "Always", "Never"}
+// pullPolicies has the values of pull by Kubernetes' words for them.
+var pullPolicies = map[string]string{"IfNotPresent": "missing", "Always": "always", "Never": "never"}
 
 // UsesKubernetesForms reports whether the options of a container or a pod have a value that release 1.2.0 does not know.
 func UsesKubernetesForms(config map[string]string) bool {
 	value := func(name string) string { return strings.TrimSpace(config[name]) }
-	return value("ends_with") != "" || slices.Contains(pullPolicies, value("pull")) || strings.HasSuffix(value("cpus"), "m")
+	return value("ends_with") != "" || pullPolicies[value("pull")] != "" || strings.HasSuffix(value("cpus"), "m")
 }
 
 var kubernetesSet = &Set{
@@ -42,13 +42,7 @@ var kubernetesSet = &Set{
 		*dockerSet.option("env"),
 		*dockerSet.option("cwd"),
 		overriding("user", "numeric UID, or UID:GID, in the container (default: the image's)"),
-		{
-			Name:  "pull",
-			Kind:  KindWord,
-			Words: slices.Concat(dockerSet.option("pull").Words, pullPolicies),
-			About: "when to pull the image, in Docker's or in Kubernetes' words (default: Kubernetes decides by its tag)",
-			Also:  dockerSet.option("pull").Also,
-		},
+		overriding("pull", "when to pull the image (default: Kubernetes decides by its tag)"),
 		*dockerSet.option("login"),
 		overriding("timeout", "time limit of an attempt, including the wait for its pod; 0 is none"),
 		*dockerSet.option("mem_limit"),

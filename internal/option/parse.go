@@ -249,7 +249,11 @@ func (o *Option) parseNumber(text string) (int, error) {
 }
 
 func (o *Option) parseWord(text string) (string, error) {
-	if text = strings.TrimSpace(text); !slices.Contains(o.Words, text) {
+	text = strings.TrimSpace(text)
+	if word := o.synonyms[text]; word != "" {
+		return word, nil
+	}
+	if !slices.Contains(o.Words, text) {
 		return "", check.Invalidf("expected %s", strings.Join(o.Words, " or "))
 	}
 	return text, nil

@@ -47,6 +47,8 @@ type Option struct {
 	// Was is the meaning of an invalid value in a job stored before values were checked. New
 	// definitions reject it. "" means an error.
 	Was string
+
+	synonyms map[string]string // Words, by other words that are accepted for them
 }
 
 // OfExecutor returns the options of an executor. It does not know plugins of members.

@@ -135,7 +135,7 @@ func (j *job) setImage(o *orrery.OptionValues) error {
 		j.container["image"] = o.Text("image")
 	}
 	if o.Has("pull") {
-		j.container["imagePullPolicy"] = cmp.Or(pullPolicies[o.Word("pull")], o.Word("pull"))
+		j.container["imagePullPolicy"] = pullPolicies[o.Word("pull")]
 	}
 	if !o.Has("login") {
 		return nil
