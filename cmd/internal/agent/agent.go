@@ -171,7 +171,7 @@ func (m *member) stop() {
 	switch m.cfg.Stop {
 	case "wait":
 		began := time.Now()
-		m.await("attempts to end", m.cfg.StopTimeout, func() bool { return m.executor.Dependent() == 0 })
+		m.awaitDependent()
 		m.awaitOutput(m.cfg.StopTimeout - time.Since(began))
 	case "end":
 		m.endAttempts()

@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"slices"
 	"time"
 
+	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod/sweep"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/kube"
@@ -34,11 +36,30 @@ func (m *member) startSweeper(ctx context.Context) error {
 		Holds:   m.executor.Holds,
 		Ask:     m.kind.askAboutPods,
 		Log:     m.logger("executor"),
+
+		Open:       m.vault.Open,
+		ResultsKey: m.vault.ResultsKey(),
 	}
 	m.sweeper.Store(sweeper)
 	m.loops.Go(func() { sweeper.Run(ctx) })
 	m.loops.Go(func() { m.watchSource(ctx, health.Kubernetes, func() {}, m.kubernetesState) }) // each sweep is a probe
 	return nil
+}
+
+// handBackTimeout is how long a stopping member waits for the leader to learn of the attempts that it has handed back. Otherwise it
+// reports them after its restart.
+const handBackTimeout = 5 * time.Second
+
+// awaitDependent waits until no attempt needs this member. Those whose pods have to wait, as for a quota, go back to the queue.
+func (m *member) awaitDependent() {
+	var handedBack []orrery.Fence
+	m.await("attempts to end", m.cfg.StopTimeout, func() bool {
+		handedBack = append(handedBack, m.executor.HandBack()...)
+		return m.executor.Dependent() == 0
+	})
+	m.await("the leader to take attempts back", handBackTimeout, func() bool {
+		return !slices.ContainsFunc(handedBack, m.executor.Holds)
+	})
 }
 
 func (m *member) kubernetesState() health.State {

@@ -41,6 +41,19 @@ func (c *Client) Dependent() (n int) {
 	return n
 }
 
+// HandBack ends the attempts that wait before their pods can run, so that the leader places them again. It returns their fences.
+func (c *Client) HandBack() (fences []orrery.Fence) {
+	c.eachRunning(func(fence orrery.Fence, a *attempt) {
+		if a.progress.GetWait() != "" && !a.progress.GetIndependent() {
+			fences = append(fences, fence)
+		}
+	})
+	for _, fence := range fences {
+		c.End(fence, orrery.ReasonShutdown)
+	}
+	return fences
+}
+
 // Holds reports whether an attempt runs, or has a result that is not forgotten yet.
 func (c *Client) Holds(fence orrery.Fence) bool {
 	c.mu.Lock()

@@ -1,11 +1,13 @@
 package attempts
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
@@ -83,9 +85,12 @@ func TestRunAttemptSetsEveryField(t *testing.T) {
 		t.Fatalf("m1 was sent %v, want one attempt", runs)
 	}
 	order := runs[0].ProtoReflect()
+	elsewhere := []protoreflect.Name{
+		"traceparent", "cluster", // the agent adds them on the way
+		"lost_before", // only for pods, which no legacy job has: see TestAnOrderNamesTheLostPodWhoseTurnItTakes
+	}
 	for fields, i := order.Descriptor().Fields(), 0; i < fields.Len(); i++ {
-		if field := fields.Get(i); !order.Has(field) && field.Name() != "traceparent" && field.Name() != "cluster" {
-			// The agent adds traceparent and cluster on the way.
+		if field := fields.Get(i); !order.Has(field) && !slices.Contains(elsewhere, field.Name()) {
 			t.Errorf("the order has no %s", field.Name())
 		}
 	}

@@ -17,23 +17,25 @@ type collector struct {
 	expectsResults bool
 }
 
-// IsReadable reports whether a member without the attempt's secrets can read the pod's log and results.
-func (p *Pod) IsReadable() bool {
-	kind := p.Metadata.Annotations[resultsKey]
-	return kind == resultsExpected || kind == resultsOptional
+// Remains is what an ended pod has left for a member that does not hold its attempt.
+type Remains struct {
+	Output        *task.Output // only its end, masked
+	Exit          task.Exit
+	SecretResults []string // their paths
 }
 
-// Collect returns the end of the output and the exit of an ended pod that no supervisor of this member holds. ok is false if
-// the pod has succeeded with results that it cannot mask. After ctx has ended, the output says that it is incomplete.
-func (n Namespace) Collect(ctx context.Context, p *Pod) (_ *task.Output, e task.Exit, ok bool) {
-	out := task.TailOnly(nil)
-	logs := &podLogs{ctx: ctx, namespace: n, pod: p.Metadata.Name, out: out}
-	if !p.IsReadable() {
-		logs.withhold("another member has read the pod")
+// Collect reads an ended pod. ok is false if the pod has succeeded with results that this member cannot mask. After ctx has ended,
+// the output says that it is incomplete.
+func (n Namespace) Collect(ctx context.Context, p *Pod, open Opener) (r Remains, ok bool) {
+	secrets, paths, err := p.openSealed(open)
+	r = Remains{Output: task.TailOnly(secrets), SecretResults: paths}
+	logs := &podLogs{ctx: ctx, namespace: n, pod: p.Metadata.Name, out: r.Output}
+	if err != nil {
+		logs.withhold("another member has read the pod: " + err.Error())
 	}
-	e = collector{logs, p.Metadata.Annotations[resultsKey] != resultsOptional}.collect(view{pod: p})
-	out.Flush()
-	return out, e, !logs.withheld || e.BadResults == nil || p.Outcome() != Succeeded
+	r.Exit = collector{logs, p.Metadata.Annotations[freeTextKey] != "true"}.collect(view{pod: p})
+	r.Output.Flush()
+	return r, err == nil || r.Exit.BadResults == nil || p.Outcome() != Succeeded
 }
 
 // collect returns the result of a pod that has ended or is gone, after the rest of its output. v must have the pod.

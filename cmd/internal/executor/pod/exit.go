@@ -35,6 +35,9 @@ func (a *attempt) finish(v view) task.Exit {
 			e.Message += ": could not " + e.Step
 		}
 	}
+	if last := p.lastExit(); a.Termed.Err() != nil && e.Reason != "" && p.WorkIsOver() && last.ExitCode == 0 {
+		a.out.Note("it has exited with 0 after it was asked to stop, so it may have finished its work")
+	}
 	if e.Unstarted {
 		e.Code = task.ExitNotStarted
 	}

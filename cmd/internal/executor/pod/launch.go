@@ -113,7 +113,7 @@ func (l *launcher) persist(ctx context.Context, step string, try func(context.Co
 		if latest == nil || ctx.Err() == nil { // an interrupted request says nothing
 			latest = failure
 		}
-		l.report(latest, false)
+		l.report(latest, l.keeper.Saved().MayRun)
 		if !delay.sleep(ctx) {
 			return latest.after(l.startTimeout)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/orrery-scheduler/orrery"
@@ -37,7 +38,7 @@ func (j job) manifest(owner Owner, out *task.Output, run *orrerypb.RunAttempt) (
 	metadata["name"] = m.name
 	maps.Copy(child(metadata, "labels"), owner.labels())
 	maps.Copy(child(metadata, "annotations"), owner.annotations())
-	maps.Copy(child(metadata, "annotations"), j.annotations(run, len(out.Secrets) > 0))
+	maps.Copy(child(metadata, "annotations"), j.annotations(run, out.Secrets))
 	add(spec, "schedulingGates", object{"name": gate})
 
 	m.setVariables(j.container, slices.Concat(j.shared, j.own), out.Secrets)
@@ -59,14 +60,10 @@ func (j job) manifest(owner Owner, out *task.Output, run *orrerypb.RunAttempt) (
 }
 
 // annotations says how the pod's end is to be read, for members that do not have the attempt.
-func (j job) annotations(run *orrerypb.RunAttempt, hasSecrets bool) object {
-	all := object{containerKey: j.container["name"], endsWithKey: j.endsWith}
-	switch {
-	case hasSecrets, len(run.GetHandOver().GetSecret()) > 0:
-	case expectsResults(run):
-		all[resultsKey] = resultsExpected
-	default:
-		all[resultsKey] = resultsOptional
+func (j job) annotations(run *orrerypb.RunAttempt, secrets map[string]string) object {
+	all := object{containerKey: j.container["name"], endsWithKey: j.endsWith, freeTextKey: strconv.FormatBool(!expectsResults(run))}
+	if sealed := sealedOf(run, secrets); len(sealed) <= maxSealed {
+		all[sealedKey] = sealed
 	}
 	return all
 }

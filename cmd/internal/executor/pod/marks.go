@@ -30,13 +30,8 @@ const (
 	leasedKey    = "orrery/leased"
 	containerKey = "orrery/container" // the job's: admission may put another one first
 	endsWithKey  = "orrery/ends-with" // the option
-	resultsKey   = "orrery/results"   // how another member may read the pod; absent: it has secrets
-)
-
-// The values of resultsKey.
-const (
-	resultsExpected = "expected"
-	resultsOptional = "optional" // the termination message may be free text
+	freeTextKey  = "orrery/free-text" // "true": the termination message need not be results
+	sealedKey    = "orrery/sealed"    // see sealedOf; absent in the pods of 1.2.0
 )
 
 // OfAnyCluster is the label selector of all pods that Orrery has created.

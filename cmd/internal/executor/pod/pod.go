@@ -178,6 +178,9 @@ func (p *Pod) succeededSoFar() (names []string) {
 // WorkIsOver reports whether the containers that the attempt waits for have exited.
 func (p *Pod) WorkIsOver() bool { return p.awaited().exit() != nil }
 
+// IsPending reports whether no container of the pod has started, as far as its status shows.
+func (p *Pod) IsPending() bool { return !p.showsRun() }
+
 // showsRun reports whether the status has a trace of a container that may have run. A kubelet that has lost a running
 // container shows it as waiting again, but with a last state.
 func (p *Pod) showsRun() bool {

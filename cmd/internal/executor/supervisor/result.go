@@ -4,28 +4,36 @@ import (
 	"bytes"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/pod"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/vault"
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// ResultOf returns the result of a pod that no supervisor holds, without its times. out must have no secrets to mask. If the
+// ResultOf returns the result of a pod that no supervisor holds, without its times. resultsKey seals its secret results. If the
 // pod never ran, isRefusal is set, and the attempt can be placed again.
-func ResultOf(out *task.Output, e task.Exit) (_ orrery.Result, isRefusal bool) {
-	if e.Unstarted && execution.IsLoss(e.Reason) {
-		cause := unstartedCause(e.Message) + "\n"
-		return orrery.Result{Reason: orrery.ReasonStartFailed, ExitCode: task.ExitNotStarted, Output: []byte(cause)}, true
+func ResultOf(r pod.Remains, resultsKey []byte) (_ orrery.Result, isRefusal bool, err error) {
+	if r.Exit.Unstarted && execution.IsLoss(r.Exit.Reason) {
+		cause := unstartedCause(r.Exit.Message) + "\n"
+		return orrery.Result{Reason: orrery.ReasonStartFailed, ExitCode: task.ExitNotStarted, Output: []byte(cause)}, true, nil
 	}
-	reason, e := ownEnd(e, nil)
-	p := &process{run: &orrerypb.RunAttempt{HandOver: &orrerypb.HandOver{}}, out: out, results: e.Results, outputCut: e.OutputCut}
-	p.result = orrery.Result{Reason: reason, ExitCode: e.Code, Succeeded: reason == orrery.ReasonNone}
+	reason, e := ownEnd(r.Exit, r.Output.Masks)
+	p := &process{
+		run:       &orrerypb.RunAttempt{HandOver: &orrerypb.HandOver{Secret: r.SecretResults}},
+		settings:  &supervisorpb.Settings{ResultsKey: resultsKey},
+		out:       r.Output,
+		results:   e.Results,
+		outputCut: e.OutputCut,
+		result:    orrery.Result{Reason: reason, ExitCode: e.Code, Succeeded: reason == orrery.ReasonNone},
+	}
 	p.failure = p.failureLine(reason, e)
-	_ = p.setResults() // nothing is sealed
-	p.setOutput(out.Tail, false)
+	err = p.setResults()
+	p.setOutput(p.out.Tail, false)
 	p.result.Excerpt = p.excerpt()
-	return p.result, false
+	return p.result, false, err
 }
 
 // setResults masks the secrets in what p has written to its results file, since results are stored and shown like

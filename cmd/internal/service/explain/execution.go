@@ -352,6 +352,9 @@ func ruleForReason(reason orrery.Reason, job orrery.Job) rule {
 	case orrery.ReasonStartDeadline:
 		return ruleOf("start_deadline", job.StartDeadline, false)
 	case orrery.ReasonTimeout:
+		if jobs.RunsPods(&job) && job.Timeout == 0 && job.ExecutorConfig["timeout"] == "" {
+			return rule{} // the cause names the limit, such as start_timeout
+		}
 		return timeoutRule(job)
 	case orrery.ReasonReplaced:
 		return overlapRule(job)

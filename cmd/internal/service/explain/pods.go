@@ -120,7 +120,10 @@ func (c Cluster) aboutPod(r *orrerypb.ExecutionRecord, job orrery.Job, slot int)
 	a := all[len(all)-1]
 	mayPredateID := c.ID != clusterid.Origin(c.ID) || wire.Time(a.GetAssignedNs()).Before(c.RestoredAt)
 	hasEnded := a.GetEndedNs() != 0
-	if hasEnded && (mayPredateID || a.GetResult().GetStartedNs() == 0) {
+	mayBeAdopted := slices.ContainsFunc(all[:len(all)-1], func(earlier *orrerypb.AttemptRecord) bool { // its pod may have done the work
+		return orrery.Outcome(earlier.GetOutcome()) == orrery.OutcomeLost && (earlier.GetResult() == nil || earlier.GetLate())
+	})
+	if hasEnded && (mayPredateID || mayBeAdopted || a.GetResult().GetStartedNs() == 0) {
 		return ""
 	}
 	id := orrery.AttemptID{Execution: orrery.ExecutionID(r.GetId()), Slot: slot, N: int(a.GetN())}
@@ -128,7 +131,7 @@ func (c Cluster) aboutPod(r *orrerypb.ExecutionRecord, job orrery.Job, slot int)
 	if hasEnded {
 		return " Its pod was " + name + "."
 	}
-	return " Its pod is " + name + "."
+	return " The name of its pod is " + name + "."
 }
 
 // aboutUnattended returns a sentence, with a leading space, if a pod among some slots has a silent member.

@@ -107,6 +107,8 @@ func needsReport(c Case, x *orrerypb.ExecutionRecord, member Presence) bool {
 		return false
 	case c.End.InDoubt && attempt != open: // Orrery itself may have stopped it
 		return false
+	case member == Removed && attemptOf(c, x).Admission != 0: // the Dispatcher takes no late result in a removed worker's name
+		return attempt == open || attempt == cancelling
 	}
 	return member != Silent || c.End.Deleted || c.End.Overdue
 }
@@ -120,15 +122,23 @@ func isAwaitedByRetry(c Case, x *orrerypb.ExecutionRecord) bool {
 // decide returns what happens to a pod that needs no report. x is its execution, or nil if the state does not have it.
 // Both x and member must have been read after the pod was listed.
 func decide(c Case, x *orrerypb.ExecutionRecord, member Presence) Verdict {
-	switch attempt := progressOf(c, x); {
+	attempt := progressOf(c, x)
+	isUnreported := attempt == lost || attempt == givenUp || attempt == deserted
+	switch {
+	case member == Removed && attempt == open && c.Pending && !c.Gated:
+		return stop(c, "its member was removed before it has started") // its report then returns the work to the queue
 	case member == Present, attempt == open, isAwaitedByRetry(c, x):
 		return Verdict{}
+	case isUnreported && c.End != nil && c.End.Succeeded && !c.End.Deleted:
+		return removeIfStale(c) // it is the only evidence that the work is done
 	case c.Former && (attempt == unassigned || attempt == forgotten):
 		return removeIfStale(c) // it may show a run that the recovery has forgotten
 	case attempt == unassigned && !c.Gated, attempt == forgotten && c.Elsewhere && member != Removed:
 		return Verdict{} // this cluster may be a copy of the disks of the one that runs it
 	case attempt == cancelling:
 		return stop(c, "its attempt is cancelled, and no supervisor can be reached to stop it")
+	case isUnreported && c.Runs && !c.Gated && (member != Silent || attempt == deserted):
+		return stop(c, "its attempt is lost, and no supervisor will stop it") // it may yet end by itself, and is then reported
 	case member == Removed, attempt == deserted:
 		return Verdict{Remove, "its member was removed"}
 	case member == asking:
@@ -149,7 +159,7 @@ func removeIfStale(c Case) Verdict {
 	if !c.Stale {
 		return Verdict{}
 	}
-	return Verdict{Remove, "it is from before a recovery, and has been idle for a day"}
+	return Verdict{Remove, "it has been idle for a day, and the cluster cannot record its end"}
 }
 
 func stop(c Case, why string) Verdict {

@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"cmp"
 	"context"
 
 	"google.golang.org/protobuf/proto"
@@ -33,6 +34,8 @@ type Case struct {
 
 	Leased    bool `json:"leased,omitzero"`    // a lease would end it, if it were a process
 	Gated     bool `json:"gated,omitzero"`     // it has never started
+	Pending   bool `json:"pending,omitzero"`   // none of its containers has started yet
+	Runs      bool `json:"runs,omitzero"`      // it has not ended; release 1.2.0 does not say
 	Former    bool `json:"former,omitzero"`    // it is from before a recovery of the quorum
 	Stale     bool `json:"stale,omitzero"`     // it has been gated or ended for a day
 	Stopped   bool `json:"stopped,omitzero"`   // it has ended, or is being deleted
@@ -50,7 +53,7 @@ type End struct {
 
 	// After the verdict [Report], the member asks again with one of these.
 	Result     []byte `json:"result,omitzero"`     // an encoded AttemptDone
-	Unreadable bool   `json:"unreadable,omitzero"` // it has results with secrets, which only its own member can mask
+	Unreadable bool   `json:"unreadable,omitzero"` // it has results with secrets, which this member cannot mask
 }
 
 // Asker is the member that a question comes from.
@@ -126,6 +129,9 @@ func (j Judge) finish(c Case, x *orrerypb.ExecutionRecord) error {
 		return orrery.Invalidf("the result of a pod: %v", err)
 	}
 	a := attemptOf(c, x)
+	if progressOf(c, x) == cancelling && done.Result.GetReason() == string(orrery.ReasonRestarted) {
+		done.Result.Reason = cmp.Or(x.Cancelling, string(orrery.ReasonUser)) // a sweep has deleted the pod for that
+	}
 	done.Member = a.Member
 	done.Admission = a.Admission
 	done.Attempt = &orrerypb.AttemptRef{Execution: x.Id, Slot: uint32(c.Slot), N: a.N, Fence: a.Fence}

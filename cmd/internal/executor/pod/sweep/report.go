@@ -15,22 +15,23 @@ import (
 )
 
 const (
-	// collectAfter is how long an ended pod waits for its silent member, which has the whole output. That is enough for a restart.
-	collectAfter = time.Minute
+	// collectAfter is how long an ended pod waits for its silent member, which may only be restarting. It is shorter than the
+	// usual lost_after, so that a pod which has ended is not declared lost.
+	collectAfter = 10 * time.Second
 
 	// collectTimeout bounds the reading of one pod's logs.
 	collectTimeout = 30 * time.Second
 )
 
 // endOf describes how a pod has ended, or returns nil if it has not.
-func endOf(p *pod.Pod) *End {
+func (s *Sweeper) endOf(p *pod.Pod) *End {
 	if !p.Ended() {
 		return nil
 	}
 	_, exited := p.Times()
 	return &End{
 		Deleted:   p.Deleted(),
-		Overdue:   p.IsReadable() && time.Since(cmp.Or(exited, p.Metadata.CreationTimestamp)) >= collectAfter,
+		Overdue:   p.IsReadable(s.Open) && time.Since(cmp.Or(exited, p.Metadata.CreationTimestamp)) >= collectAfter,
 		Succeeded: p.HasSucceeded(),
 		InDoubt:   p.Outcome() == pod.Succeeded && !p.HasSucceeded(),
 	}
@@ -39,13 +40,12 @@ func endOf(p *pod.Pod) *End {
 // report sends the result of a pod to the leader. It returns the verdict on the pod if the result cannot be read.
 func (s *Sweeper) report(ctx context.Context, cluster string, p *pod.Pod) (Verdict, error) {
 	c := s.caseOf(cluster, p)
-	done := s.collect(ctx, p)
-	c.End.Unreadable = done == nil
-	result, err := proto.Marshal(done)
+	result, err := s.collect(ctx, p)
 	if err != nil {
-		return Verdict{}, err
+		return Verdict{}, fmt.Errorf("read the pod %s: %w", p.Metadata.Name, err)
 	}
 	c.End.Result = result
+	c.End.Unreadable = result == nil
 	verdicts, err := s.ask(ctx, Question{Cluster: cluster, Cases: []Case{c}})
 	if err != nil {
 		return Verdict{}, fmt.Errorf("report the pod %s: %w", p.Metadata.Name, err)
@@ -53,19 +53,22 @@ func (s *Sweeper) report(ctx context.Context, cluster string, p *pod.Pod) (Verdi
 	return verdicts[0], nil
 }
 
-// collect returns the result of an ended pod, without the names of its attempt and member. It is nil if that cannot be read.
-func (s *Sweeper) collect(ctx context.Context, p *pod.Pod) *orrerypb.AttemptDone {
+// collect returns [End.Result], without the names of the attempt and its member. It is nil if this member cannot mask it.
+func (s *Sweeper) collect(ctx context.Context, p *pod.Pod) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, collectTimeout)
 	defer cancel()
-	out, exit, ok := s.Pods.Collect(ctx, p)
+	remains, ok := s.Pods.Collect(ctx, p, s.Open)
 	if !ok {
-		return nil
+		return nil, nil
 	}
-	result, isRefusal := supervisor.ResultOf(out, exit)
+	result, isRefusal, err := supervisor.ResultOf(remains, s.ResultsKey)
+	if err != nil {
+		return nil, err
+	}
 	started, exited := p.Times()
 	result.Finished = cmp.Or(exited, time.Now())
 	if !isRefusal {
 		result.Started = started
 	}
-	return &orrerypb.AttemptDone{Result: wire.FromResult(result), Refused: isRefusal}
+	return proto.Marshal(&orrerypb.AttemptDone{Result: wire.FromResult(result), Refused: isRefusal})
 }

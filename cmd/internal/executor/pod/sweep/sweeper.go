@@ -35,6 +35,9 @@ type Sweeper struct {
 	Ask     func(context.Context, Question) ([]Verdict, error) // asks the leader, within a time limit
 	Log     *slog.Logger
 
+	Open       pod.Opener // to mask the output of a pod that it reports
+	ResultsKey []byte     // to seal the secret results of one; nil: they are only masked
+
 	strangers map[stranger]int // in how many sweeps in a row each had idle pods
 
 	failedLists int // in a row
@@ -183,11 +186,13 @@ func (s *Sweeper) caseOf(cluster string, p *pod.Pod) Case {
 		Fence:     owner.Fence,
 		Leased:    owner.Leased,
 		Gated:     p.Gated() || p.NeverRan(),
+		Pending:   p.IsPending(),
 		Former:    owner.Cluster != cluster,
 		Stale:     (p.Gated() || p.Ended()) && time.Since(cmp.Or(exited, p.Metadata.CreationTimestamp)) >= staleAfter,
 		Stopped:   p.Ended() || p.Deleted() || p.WorkIsOver(),
+		Runs:      !p.Ended(),
 		Elsewhere: owner.Home != s.Pods.Client.Namespace(),
-		End:       endOf(p),
+		End:       s.endOf(p),
 	}
 }
 

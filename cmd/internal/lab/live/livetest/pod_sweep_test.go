@@ -52,14 +52,13 @@ func podsOfADeletedMember(s podSite) {
 	s.begin("runs", onM2)
 	s.must(s.Member("m2").PowerLoss())
 	s.finish("ends")
-	s.endsAs("ends", "lost")
+	s.shows("execution list ends", `failed .* 7 `) // another member has reported it
 	s.logs(s.Member("m1"), "member failed.*m2")
 	s.logs(s.Member("m3"), "member failed.*m2")
 	s.hasPods("ends:Failed", "runs:Running")
 	s.orrery("member delete m2 --addr " + s.Member("m3").URL()) // not the leader
 	s.endsAs("runs", "lost")
 	s.isClean(2)
-	s.shows("execution list ends", `failed .* 7 `) // no longer lost
 }
 
 func podAfterALostDisk(s podSite) {
@@ -86,10 +85,17 @@ name: measure
 kill_grace: 1s
 schedule: "@manually"
 %s
-kubernetes: {image: app, command: 'until [ -e %s ]; do sleep 0.2; done; echo rows=3 >$ORRERY_RESULTS'}
+kubernetes:
+  image: app
+  env: {DB: "secret://db"}
+  command: until [ -e %s ]; do sleep 0.2; done; echo $DB; printf 'rows=3\nlogin=%%s\n' $DB >$ORRERY_RESULTS
 ---
-{name: bill, kill_grace: 1s, needs: [measure], params: {rows: {}}, command: 'test $rows = 3'}
-`, onM2, s.endFile("measure")), "job apply -f -")
+name: bill
+kill_grace: 1s
+needs: [measure]
+params: {rows: {}, login: {secret: true}}
+command: test "$rows $login" = "3 %s"
+`, onM2, s.endFile("measure"), siteSecret), "job apply -f -")
 	s.orrery("job run measure")
 	s.begin("evicted", onM2)
 	s.hasPods("evicted:Running", "measure:Running")
@@ -102,6 +108,9 @@ kubernetes: {image: app, command: 'until [ -e %s ]; do sleep 0.2; done; echo row
 	s.isClean(2)
 	s.endsAs("measure", "succeeded")
 	s.endsAs("bill", "succeeded")
+	if shown := s.orrery("execution get measure"); strings.Contains(shown, siteSecret) || !strings.Contains(shown, "[redacted]") {
+		s.t.Errorf("the secret is not masked:\n%s", shown)
+	}
 	s.endsAs("evicted", "lost")
 	s.shows("execution why evicted", `was evicted.*Its pod was evicted-\d+-[0-9a-f]{12}\.`)
 }
@@ -141,6 +150,33 @@ func podAcrossARoll(s podSite) {
 		s.t.Errorf("it ended as %+v", x)
 	}
 	s.isClean(1)
+}
+
+// Both kinds of pod have to wait, and their member goes away for good. The other member runs each once.
+func waitingPodsOfAMemberThatGoes(s podSite) {
+	s.orrery("member drain m1")
+	s.feed(`{name: unmounted, kill_grace: 1s, schedule: "@manually", kubernetes: {image: app, pod: {spec: {
+  volumes: [{name: v, configMap: {name: settings}}], containers: [{volumeMounts: [{name: v, mountPath: /v}]}]}}}}
+---
+{name: blocked, kill_grace: 1s, schedule: "@manually", kubernetes: {image: app}}`, "job apply -f -")
+	s.orrery("job run unmounted")
+	s.shows("execution why unmounted", "FailedMount")
+	s.ns.SetQuota(1)
+	s.orrery("job run blocked")
+	s.shows("execution why blocked", "Reported by m2: .*exceeded quota")
+	s.orrery("member drain m1 --undo")
+	s.stopContainer(s.Member("m2"))
+	s.shows("execution why blocked", "Reported by m1: .*exceeded quota")
+	s.ns.SetQuota(5)
+	s.endsAs("blocked", "succeeded")
+
+	s.call("PUT", "/v1/cluster/config", api.ClusterConfig{LostAfter: api.Duration(30 * time.Second)}, nil) // the default
+	s.logs(s.Member("m1"), "member failed.*m2")
+	s.orrery("member delete m2")
+	s.logs(s.Member("m1"), "reported a pod.*job=unmounted")
+	s.ns.Kubectl("create", "configmap", "settings")
+	s.endsAs("unmounted", "succeeded")
+	s.isClean(2)
 }
 
 func podsAvoidAMemberWithoutAccess(s podSite) {

@@ -48,6 +48,7 @@ func TestMembersAndTheirPods_kubernetes(t *testing.T) {
 		{"CronJobs", 1, 0, cronJobsAgree},
 		{"an incident", 1, 0, incidentOfAWaitingPod},
 		{"a stopped agent", 1, 1, podOfAStoppedAgent},
+		{"waiting pods of a member that goes", 1, 1, waitingPodsOfAMemberThatGoes},
 		{"a chain", 1, 0, chainOfPods},
 		{"a deleted job and a test", 1, 0, podsWithoutAJob},
 	} {
@@ -72,7 +73,7 @@ func incidentOfAWaitingPod(s podSite) {
   volumes: [{name: v, configMap: {name: setings}}], containers: [{volumeMounts: [{name: v, mountPath: /v}]}]}}}}`, "job apply -f -")
 	s.orrery("job run typo")
 	s.shows("execution why typo", `configmap "setings" not found`)
-	s.shows("execution why typo", "Its pod is "+s.ns.Pods()[0].Name)
+	s.shows("execution why typo", "The name of its pod is "+s.ns.Pods()[0].Name)
 	s.await("the incident", `opened.*setings`, func() (string, error) { return heard.String(), nil })
 }
 
