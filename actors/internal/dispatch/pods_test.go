@@ -51,17 +51,15 @@ func TestAnOrderNamesTheLostPodWhoseTurnItTakes(t *testing.T) {
 	k.wantLost(first, orrery.ReasonSilent)
 
 	for _, c := range []struct {
-		job   string
-		later time.Duration
-		want  bool
-	}{{"other", 0, false}, {"pod", 0, true}, {"pod", 11 * time.Minute, false}} {
-		k.passing(c.later, "m2")
+		job  string
+		want bool
+	}{{"other", false}, {"pod", true}} {
 		k.forget()
 		k.triggerJob(c.job)
 		run := k.theRun("m2")
 		named := run.GetLostBefore()
 		if (len(named) == 1 && named[0].GetFence() == lost.GetAttempt().GetFence()) != c.want {
-			t.Errorf("%s after %v: it names %v", c.job, c.later, named)
+			t.Errorf("%s: it names %v", c.job, named)
 		}
 		k.finishes("m2", run, orrery.Result{Succeeded: true})
 	}

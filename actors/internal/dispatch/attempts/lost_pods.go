@@ -11,14 +11,14 @@ import (
 )
 
 // A lease ends a process before its attempt is lost, but it cannot end the pod of a dead member. So the order for a pod lists
-// the recently lost attempts of the same job, or with a resource in common. Its member ends their pods first.
+// the recently lost attempts that it must not run beside. Its member ends their pods first.
 
 const (
-	lostPodsFor = 10 * time.Minute // by then, the sweeps of other members have stopped the pod
-	maxLostPods = 1000             // bounds an order at some 20 kB
+	lostPodsFor = 24 * time.Hour // a person may retry the next morning
+	maxLostPods = 1000           // bounds an order at some 20 kB
 )
 
-// lostPods has the recently lost attempts that a lease would have ended, the oldest first.
+// lostPods has the recently lost attempts whose pods may still run, the oldest first.
 type lostPods []lostPod
 
 type lostPod struct {
@@ -26,9 +26,9 @@ type lostPod struct {
 	at actor.Uptime
 }
 
-// add records the loss of an attempt, if the attempt has a pod and must not run beside other work.
+// add records the loss of an attempt, if the attempt has a pod and must not run twice at once.
 func (l *lostPods) add(a *Attempt, now actor.Uptime) {
-	if a.job == nil || !jobs.RunsPods(a.job) || !a.restartable || a.job.Delivery != orrery.DeliveryExclusive {
+	if a.job == nil || !jobs.RunsPods(a.job) || a.job.Delivery != orrery.DeliveryExclusive {
 		return
 	}
 	*l = append(*l, lostPod{a, now})
@@ -47,7 +47,9 @@ func (l *lostPods) before(a *Attempt, now actor.Uptime) (refs []*orrerypb.Attemp
 	}
 	*l = slices.DeleteFunc(*l, func(p lostPod) bool { return now.Sub(p.at) > lostPodsFor })
 	for _, p := range *l {
-		if p.execution.GetUid() == a.execution.GetUid() || sharesResource(p.job, a.job) {
+		isRetried := a.execution.GetRepairs() == p.execution.GetId()
+		isReplaced := p.restartable && (p.execution.GetUid() == a.execution.GetUid() || sharesResource(p.job, a.job))
+		if isRetried || isReplaced {
 			refs = append(refs, p.ref())
 		}
 	}

@@ -33,8 +33,8 @@ func (l *launcher) stopEarlier(ctx context.Context) error {
 	return l.stopAll(ctx, pods)
 }
 
-// stopLost succeeds when the pods of the lost attempts that the leader has listed have ended. They belong to an earlier
-// execution of this job, or hold a lock that this attempt has got.
+// stopLost succeeds when the pods of the lost attempts that the leader has listed have ended. They do the work that this
+// attempt retries, belong to an earlier execution of its job, or hold a lock that it has got.
 func (l *launcher) stopLost(ctx context.Context) error {
 	lost := l.run.GetLostBefore()
 	if len(lost) == 0 {

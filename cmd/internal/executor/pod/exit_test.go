@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
 // The tests with a node cannot provoke all of these statuses.
@@ -109,5 +110,15 @@ func TestPodNameIsFixed(t *testing.T) {
 	owner := Owner{Cluster: "c", Member: "m", Job: "_Pay.roll", Attempt: orrery.AttemptID{Execution: 7, N: 1}, Fence: 9}
 	if got := owner.podName(); got != "pay-roll-7-06e9a38888c4" {
 		t.Error(got)
+	}
+}
+
+func TestNoOtherMemberReadsAPodWhoseSecretsItCannotAllMask(t *testing.T) {
+	run := &orrerypb.RunAttempt{Secrets: map[string][]byte{"db": {1}}}
+	if _, ok := sealedOf(run, map[string]string{"db": "a"}); !ok {
+		t.Error("its only secret is sealed")
+	}
+	if _, ok := sealedOf(run, map[string]string{"db": "a", orrery.SealedName("card"): "b"}); ok {
+		t.Error("the parameter card is not sealed")
 	}
 }

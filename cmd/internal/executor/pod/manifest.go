@@ -62,7 +62,7 @@ func (j job) manifest(owner Owner, out *task.Output, run *orrerypb.RunAttempt) (
 // annotations says how the pod's end is to be read, for members that do not have the attempt.
 func (j job) annotations(run *orrerypb.RunAttempt, secrets map[string]string) object {
 	all := object{containerKey: j.container["name"], endsWithKey: j.endsWith, freeTextKey: strconv.FormatBool(!expectsResults(run))}
-	if sealed := sealedOf(run, secrets); len(sealed) <= maxSealed {
+	if sealed, ok := sealedOf(run, secrets); ok {
 		all[sealedKey] = sealed
 	}
 	return all

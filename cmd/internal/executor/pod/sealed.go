@@ -3,6 +3,7 @@ package pod
 import (
 	"encoding/base64"
 	"fmt"
+	"maps"
 
 	"google.golang.org/protobuf/proto"
 
@@ -16,22 +17,27 @@ import (
 // maxSealed leaves most of Kubernetes' 256 KiB for annotations to the job.
 const maxSealed = 64 << 10
 
-// sealedOf returns the text of that annotation. used has the attempt's decrypted secrets by name.
-func sealedOf(run *orrerypb.RunAttempt, used map[string]string) string {
-	kept := &orrerypb.RunAttempt{Secrets: map[string][]byte{}}
-	for name, sealed := range run.GetSecrets() {
-		if _, isUsed := used[name]; isUsed {
-			kept.Secrets[name] = sealed
-		}
-	}
+// sealedOf returns the text of that annotation. used has the attempt's decrypted secrets by name. ok is false if the text is too
+// long, or would lack one of them: then no other member may read the pod.
+func sealedOf(run *orrerypb.RunAttempt, used map[string]string) (text string, ok bool) {
+	available := map[string][]byte{}
+	maps.Copy(available, run.GetSecrets())
 	for param, sealed := range run.GetParams().GetSealed() {
-		kept.Secrets[orrery.SealedName(param)] = sealed
+		available[orrery.SealedName(param)] = sealed
+	}
+	kept := &orrerypb.RunAttempt{Secrets: map[string][]byte{}}
+	for name := range used {
+		if available[name] == nil {
+			return "", false
+		}
+		kept.Secrets[name] = available[name]
 	}
 	if paths := run.GetHandOver().GetSecret(); len(paths) > 0 {
 		kept.HandOver = &orrerypb.HandOver{Secret: paths}
 	}
-	data, _ := proto.Marshal(kept) // the order had the same fields
-	return base64.StdEncoding.EncodeToString(data)
+	data, err := proto.Marshal(kept)
+	text = base64.StdEncoding.EncodeToString(data)
+	return text, err == nil && len(text) <= maxSealed
 }
 
 // Opener decrypts a secret of the cluster.

@@ -84,7 +84,7 @@ func filled(run *orrerypb.RunAttempt, executor string, secrets map[string]string
 	}
 	run = codec.Clone(run)
 	run.ExecutorConfig = config
-	run.Params = &orrerypb.Values{Plain: params}
+	run.Params = &orrerypb.Values{Plain: params, Sealed: run.GetParams().GetSealed()} // a pod carries these
 	return run, nil
 }
 

@@ -637,7 +637,7 @@ func Orphan(r *orrerypb.ExecutionRecord, member string, job *orrerypb.JobView) s
 func describeOrphan(r *orrerypb.ExecutionRecord, member string, job orrery.Job) string {
 	where, first := "on", "make sure that machine is off"
 	if jobs.RunsPods(&job) {
-		where, first = "as a pod of", "see how it ends with kubectl get pods"
+		where, first = "as a pod of", "a server or worker with that namespace reports the pod's end; if kubectl get pods shows none"
 	}
 	phrase := fmt.Sprintf("may still run %s the machine that had the name %s before: ", where, member)
 	if job.OnLost != orrery.OnLostWait {

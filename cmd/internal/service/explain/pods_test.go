@@ -124,7 +124,7 @@ func TestAPodOutlivesItsSilentMember(t *testing.T) {
 }
 
 func TestNoMachineIsSwitchedOffForAPod(t *testing.T) {
-	const want = "see how it ends with kubectl get pods, then run orrery execution cancel 7"
+	const want = "reports the pod's end; if kubectl get pods shows none, then run orrery execution cancel 7"
 	if text := describeOrphan(runningPods(1), "m1", podJob); !strings.HasSuffix(text, want) {
 		t.Errorf("%s\nwant …%s", text, want)
 	}

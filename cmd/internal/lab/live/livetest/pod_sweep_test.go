@@ -82,13 +82,14 @@ func podAfterALostDisk(s podSite) {
 func podOfADrainedMember(s podSite) {
 	s.feed(fmt.Sprintf(`
 name: measure
+params: {card: {secret: true}}
 kill_grace: 1s
 schedule: "@manually"
 %s
 kubernetes:
   image: app
   env: {DB: "secret://db"}
-  command: until [ -e %s ]; do sleep 0.2; done; echo $DB; printf 'rows=3\nlogin=%%s\n' $DB >$ORRERY_RESULTS
+  command: until [ -e %s ]; do sleep 0.2; done; echo $DB $card; printf 'rows=3\nlogin=%%s\n' $DB >$ORRERY_RESULTS
 ---
 name: bill
 kill_grace: 1s
@@ -96,7 +97,8 @@ needs: [measure]
 params: {rows: {}, login: {secret: true}}
 command: test "$rows $login" = "3 %s"
 `, onM2, s.endFile("measure"), siteSecret), "job apply -f -")
-	s.orrery("job run measure")
+	const card = "a-secret-card"
+	s.call("POST", "/v1/jobs/measure/run", map[string]string{"card": card}, nil)
 	s.begin("evicted", onM2)
 	s.hasPods("evicted:Running", "measure:Running")
 	s.stopContainer(s.Member("m2"))
@@ -108,7 +110,7 @@ command: test "$rows $login" = "3 %s"
 	s.isClean(2)
 	s.endsAs("measure", "succeeded")
 	s.endsAs("bill", "succeeded")
-	if shown := s.orrery("execution get measure"); strings.Contains(shown, siteSecret) || !strings.Contains(shown, "[redacted]") {
+	if shown := s.orrery("execution get measure"); strings.Contains(shown, siteSecret) || !strings.Contains(shown, "[redacted] [redacted]") {
 		s.t.Errorf("the secret is not masked:\n%s", shown)
 	}
 	s.endsAs("evicted", "lost")
@@ -188,6 +190,27 @@ func podsAvoidAMemberWithoutAccess(s podSite) {
 	s.orrery("job run wide")
 	s.endsAs("wide", "succeeded")
 	s.isClean(6)
+}
+
+// The lost pod may overlap with other executions, so no sweep stops it. The retry fails if it starts beside it.
+func manualRetryOfALostPod(s podSite) {
+	s.orrery("member drain m1")
+	s.feed(fmt.Sprintf(`
+name: pay
+schedule: "@manually"
+kill_grace: 1s
+on_lost: fail
+kubernetes:
+  image: app
+  command: test ! -e %[1]s.began || exec test -e %[1]s; trap "touch %[1]s; exit 1" TERM; touch %[1]s.began; sleep 1000 & wait`,
+		s.endFile("pay")), "job apply -f -")
+	s.orrery("job run pay")
+	s.hasPods("pay:Running")
+	s.orrery("member drain m1 --undo")
+	s.must(s.Member("m2").PowerLoss())
+	s.endsAs("pay", "lost")
+	s.orrery("execution retry pay --yes --wait")
+	s.isClean(2)
 }
 
 // The pod of the lost attempt needs five seconds to stop. The next holder of the lock fails if it starts before that.

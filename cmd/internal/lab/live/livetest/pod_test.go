@@ -49,6 +49,7 @@ func TestMembersAndTheirPods_kubernetes(t *testing.T) {
 		{"an incident", 1, 0, incidentOfAWaitingPod},
 		{"a stopped agent", 1, 1, podOfAStoppedAgent},
 		{"waiting pods of a member that goes", 1, 1, waitingPodsOfAMemberThatGoes},
+		{"a manual retry", 1, 1, manualRetryOfALostPod},
 		{"a chain", 1, 0, chainOfPods},
 		{"a deleted job and a test", 1, 0, podsWithoutAJob},
 	} {
