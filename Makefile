@@ -56,10 +56,10 @@ KUBE ?= $(CURDIR)/out/kube
 kube_module = cmd/internal/lab/kubetest/testdata/kube
 kube_version = $(shell awk '$$1 == "k8s.io/kubernetes" { print $$2 }' $(kube_module)/go.mod)
 
-# Each package starts a cluster of its own, so they run one at a time.
+# Each package starts a cluster of its own, so they run one at a time. Their tests mostly wait.
 .PHONY: test-kubernetes
 test-kubernetes: kube ## run the tests named *_kubernetes on a real node; needs root, cgroup v1, containerd and etcd
-	LONG=1 KUBE=$(KUBE) $(GOTEST) -count=1 -p 1 -timeout 30m $(call named,_kubernetes) $(call packages_of,_kubernetes)
+	LONG=1 KUBE=$(KUBE) $(GOTEST) -count=1 -p 1 -parallel 4 -timeout 30m $(call named,_kubernetes) $(call packages_of,_kubernetes)
 
 .PHONY: kubelab
 kubelab: kube ## keep the Kubernetes of those tests running, to try things by hand
