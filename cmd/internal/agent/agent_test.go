@@ -598,3 +598,25 @@ func TestDevServerKeepsNothing(t *testing.T) {
 		t.Errorf("left behind %v, %v", left, err)
 	}
 }
+
+func TestAMemberThatWaitsToStopIsNotCalledFull(t *testing.T) {
+	t.Parallel()
+	r := start(t, devConfig(t, "--stop", "wait"))
+	dir := t.TempDir()
+	started, gate := filepath.Join(dir, "begun"), filepath.Join(dir, "gate")
+	r.must("POST", "/v1/jobs", shell("long", "@manually", "echo > "+started+"; until [ -e "+gate+" ]; do sleep 0.05; done"))
+	r.must("POST", "/v1/jobs", shell("next", "@manually", "true"))
+	r.must("POST", "/v1/jobs/long/run", nil)
+	r.until("process", func() bool { return exists(started) })
+	r.stop()
+	r.gets("/v1/members", `"draining":true`)
+	r.must("POST", "/v1/jobs/next/run", nil)
+	r.gets("/v1/jobs/next/why", "draining")
+	if status := r.must("GET", "/v1/status", nil); strings.Contains(status, "--undo") {
+		t.Errorf("a restart is a problem: %s", status)
+	}
+	if err := os.WriteFile(gate, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r.stopCleanly()
+}

@@ -166,6 +166,11 @@ func (b backend) Leaves(member string) bool {
 	return info.Internal[drainTag] == tagLeaving
 }
 
+func (b backend) Stops(member string) bool {
+	info, _ := b.gossip.Member(member)
+	return info.Internal[drainTag] == tagStopping
+}
+
 func (b backend) Remove(_ context.Context, name string) error { return b.gossip.Remove(name) }
 
 // GiveUp bypasses the Roster, for which a member that has left cannot return.

@@ -7,12 +7,13 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 )
 
-// drainTag is a gossip tag of members that get no new work. Its value says whether the member leaves
-// afterwards.
+// drainTag is a gossip tag of members that get no new work. Its value says what the member does
+// once its attempts have ended.
 const (
 	drainTag    = "drain"
 	tagDraining = "1"
 	tagLeaving  = "2"
+	tagStopping = "3"
 )
 
 // leavePollInterval is how often a leaving member checks whether its attempts have ended.

@@ -1,15 +1,11 @@
 package agent
 
-import "github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
+import (
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/podwait"
+)
 
 var _, _ podwait.Source = backend{}, workerBackend{}
 
 // PodWaits implements [podwait.Source].
-func (m *member) PodWaits() (all []podwait.Wait) {
-	for _, w := range m.executor.Waits() {
-		all = append(all, podwait.Wait{
-			Execution: uint64(w.Attempt.Execution), Fence: w.Fence, Job: w.Job, Text: w.Text, Since: w.Since,
-		})
-	}
-	return all
-}
+func (m *member) PodWaits() []task.Wait { return m.executor.Waits() }

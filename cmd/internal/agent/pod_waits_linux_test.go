@@ -71,9 +71,9 @@ func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	away := front.runInShop("away", "m4", "idle", "")
 	front.until("a pod of m4", func() bool { return len(home.Starts()) == 1 })
 	all[3].stopCleanly()
-	owner.gets(away+"/why", "Pods continue without m4")
+	owner.gets(away+"/why", "Pods that have started continue without m4")
 	owner.gets(away+"/why", `"rule":"on_lost: wait","unsaid":true`)
-	front.gets("/v1/status", "m4 does not answer; pods continue")
+	front.gets("/v1/status", "m4 does not answer; pods that have started continue")
 	owner.gets(away+"/why", "see with orrery pod list --namespace")
 	checkEndedPods(front, remote)
 
@@ -88,12 +88,12 @@ func TestPeopleAreToldWhatHappensToPods_kubernetes(t *testing.T) {
 	all[2].must("GET", "/health", nil) // it still serves
 	w2.stopCleanly()
 	front.gets("/v1/status", "w2 is not connected")
-	front.lacks("/v1/status", "its pods continue")
+	front.lacks("/v1/status", "pods continue")
 
 	for _, r := range []*running{all[0], all[2], owner} {
 		r.gets("/v1/status", "reported by m1 for 5 items")
 		r.gets("/v1/overview", "reported by w1: cannot pull the image")
-		r.gets("/v1/attention?job=away", "its pod continues, but m4 does not respond")
+		r.gets("/v1/attention?job=away", "m4 does not respond, so it is unknown whether its pod")
 	}
 	for _, path := range []string{pull + "/why", "/v1/status", "/v1/overview", "/v1/attention"} {
 		stranger.lacks(path, "cannot pull")

@@ -52,6 +52,9 @@ const handBackTimeout = 5 * time.Second
 
 // awaitDependent waits until no attempt needs this member. Those whose pods have to wait, as for a quota, go back to the queue.
 func (m *member) awaitDependent() {
+	if m.executor.Dependent() > 0 && !m.isDraining() {
+		m.peers.setDrainTag(tagStopping)
+	}
 	var handedBack []orrery.Fence
 	m.await("attempts to end", m.cfg.StopTimeout, func() bool {
 		handedBack = append(handedBack, m.executor.HandBack()...)

@@ -166,6 +166,7 @@ func (b workerBackend) Self() gateway.Self {
 
 func (workerBackend) Members() []api.Member   { return nil }
 func (workerBackend) Leaves(string) bool      { return false }
+func (workerBackend) Stops(string) bool       { return false }
 func (workerBackend) Lags() map[string]uint64 { return nil }
 
 func (b workerBackend) Ready() error {

@@ -38,5 +38,5 @@ func (p uplink) SetExecutors(names []string) {
 }
 
 func (p uplink) setDrainTag(value string) {
-	p.Update(func(profile *link.Profile) { profile.Draining = value != "" })
+	p.Update(func(profile *link.Profile) { profile.Draining = value != "" && value != tagStopping })
 }

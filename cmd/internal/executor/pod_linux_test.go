@@ -16,6 +16,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	"github.com/orrery-scheduler/orrery/cmd/internal/lab/kubetest"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -160,7 +161,7 @@ func (m *podMember) expect(fence orrery.Fence, reason orrery.Reason, parts ...st
 func (m *podMember) expectWait(text string) {
 	m.t.Helper()
 	m.until("a wait for "+text, func() bool {
-		return slices.ContainsFunc(m.Waits(), func(w executor.Wait) bool { return strings.Contains(w.Text, text) })
+		return slices.ContainsFunc(m.Waits(), func(w task.Wait) bool { return strings.Contains(w.Text, text) })
 	})
 }
 

@@ -3,31 +3,28 @@ package executor
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	wire "github.com/orrery-scheduler/orrery/proto"
 )
 
-// Wait is a running attempt whose pod cannot start or end yet.
-type Wait struct {
-	Attempt orrery.AttemptID
-	Fence   orrery.Fence
-	Job     string
-	Text    string    // the cause and the cure, in one line without secrets
-	Since   time.Time // by this member's clock
-}
-
 // Waits returns the attempts that wait, including test runs, oldest first.
-func (c *Client) Waits() (waits []Wait) {
+func (c *Client) Waits() (waits []task.Wait) {
 	c.eachRunning(func(fence orrery.Fence, a *attempt) {
 		if text := a.progress.GetWait(); text != "" {
-			waits = append(waits, Wait{attemptID(a), fence, a.run.GetJob(), text, wire.Time(a.progress.GetSinceNs())})
+			waits = append(waits, task.Wait{
+				Execution: uint64(attemptID(a).Execution),
+				Fence:     fence,
+				Job:       a.run.GetJob(),
+				Text:      text,
+				Since:     wire.Time(a.progress.GetSinceNs()),
+			})
 		}
 	})
-	slices.SortFunc(waits, func(a, b Wait) int { return cmp.Compare(a.Fence, b.Fence) })
+	slices.SortFunc(waits, func(a, b task.Wait) int { return cmp.Compare(a.Fence, b.Fence) })
 	return waits
 }
 
@@ -41,7 +38,8 @@ func (c *Client) Dependent() (n int) {
 	return n
 }
 
-// HandBack ends the attempts that wait before their pods can run, so that the leader places them again. It returns their fences.
+// HandBack ends the attempts that wait before their pods can run, so that the leader places them again. It returns
+// the fencing tokens that identify those attempts.
 func (c *Client) HandBack() (fences []orrery.Fence) {
 	c.eachRunning(func(fence orrery.Fence, a *attempt) {
 		if a.progress.GetWait() != "" && !a.progress.GetIndependent() {

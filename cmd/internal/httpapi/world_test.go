@@ -326,6 +326,7 @@ func (m *member) Backup(_ context.Context, w io.Writer) error {
 	return err
 }
 func (m *member) Leaves(name string) bool { return name == "b2" }
+func (m *member) Stops(string) bool       { return false }
 func (m *member) Lags() map[string]uint64 { return m.lags }
 func (m *member) Peers() ([]api.Peer, error) {
 	return []api.Peer{{Node: "a", ID: "a", Address: "127.0.0.1:6868", Leader: true, Voter: true}}, nil

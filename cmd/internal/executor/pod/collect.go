@@ -17,7 +17,7 @@ type collector struct {
 	expectsResults bool
 }
 
-// Remains is what an ended pod has left for a member that does not hold its attempt.
+// Remains is the output and the result of an ended pod, as another member than its own has read them from Kubernetes.
 type Remains struct {
 	Output        *task.Output // only its end, masked
 	Exit          task.Exit
@@ -90,7 +90,8 @@ func (c collector) noteOthers(p *Pod) {
 	}
 }
 
-// A kubelet silently cuts the termination message of a container, and those of a pod to equal shares.
+// A container returns its results in its termination message. A kubelet silently cuts that to maxMessage bytes, and to
+// maxPodMessages divided by the number of the pod's containers.
 const (
 	maxMessage     = 4 << 10
 	maxPodMessages = 12 << 10

@@ -146,8 +146,8 @@ func (p *Pod) Outcome() string {
 // Succeeded is the [Pod.Outcome] of a success.
 const Succeeded = "succeeded"
 
-// HasSucceeded reports whether the pod has certainly done its work, even to somebody who has not watched it. A program that is
-// told to stop may exit with 0, and only an eviction records when it was told.
+// HasSucceeded reports whether the pod's status alone proves that it has done its work. Exit code 0 is no proof for a deleted pod,
+// because the program may have exited on the deletion's signal. An evicted pod records the time of that signal, so it can be judged.
 func (p *Pod) HasSucceeded() bool {
 	return p.Ended() && p.Outcome() == Succeeded && (!p.Deleted() || p.condition("DisruptionTarget", "True") != nil)
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/work"
 )
 
-// exitForced is reported for a terminated process that exited with 0, as it did not finish its
-// work. A pod keeps its own code, which Kubernetes shows too.
+// exitForced replaces the exit code 0 of a process that Orrery has told to stop, since its work is not finished. The exit code
+// of a pod is never replaced, so that it agrees with what Kubernetes shows.
 const exitForced = 128 + 15
 
 // noticedLate is how old an end must be before the clock of another machine dates it better than this one.

@@ -52,6 +52,7 @@ type SoleLeader struct {
 func (SoleLeader) Leader() string          { return Name }
 func (SoleLeader) Ready() error            { return nil }
 func (SoleLeader) Leaves(string) bool      { return false }
+func (SoleLeader) Stops(string) bool       { return false }
 func (SoleLeader) Lags() map[string]uint64 { return nil }
 
 func (SoleLeader) Peers() ([]api.Peer, error) {

@@ -605,6 +605,11 @@ func (c Cluster) wasRemoved(s *orrerypb.SlotRecord) bool {
 		!slices.ContainsFunc(c.Disconnected, func(m orrery.Candidate) bool { return m.Member == s.GetMember() })
 }
 
+// isUnlisted reports whether the list of members is known, and lacks the member of a slot.
+func (c Cluster) isUnlisted(s *orrerypb.SlotRecord) bool {
+	return c.IsListed != nil && !c.IsListed(s.GetMember())
+}
+
 // whySilent describes what will happen to an attempt on a member that is not alive.
 func (c Cluster) whySilent(s *orrerypb.SlotRecord, job orrery.Job) (sentence string, decided rule) {
 	lostAfter := text.FormatDuration(c.Config.WithDefaults().LostAfter)
@@ -613,7 +618,7 @@ func (c Cluster) whySilent(s *orrerypb.SlotRecord, job orrery.Job) (sentence str
 			s.GetMember(), lostAfter), rule{}
 	}
 	// Gossip drops a member that was deleted, but also one that failed long ago. Only a deletion ends the wait.
-	if job.OnLost == orrery.OnLostWait && c.IsListed != nil && !c.IsListed(s.GetMember()) {
+	if job.OnLost == orrery.OnLostWait && c.isUnlisted(s) {
 		return fmt.Sprintf(", but %s is no longer listed: if it was deleted, the attempt will be declared lost "+
 			"within %s; otherwise the job waits for it to return", s.GetMember(), lostAfter), onLostRule(job)
 	}

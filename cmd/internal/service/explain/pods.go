@@ -82,7 +82,7 @@ func PodWait(r *orrerypb.ExecutionRecord, cause *podwait.Cause) string {
 
 // PodsContinue says in a clause what becomes of the pods of a member that does not respond, and what to do.
 func PodsContinue(member string) string {
-	return "pods continue without " + member + ", which collects their results when it returns; " +
+	return "pods that have started continue without " + member + ", which collects their results when it returns; " +
 		"if it is gone for good, " + DeleteWithPods(member)
 }
 
@@ -141,7 +141,10 @@ func (c Cluster) aboutUnattended(job orrery.Job, slots ...*orrerypb.SlotRecord) 
 	case !jobs.RunsPods(&job) || i < 0:
 		return ""
 	case c.wasRemoved(slots[i]):
-		return " Its pod continues until another member with that kubernetes-namespace deletes it."
+		return " If its pod has started, it continues until another member with that kubernetes-namespace deletes it."
+	case c.isUnlisted(slots[i]) && job.OnLost == orrery.OnLostWait:
+		return " If its pod has started, it continues. If " + slots[i].GetMember() +
+			" was deleted, another member with that kubernetes-namespace stops the pod."
 	case job.OnLost != orrery.OnLostWait:
 		return " Its pod may continue. A further attempt in that namespace deletes it before it starts."
 	}

@@ -11,13 +11,14 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/cmd/internal/api"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 	_ "github.com/orrery-scheduler/orrery/cmd/internal/lab/hermetic"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-type waits []Wait
+type waits []task.Wait
 
-func (w waits) PodWaits() []Wait { return slices.Clone(w) }
+func (w waits) PodWaits() []task.Wait { return slices.Clone(w) }
 
 // answers has the JSON of each member.
 type answers map[string]string
@@ -29,9 +30,12 @@ func (a answers) PodWaits(_ context.Context, member string, _ uint64) (r Report,
 
 func TestAReportHasEachCauseOnceAndNoJobPushesOutAnother(t *testing.T) {
 	now := time.Now()
-	all := waits{{1, 1, "list", "quota", now}, {1, 2, "list", "pull", now}, {1, 3, "list", "quota", now}}
+	wait := func(execution, fence uint64, job, text string, since time.Time) task.Wait {
+		return task.Wait{Execution: execution, Fence: orrery.Fence(fence), Job: job, Text: text, Since: since}
+	}
+	all := waits{wait(1, 1, "list", "quota", now), wait(1, 2, "list", "pull", now), wait(1, 3, "list", "quota", now)}
 	for i := range uint64(2 * maxEntries) {
-		all = append(all, Wait{10 + i, orrery.Fence(10 + i), "often", "quota", now.Add(-time.Hour)})
+		all = append(all, wait(10+i, 10+i, "often", "quota", now.Add(-time.Hour)))
 	}
 	for execution, want := range map[uint64]string{
 		0: "10 [10] quota;1 [1 3] quota;",

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
 )
 
 // Limits of a report. They hold for any sender, since a remote worker may lie.
@@ -20,19 +21,10 @@ const (
 	maxEntries = 500
 )
 
-// Wait is a running attempt whose pod waits.
-type Wait struct {
-	Execution uint64
-	Fence     orrery.Fence
-	Job       string
-	Text      string // one line with the cause and the cure
-	Since     time.Time
-}
-
 // Source is a member that can run pods.
 type Source interface {
 	// PodWaits returns its waits, in a slice that the caller may change.
-	PodWaits() []Wait
+	PodWaits() []task.Wait
 }
 
 // Entry is a part of a report: the attempts of one execution that wait for one cause.
@@ -54,7 +46,7 @@ func Entries(source Source, execution uint64) (all []*Entry) {
 		return nil
 	}
 	waits := source.PodWaits()
-	slices.SortFunc(waits, func(a, b Wait) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Fence, b.Fence)) })
+	slices.SortFunc(waits, func(a, b task.Wait) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Fence, b.Fence)) })
 	entries := map[string]*Entry{}
 	for _, w := range waits {
 		key := w.Text

@@ -194,11 +194,19 @@ func (t *tracer) loser(x *orrerypb.ExecutionRecord) *cause {
 		}
 		last := slot.Attempts[len(slot.Attempts)-1]
 		lost = cmp.Or(lost, last)
-		if last.Member != lost.Member || !slices.Contains(lossReasons, orrery.Reason(last.Reason)) {
+		if last.Member != lost.Member || !isLostByMember(last) {
 			return nil
 		}
 	}
 	return t.member(lost.GetMember(), lost.GetAdmission() != 0)
+}
+
+// isLostByMember reports whether the absence or restart of its member has ended an attempt. An evicted pod or a removed
+// container has the reason of a restart too, but its result names another cause.
+func isLostByMember(a *orrerypb.AttemptRecord) bool {
+	reason := orrery.Reason(a.Reason)
+	hasOtherCause := reason == orrery.ReasonRestarted && api.FailureLine(a) != ""
+	return slices.Contains(lossReasons, reason) && !hasOtherCause
 }
 
 // holder returns the absent member that has all running attempts of an execution, or nil. x may be nil.

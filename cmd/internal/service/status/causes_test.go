@@ -126,12 +126,17 @@ func (c *cluster) put(names, command, more string) {
 
 // lose runs jobs that hang, and ends their attempts as a shutdown of their member does.
 func (c *cluster) lose(names string) {
+	c.end(names, orrery.Result{ExitCode: 143, Reason: orrery.ReasonShutdown})
+}
+
+// end runs jobs that hang, and ends their attempts with a result.
+func (c *cluster) end(names string, result orrery.Result) {
 	for _, name := range strings.Fields(names) {
 		c.ask("POST", "jobs/"+name+"/run", "")
 	}
 	time.Sleep(time.Second)
 	for _, run := range c.server.Machine.Running() {
-		c.server.Machine.Finish(run.GetAttempt().GetExecution(), orrery.Result{ExitCode: 143, Reason: orrery.ReasonShutdown})
+		c.server.Machine.Finish(run.GetAttempt().GetExecution(), result)
 	}
 	time.Sleep(time.Second)
 }
@@ -205,6 +210,15 @@ func TestAMemberThatWasPresentIsNoCauseOfAMiss(t *testing.T) {
 		c.put("dump vacuum", "true", onDB)
 		time.Sleep(20 * time.Minute)
 		c.shows("dump vacuum")
+	})
+}
+
+func TestAMemberIsNoCauseOfAnEviction(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.put("p q x y", "hang", manual)
+		c.end("p q", orrery.Result{Reason: orrery.ReasonRestarted, Output: []byte("its pod was evicted\n")})
+		c.end("x y", orrery.Result{Reason: orrery.ReasonRestarted, Output: []byte("killed: the supervisor of its member ended\n")})
+		c.shows("member:a(x y) p q")
 	})
 }
 

@@ -66,7 +66,7 @@ func (r *Reporter) addMembers(
 			leavingMember.report(s, about,
 				"%s %s will leave the cluster when its jobs have ended: to keep it, run orrery member join on it",
 				role, m.Name)
-		case m.Draining:
+		case m.Draining && !r.member.Stops(m.Name): // a restart is no problem
 			drainedMember.report(s, about,
 				"%s %s is drained and gets no new work: to undo, run orrery member drain --undo %s",
 				role, m.Name, m.Name)

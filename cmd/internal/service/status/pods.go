@@ -131,7 +131,7 @@ func (s *survey) unattendedPods(member string, since time.Time, only string) (al
 	for x := range runningOn(s.c, member, only) {
 		if k, job := s.podConcern(x, since); k != nil && job.OnLost == orrery.OnLostWait {
 			k.absent = member
-			k.why = "its pod continues, but " + member + " does not respond, so the result is not collected"
+			k.why = member + " does not respond, so it is unknown whether its pod has started or ended"
 			k.advice = "bring " + member + " back; if it is gone for good, " + explain.DeleteWithPods(member)
 			all = append(all, k)
 		}

@@ -35,6 +35,9 @@ type Member interface {
 	// Leaves reports whether a draining member will leave the cluster when its attempts have ended.
 	Leaves(member string) bool
 
+	// Stops reports whether a member drains only because its agent waits for its attempts before it exits.
+	Stops(member string) bool
+
 	// Lags returns how many log entries each other voting server is missing, or [Silent]. It is nil on members other
 	// than the leader.
 	Lags() map[string]uint64

@@ -35,7 +35,7 @@ func reportAbsence(s *api.Status, m api.Member, hasPods bool, now time.Time) {
 	cure := "run orrery member delete " + m.Name
 	if hasPods {
 		cure = explain.DeleteWithPods(m.Name)
-		facts += "; its pods continue"
+		facts += "; its started pods continue"
 	}
 	if w.ForgetAfter != 0 {
 		facts += "; it is not forgotten while it has an open attempt"
