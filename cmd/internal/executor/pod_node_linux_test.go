@@ -60,7 +60,7 @@ func testContainersDisagree(t *testing.T, m *podMember) {
 	m.Start(m.order(1, "exit 3", "ends_with", "all", "timeout", "15s", "pod", beside("sleep 1000", "")))
 	m.Start(m.order(2, "true", "ends_with", "all", "start_timeout", "10s",
 		"pod", beside("true", `, "envFrom": [{"configMapRef": {"name": "setings"}}]`)))
-	grows := m.container("i", "head -c 200000000 /dev/zero | tail; sleep 2", `, "resources": {"limits": {"memory": "32Mi"}}`)
+	grows := m.container("i", "tail /dev/zero; sleep 2", `, "resources": {"limits": {"memory": "32Mi"}}`)
 	m.Start(m.order(3, "true", "pod", `{"spec": {"initContainers": [`+grows+`]}}`))
 
 	m.expectWait("the container job has exited with 3")
@@ -123,7 +123,7 @@ func testPodWarnings(_ *testing.T, m *podMember) {
 }
 
 func testPodOutOfMemory(t *testing.T, m *podMember) {
-	const grow = "head -c 200000000 /dev/zero | tail"
+	const grow = "tail /dev/zero" // one process: in a pipe, the kernel sometimes kills the shell too
 	m.Start(m.order(1, grow+"; sleep 2", "mem_limit", "32MB"))
 	if r := m.expect(1, orrery.ReasonExit, "a process was killed: out of memory"); r.ExitCode != 0 || r.Succeeded {
 		t.Errorf("exit code %d, success: %t", r.ExitCode, r.Succeeded)
