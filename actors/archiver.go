@@ -264,6 +264,9 @@ func (a *Archiver) write(m SealedRead) {
 
 // written commits the result of a write. A failure is committed too, so that every member can report it.
 func (a *Archiver) written(err string) {
+	if err == "" { // the bucket works again, whatever becomes of the command
+		a.failures = 0
+	}
 	a.file.Error = strings.ToValidUTF8(err, "?")
 	a.propose(&orrerypb.Command{Body: &orrerypb.Command_Archived{Archived: a.file}})
 }
@@ -282,9 +285,6 @@ func (a *Archiver) propose(command *orrerypb.Command) {
 // proposed continues after a command. The Store has reported its effect on the work before.
 func (a *Archiver) proposed(m Proposed) {
 	if m.Fate == FateApplied && m.Answer.GetCode() == "" && a.file.GetError() == "" {
-		if a.file != nil {
-			a.failures = 0
-		}
 		a.decide()
 		return
 	}

@@ -98,9 +98,10 @@ type Gateway struct {
 	refs map[uint64]*clientRequest // pending queries, by ref
 	seen dedupSet
 
-	queues writeQueues // leader only
-	edits  pendingEdits
-	checks quorumChecks
+	queues   writeQueues // leader only
+	edits    pendingEdits
+	settings settingsWrites
+	checks   quorumChecks
 }
 
 // NewGateway returns the Gateway of a server, or of an agent, which has no state and no log.
@@ -141,6 +142,8 @@ func (g *Gateway) Receive(msg any) {
 		g.memberChanged(m.Member)
 	case message.MemberForgotten:
 		delete(g.names, m.Name)
+	case message.AwaitSettings:
+		g.settings.awaited = m.Awaits
 	case ReadDone:
 		g.readDone(m)
 	case JobRead:

@@ -7,8 +7,8 @@ import (
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
-// pendingEdits has the writes of jobs that are proposed and not yet applied, by ref. A run by hand that is proposed now
-// follows them in the log, although its date was computed without them.
+// pendingEdits has the writes of jobs that are proposed and not yet applied, by ref. A run by hand or a backfill that is
+// proposed now follows them in the log, although its dates were computed without them.
 type pendingEdits map[uint64][]*orrerypb.PutJob
 
 // add notes the jobs that a command writes, if any.
@@ -31,6 +31,17 @@ func (p pendingEdits) changeDate(e jobEdit) bool {
 	}
 	for _, puts := range p {
 		if slices.ContainsFunc(puts, changes) {
+			return true
+		}
+	}
+	return false
+}
+
+// writeAny reports whether one of them writes a job with one of some names.
+func (p pendingEdits) writeAny(names []string) bool {
+	isNamed := func(put *orrerypb.PutJob) bool { return slices.Contains(names, put.GetJob().GetName()) }
+	for _, puts := range p {
+		if slices.ContainsFunc(puts, isNamed) {
 			return true
 		}
 	}

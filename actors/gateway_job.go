@@ -20,7 +20,11 @@ type jobEdit struct {
 	JobRead
 	at  time.Time
 	ran time.Time // an imported job's last run; earlier due times do not fire; zero: unknown
+
+	dropsHeld bool // see knobEditDropsHeld
 }
+
+const knobEditDropsHeld = "edit-drops-held"
 
 // put returns the command that writes a job.
 func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob, error) {

@@ -60,6 +60,11 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 	var command *orrerypb.Command
 	var err error
 	if backfill := r.body.GetStartBackfill(); backfill != nil {
+		if g.edits.writeAny(backfill.GetNames()) {
+			r.refusal = refusal(orrery.Unavailable, "a job of the backfill is being edited")
+			g.retryAfter(r, retryRefusedAfter)
+			return
+		}
 		command, err = list.backfill(backfill, at)
 	} else {
 		command, err = list.command(r.body.GetWriteJobs(), r.body.GetAuthor(), func(read JobRead) jobEdit {
@@ -67,7 +72,7 @@ func (g *Gateway) listRead(r *clientRequest, m JobRead) {
 		})
 	}
 	if err == nil {
-		if g.waitsForVersion(r, command, m.Version) {
+		if g.waitsForVersion(r, command, m.Version) || g.waitsForSettings(r) {
 			return
 		}
 		err = g.checkRaised(command, m.Version)

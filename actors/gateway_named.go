@@ -49,7 +49,7 @@ func writeNamed(request *orrerypb.WriteNamed, config orrery.ClusterConfig) (*orr
 // first proposes to move its head, so that the write need not wait for the walk. If the move fails,
 // the state refuses a write that depends on it.
 func (g *Gateway) edit(read JobRead, at time.Time) jobEdit {
-	e := jobEdit{JobRead: read, at: at}
+	e := jobEdit{JobRead: read, at: at, dropsHeld: g.env.Knob(knobEditDropsHeld)}
 	if _, head := e.timeline(); wire.Nanos(head) != e.State.GetNextNs() {
 		g.env.Emit(ProbeEditBeforeWalk)
 		command := e.Catalog.Move(movedTo(e.Catalog, e.Definition, wire.Time(e.State.GetNextNs()), head, at))
@@ -78,18 +78,38 @@ func (e jobEdit) decide() (d orrery.Decision, heldBy string) {
 // keepsDue reports whether an edit leaves the job's past due times undecided instead of settling them. That is so if
 // the scheduler is paused or a pause holds the job, and the next version has the same due times up to now.
 func (e jobEdit) keepsDue(job orrery.Job, settled orrery.Decision) bool {
-	if settled.Skipped.Reason != orrery.ReasonPaused || job.Disabled || !e.keepsPastDueTimes(job) {
+	if settled.Skipped.Reason != orrery.ReasonPaused || job.Disabled || e.dropsHeld || !e.keepsPastDueTimes(job) {
 		return false
 	}
 	_, heldBy := e.decide()
 	return heldBy != "" || (e.Paused && feature.Has(e.Version, feature.PausedEdits))
 }
 
-// keepsPastDueTimes reports whether a job has the stored job's schedule, apart from an expiry that is still ahead.
+// maxCompared is how many undecided due times an edit compares: a day of a job that is due each second.
+const maxCompared = 24 * 60 * 60
+
+// keepsPastDueTimes reports whether a job has the stored job's undecided due times, each for the same date.
 func (e jobEdit) keepsPastDueTimes(job orrery.Job) bool {
+	same := job
 	isAhead := func(expiry time.Time) bool { return expiry.IsZero() || expiry.After(e.at) }
 	if isAhead(job.ExpiresAt) && isAhead(e.Job.ExpiresAt) {
-		job.ExpiresAt = e.Job.ExpiresAt
+		same.ExpiresAt = e.Job.ExpiresAt
 	}
-	return e.Job.SameSchedule(job)
+	if e.Job.SameSchedule(same) {
+		return true
+	}
+	former, due := e.timeline()
+	next, err := orrery.ParseSchedule(job.ScheduleSpec(e.Config, wire.Time(e.Definition.Record.GetCreatedNs())))
+	if err != nil || !feature.Has(e.Version, feature.PausedEdits) {
+		return false
+	}
+	before := due.Add(-1)
+	for n := 0; !due.IsZero() && !due.After(e.at); n++ {
+		if n == maxCompared || !next.Next(before).Equal(due) || next.DateOf(due) != former.DateOf(due) {
+			return false
+		}
+		before, due = due, former.Next(due)
+	}
+	following := next.Next(before)
+	return following.IsZero() || following.After(e.at)
 }

@@ -29,11 +29,12 @@ const (
 
 // pendingWrite is the progress of a write at the leader's Gateway.
 type pendingWrite struct {
-	term    uint64           // in which it is computed
-	ref     uint64           // of the pending query
-	written *orrerypb.Answer // the job is written and should now run; nil: not yet
-	date    orrery.Date      // of that run
-	list    *pendingList     // nil: it is a write of a single object
+	term     uint64           // in which it is computed
+	ref      uint64           // of the pending query
+	settings uint64           // [settingsWrites.ended] when it began
+	written  *orrerypb.Answer // the job is written and should now run; nil: not yet
+	date     orrery.Date      // of that run
+	list     *pendingList     // nil: it is a write of a single object
 }
 
 // beginWrite starts a write. It checks nothing that the state can check: the state must first look
@@ -46,7 +47,7 @@ func (g *Gateway) beginWrite(r *clientRequest) {
 	if !g.queues.enter(r) {
 		return
 	}
-	r.write = &pendingWrite{term: g.term}
+	r.write = &pendingWrite{term: g.term, settings: g.settings.ended}
 	if name, wanted := jobWanted(r.body); wanted {
 		r.write.ref = g.newRef(r)
 		g.env.Send(Address{Actor: StoreName}, ReadJob{
@@ -191,7 +192,7 @@ func (g *Gateway) jobRead(m JobRead) {
 		g.refuse(r, m, err)
 		return
 	}
-	if g.waitsForVersion(r, command, m.Version) {
+	if g.waitsForVersion(r, command, m.Version) || g.waitsForSettings(r) {
 		return
 	}
 	if command.GetTrigger().GetManual() != nil && g.edits.changeDate(edit) {
@@ -234,6 +235,9 @@ func (g *Gateway) propose(r *clientRequest, command *orrerypb.Command, at time.T
 	r.proposed = true
 	ref := g.newRef(r)
 	g.edits.add(ref, command)
+	if command.GetSetClusterConfig() != nil {
+		g.settings.pending = append(g.settings.pending, ref)
+	}
 	g.env.Send(Address{Actor: ProposerName}, Propose{
 		ReplyTo: GatewayName, Ref: ref, Term: r.write.term, Command: command,
 	})
@@ -250,6 +254,7 @@ func (g *Gateway) issued(r *clientRequest, at time.Time) int64 {
 
 func (g *Gateway) proposed(m Proposed) {
 	delete(g.edits, m.Ref)
+	g.settings.end(m.Ref)
 	r := g.takeRef(m.Ref)
 	if r == nil {
 		return

@@ -7,6 +7,8 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actortest"
+	"github.com/orrery-scheduler/orrery/internal/message"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
 )
@@ -214,6 +216,40 @@ func TestARunWaitsOnlyForAnEditThatChangesItsDate(t *testing.T) {
 			env.Pass(retryRefusedAfter)
 			answerRead(asked[ReadJob](t, env))
 		}
+		asked[Propose](t, env)
+	}
+}
+
+func TestAJobIsNotComputedFromSettingsThatAreBeingReplaced(t *testing.T) {
+	config := &orrerypb.Request{Body: &orrerypb.Request_Config{
+		Config: &orrerypb.SetClusterConfig{Config: wire.FromConfig(orrery.ClusterConfig{Zone: "Asia/Tokyo"}.WithDefaults())},
+	}}
+	for _, cause := range []string{"awaited", "pending", "written since the read"} {
+		env, _ := newLeadingGateway()
+		env.Give(ask(1, written("a", "put")))
+		read := jobOf(asked[ReadJob](t, env), 1)
+		read.Version = store.Version
+		var end any = message.AwaitSettings{}
+		if cause == "awaited" {
+			env.Give(message.AwaitSettings{Awaits: true})
+		} else {
+			env.Give(ask(2, config))
+			end = Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: &orrerypb.Answer{}}
+		}
+		if cause == "written since the read" {
+			env.Give(end)
+			env.Taken()
+		}
+		env.Give(read)
+		if sent := env.Taken(); len(sent) != 0 {
+			t.Fatalf("%s: %v", cause, sent)
+		}
+		env.Give(end)
+		env.Taken()
+		env.Pass(settingsDelay)
+		read = jobOf(asked[ReadJob](t, env), 1)
+		read.Version = store.Version
+		env.Give(read)
 		asked[Propose](t, env)
 	}
 }

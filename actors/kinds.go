@@ -77,6 +77,7 @@ func Kinds() []any {
 		readTurn{},
 		WorkersChanged{},
 		message.MemberForgotten{},
+		message.AwaitSettings{},
 		message.HealthObserved{},
 		message.HealthChanged{},
 		LinkChanged{},

@@ -97,6 +97,12 @@ var Knobs = append(orrery.Knobs{
 		Breaks:    "the dispatcher acknowledges a result before it is committed",
 	},
 	{Name: KnobIgnoreTags, Component: "Dispatcher", Breaks: "the dispatcher chooses members regardless of their tags"},
+	{
+		Name:      actor.KnobStarveAJob,
+		Component: "Dispatcher",
+		Breaks:    "the dispatcher finds no member for the waiting runs of a job whose name begins with starved",
+	},
+	{Name: knobEditDropsHeld, Component: "Gateway", Breaks: "an edit skips the due times that a pause holds"},
 	{Name: KnobNeverRedeliver, Component: "Dispatcher", Breaks: "the dispatcher never repeats an order to an executor"},
 	{
 		Name:      KnobAssignWithoutSession,

@@ -156,7 +156,7 @@ type DueRead struct {
 	Config    orrery.ClusterConfig
 
 	OtherZones bool   // some next due times were computed with zone data other than this server's
-	ZoneSet    uint64 // index of the entry that set the cluster's zone
+	ZoneSet    uint64 // index of the entry that set the cluster's zone, or has since asked to recompute all next due times
 
 	Walk *store.Walk // jobs to examine because a calendar or pause has changed; nil: none
 

@@ -91,6 +91,9 @@ const (
 	ProbeTermPassedReading Probe = "gateway-term-passed-reading"
 	ProbeEditBeforeWalk    Probe = "gateway-edit-before-walk"
 	ProbeEditSettled       Probe = "gateway-edit-settled"
+	probeSettingsAwaited   Probe = "gateway-settings-awaited"
+	probeTimeStepping      Probe = "proposer-time-stepping"
+	probeCatchUpUnfired    Probe = "scheduler-catch-up-unfired"
 
 	ProbeSnapshotSpannedEntries Probe = "store-snapshot-spanned-entries"
 	ProbeSnapshotDropped        Probe = "store-snapshot-dropped"
@@ -332,6 +335,11 @@ var Probes = orrery.Probes{
 	},
 	{Name: string(ProbeTickLate), Component: "Dispatcher", Marks: "the tick came late: the leader was paused"},
 	{
+		Name:      string(actor.ProbeSlewReplaced),
+		Component: "Dispatcher",
+		Marks:     "the clocks change while the time is being corrected gradually, and a new correction replaces that one",
+	},
+	{
 		Name:      string(ProbeClockOff),
 		Component: "Dispatcher",
 		Marks:     "the cluster's time is off the median of the members' clocks",
@@ -363,6 +371,7 @@ var Probes = orrery.Probes{
 		Marks:     "a command was computed under a leadership that is over",
 	},
 	{Name: string(ProbeQueueFull), Component: "Proposer", Marks: "a command was refused because too many wait"},
+	{Name: string(probeTimeStepping), Component: "Proposer", Marks: "a command was refused behind a step of the time"},
 	{Name: string(ProbeBatchSplit), Component: "Proposer", Marks: "more commands wait than fit into one entry"},
 	{
 		Name:      string(ProbeFlightsFull),
@@ -428,6 +437,16 @@ var Probes = orrery.Probes{
 		Name:      string(ProbeEditSettled),
 		Component: "Gateway",
 		Marks:     "an edit decides due times that the scheduler had not reached",
+	},
+	{
+		Name:      string(probeSettingsAwaited),
+		Component: "Gateway",
+		Marks:     "a write is computed again, because the settings are being written",
+	},
+	{
+		Name:      string(probeCatchUpUnfired),
+		Component: "Scheduler",
+		Marks:     "a catch-up goes to an earlier due time, because the latest missed one has run early",
 	},
 
 	{

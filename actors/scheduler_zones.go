@@ -106,3 +106,57 @@ func (s *Scheduler) firstUnfired(job store.NextDue, now time.Time) time.Time {
 	}
 	return next
 }
+
+// maxFiredInARow is over how many fired due times a catch-up looks back: an hour of a job that is due each second.
+const maxFiredInARow = 3600
+
+// decideUnfired is [Scheduler.decideIn], but spends no catch-up on the due times that have run while the time was ahead.
+// If the latest missed ones have, the decision ends before them, and the next one passes over them.
+func (s *Scheduler) decideUnfired(
+	job *orrerypb.JobState, pauses orrery.Pauses, times *orrery.Schedule, policy orrery.MisfirePolicy, head, now time.Time,
+) (orrery.Decision, orrery.PauseWindow) {
+	decide := func(times *orrery.Schedule) (orrery.Decision, orrery.PauseWindow) {
+		for raised := policy; ; { // with misfire: all, each one that has run is replaced by an earlier one
+			decision, window := s.decideIn(pauses, times, raised, head, now)
+			enough := policy.Max + countFired(job, decision)
+			if enough <= raised.Max {
+				return decision, window
+			}
+			raised.Max = enough
+		}
+	}
+	decision, window := decide(times)
+	var latest time.Time
+	if !decision.Skipped.To.IsZero() { // perhaps in favor of a later one, which the next decision would catch up
+		latest = times.Prev(now)
+	}
+	for _, fire := range decision.Fires {
+		if fire.CatchUp {
+			latest = fire.Due
+		}
+	}
+	hasFired := func(due time.Time) bool { return !due.Before(head) && store.HasFired(job, wire.Nanos(due)) }
+	unfired := latest
+	for n := 0; n < maxFiredInARow && hasFired(unfired); n++ {
+		unfired = times.Prev(unfired.Add(-1))
+	}
+	if unfired.Equal(latest) || unfired.Before(head) {
+		return decision, window
+	}
+	s.env.Emit(probeCatchUpUnfired)
+	decision, window = decide(schedule.EndingAt(times, unfired.Add(1)))
+	if decision.Next.IsZero() {
+		decision.Next = times.Next(unfired)
+	}
+	return decision, window
+}
+
+// countFired returns how many catch-ups of a decision the job has fired before.
+func countFired(job *orrerypb.JobState, d orrery.Decision) (n int) {
+	for _, fire := range d.Fires {
+		if fire.CatchUp && store.HasFired(job, wire.Nanos(fire.Due)) {
+			n++
+		}
+	}
+	return n
+}

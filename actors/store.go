@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -286,13 +287,15 @@ func (s *Store) lead(term uint64) {
 func (s *Store) activate(names []string) {
 	meta := s.state.Meta()
 	gained := LeadershipGained{
-		Term:     s.term,
-		Wall:     s.clock.Wall,
-		Boot:     s.clock.Boot,
-		LastAt:   wire.Time(meta.GetLastAtNs()),
-		ClockSet: meta.GetClockSet(),
-		Config:   s.state.Config(),
-		Version:  meta.GetVersion(),
+		Term:      s.term,
+		Wall:      s.clock.Wall,
+		Boot:      s.clock.Boot,
+		LastAt:    wire.Time(meta.GetLastAtNs()),
+		ClockSet:  meta.GetClockSet(),
+		Config:    s.state.Config(),
+		Version:   meta.GetVersion(),
+		Newest:    orrery.ExecutionID(meta.GetLastExecution()),
+		LastFence: orrery.Fence(meta.GetLastFence()),
 	}
 	gained.Lined, gained.Watches = s.state.Pending()
 	if holds := meta.GetTestHolds(); len(holds) > 0 {
@@ -524,7 +527,7 @@ func (s *Store) readDue(m ReadDue) DueRead {
 		Paused:     s.state.Paused(),
 		Config:     s.state.Config(),
 		OtherZones: !s.state.FollowsZones(orrery.ZoneRelease()),
-		ZoneSet:    s.state.Meta().GetZoneSet(),
+		ZoneSet:    cmp.Or(s.state.Meta().GetHeadsWanted(), s.state.Meta().GetZoneSet()),
 	}
 }
 

@@ -94,6 +94,9 @@ func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 	if refused := checkRevision(tx, command.Revision, row.Basis(body)); refused != nil {
 		return refused
 	}
+	if isStale(tx, command) {
+		return apply.Outdated("the cluster's time was corrected while the command was computed")
+	}
 	tx.Moved = apply.Move{}
 	answer := row.Apply(tx, body)
 	if !answer.Changed {
@@ -109,6 +112,12 @@ func runCommand(tx *txn.Tx, command *orrerypb.Command) *orrerypb.Answer {
 		tx.Audit(entry)
 	}
 	return answer
+}
+
+// isStale reports whether a command was stamped before the latest step of the time, which was forward. Whatever it began
+// would be as old as the step: a deadline would have passed, and a notification would have expired.
+func isStale(tx *txn.Tx, command *orrerypb.Command) bool {
+	return command.AtNs != 0 && command.AtNs < tx.Meta.StaleBeforeNs && command.GetSetClock() == nil && command.GetRaiseVersion() == nil
 }
 
 // checkRevision refuses a command that the leader computed from outdated named definitions, such as a due time that was

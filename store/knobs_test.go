@@ -119,6 +119,7 @@ func TestBrokenRulesAreNoticed(t *testing.T) {
 		"edit-restarts-trigger": {
 			"raise-version 7\n put a files=/in/*\n at 1h\n put a files=/in/* settle=1m\n watches", script,
 		},
+		"book-without-trigger": {"raise-version 9\n put a\n book a k source=/in/a on=m1 watcher-of=1", script},
 		"pile-up": {
 			"raise-version 7\n resource db 1\n put a uses=db:1 next=1s\n resource db 0\n" + piling, script,
 		},

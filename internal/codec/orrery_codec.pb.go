@@ -2858,6 +2858,9 @@ func sizeAssignItem(m *orrerypb.AssignItem) int {
 	if m.JobVersion != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.JobVersion))
 	}
+	if m.ReadyNs != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.ReadyNs))
+	}
 	return n
 }
 
@@ -2867,6 +2870,9 @@ func putAssignItem(w field.Writer, m *orrerypb.AssignItem) field.Writer {
 	}
 	if b := *unknownAssignItem.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.ReadyNs != 0 {
+		w = w.Varint(3760, uint64(m.ReadyNs))
 	}
 	if m.JobVersion != 0 {
 		w = w.Varint(640, uint64(m.JobVersion))
@@ -2900,6 +2906,8 @@ func mergeAssignItem(m *orrerypb.AssignItem, b []byte, depth int) bool {
 			m.Paused = r.Varint() != 0
 		case 640:
 			m.JobVersion = uint64(r.Varint())
+		case 3760:
+			m.ReadyNs = int64(r.Varint())
 		default:
 			return false
 		}
@@ -2921,6 +2929,7 @@ func cloneAssignItem(m *orrerypb.AssignItem) *orrerypb.AssignItem {
 	}
 	c.Paused = m.Paused
 	c.JobVersion = m.JobVersion
+	c.ReadyNs = m.ReadyNs
 	if b := *unknownAssignItem.In(m); len(b) > 0 {
 		*unknownAssignItem.In(c) = append([]byte{}, b...)
 	}
@@ -3726,6 +3735,12 @@ func sizeStateMeta(m *orrerypb.StateMeta) int {
 			n += 2 + protowire.SizeBytes(sizeConfiguredSettings(v))
 		}
 	}
+	if m.HeadsWanted != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.HeadsWanted))
+	}
+	if m.StaleBeforeNs != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.StaleBeforeNs))
+	}
 	return n
 }
 
@@ -3735,6 +3750,12 @@ func putStateMeta(w field.Writer, m *orrerypb.StateMeta) field.Writer {
 	}
 	if b := *unknownStateMeta.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.StaleBeforeNs != 0 {
+		w = w.Varint(3768, uint64(m.StaleBeforeNs))
+	}
+	if m.HeadsWanted != 0 {
+		w = w.Varint(3760, uint64(m.HeadsWanted))
 	}
 	if len(m.Configured) > 0 {
 		for i := len(m.Configured) - 1; i >= 0; i-- {
@@ -3957,6 +3978,10 @@ func mergeStateMeta(m *orrerypb.StateMeta, b []byte, depth int) bool {
 			v := new(orrerypb.ConfiguredSettings)
 			r.Require(mergeConfiguredSettings(v, r.Bytes(), depth-1))
 			m.Configured = append(m.Configured, v)
+		case 3760:
+			m.HeadsWanted = uint64(r.Varint())
+		case 3768:
+			m.StaleBeforeNs = int64(r.Varint())
 		default:
 			return false
 		}
@@ -4027,6 +4052,8 @@ func cloneStateMeta(m *orrerypb.StateMeta) *orrerypb.StateMeta {
 			c.Configured[i] = field.OrNew(cloneConfiguredSettings(v))
 		}
 	}
+	c.HeadsWanted = m.HeadsWanted
+	c.StaleBeforeNs = m.StaleBeforeNs
 	if b := *unknownStateMeta.In(m); len(b) > 0 {
 		*unknownStateMeta.In(c) = append([]byte{}, b...)
 	}
@@ -6007,6 +6034,9 @@ func sizeJobState(m *orrerypb.JobState) int {
 	if m.LastMemoryBytes != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.LastMemoryBytes))
 	}
+	if m.ReportedByNs != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.ReportedByNs))
+	}
 	return n
 }
 
@@ -6016,6 +6046,9 @@ func putJobState(w field.Writer, m *orrerypb.JobState) field.Writer {
 	}
 	if b := *unknownJobState.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.ReportedByNs != 0 {
+		w = w.Varint(3760, uint64(m.ReportedByNs))
 	}
 	if m.LastMemoryBytes != 0 {
 		w = w.Varint(3448, uint64(m.LastMemoryBytes))
@@ -6504,6 +6537,8 @@ func mergeJobState(m *orrerypb.JobState, b []byte, depth int) bool {
 			m.CpuUs = uint64(r.Varint())
 		case 3448:
 			m.LastMemoryBytes = int64(r.Varint())
+		case 3760:
+			m.ReportedByNs = int64(r.Varint())
 		default:
 			return false
 		}
@@ -6637,6 +6672,7 @@ func cloneJobState(m *orrerypb.JobState) *orrerypb.JobState {
 	c.Unapproved = m.Unapproved
 	c.CpuUs = m.CpuUs
 	c.LastMemoryBytes = m.LastMemoryBytes
+	c.ReportedByNs = m.ReportedByNs
 	if b := *unknownJobState.In(m); len(b) > 0 {
 		*unknownJobState.In(c) = append([]byte{}, b...)
 	}

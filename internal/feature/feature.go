@@ -215,4 +215,9 @@ const (
 	FailureOrLoss   // a need can have on: failure_or_loss
 	OutputMail      // a job can have notify.output
 	Positions       // a row of the outbox keeps which of its receivers are done with it
+	HeadsWanted     // a request to recompute all next due times is recorded, and restarts a recomputation
+	LateOnce        // a job remembers the promise that it has reported as late
+	StaleStamps     // a command that was stamped before a step forward of the time is computed again
+	NamedWaits      // the report that an execution has no member names the wait that it is about
+	CalendarSpans   // the edit of a calendar ends a span of fired due times
 )

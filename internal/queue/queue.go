@@ -162,6 +162,14 @@ func (q *Queue[T]) Ended(id execution.ID, list List, now time.Time) {
 	}
 }
 
+// Held notes that a pause holds the items of an execution. They will return with the age of their run, even if a retry
+// has stayed in the queue.
+func (q *Queue[T]) Held(id execution.ID) {
+	if l := q.slots[id]; l != nil {
+		l.age = age{}
+	}
+}
+
 // Step follows a step of the cluster's time, so that each waiter keeps how long it has waited.
 func (q *Queue[T]) Step(by time.Duration) {
 	for _, at := range q.runs {

@@ -5732,6 +5732,7 @@ type AssignItem struct {
 	Slots         []*SlotAssignment      `protobuf:"bytes,2,rep,name=slots,proto3" json:"slots,omitempty"`
 	Paused        bool                   `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"`                            // version 6: slots without members wait for one that is in a pause, however long that takes
 	JobVersion    uint64                 `protobuf:"varint,80,opt,name=job_version,json=jobVersion,proto3" json:"job_version,omitempty"` // version 7: that its first members were chosen for; 0: any
+	ReadyNs       int64                  `protobuf:"varint,470,opt,name=ready_ns,json=readyNs,proto3" json:"ready_ns,omitempty"`         // version 9: without slots, the ready_ns of the wait that has found no member; 0: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5790,6 +5791,13 @@ func (x *AssignItem) GetPaused() bool {
 func (x *AssignItem) GetJobVersion() uint64 {
 	if x != nil {
 		return x.JobVersion
+	}
+	return 0
+}
+
+func (x *AssignItem) GetReadyNs() int64 {
+	if x != nil {
+		return x.ReadyNs
 	}
 	return 0
 }
@@ -9175,7 +9183,7 @@ type MoveDue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Jobs          []*MovedDue            `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	Zones         string                 `protobuf:"bytes,2,opt,name=zones,proto3" json:"zones,omitempty"`                     // release of the zone data that all due times follow from here on; "": more moves follow
-	ZoneSet       uint64                 `protobuf:"varint,3,opt,name=zone_set,json=zoneSet,proto3" json:"zone_set,omitempty"` // of the state that they were computed from; if it has changed, nothing is moved
+	ZoneSet       uint64                 `protobuf:"varint,3,opt,name=zone_set,json=zoneSet,proto3" json:"zone_set,omitempty"` // of the state that they were computed from, or its heads_wanted; if that has changed, nothing is moved
 	Walk          string                 `protobuf:"bytes,4,opt,name=walk,proto3" json:"walk,omitempty"`                       // version 6: kind/name of the changed definition whose jobs were examined; "": none
 	Walked        uint64                 `protobuf:"varint,5,opt,name=walked,proto3" json:"walked,omitempty"`                  // the last uid among them; 0: there are no more
 	unknownFields protoimpl.UnknownFields
@@ -9912,18 +9920,20 @@ type StateMeta struct {
 	FinishChecks      uint64                 `protobuf:"varint,26,opt,name=finish_checks,json=finishChecks,proto3" json:"finish_checks,omitempty"`                    // version 6: number of jobs that have one
 	Awaiting          uint64                 `protobuf:"varint,27,opt,name=awaiting,proto3" json:"awaiting,omitempty"`                                                // version 6: the sum of that of all jobs, as is the following
 	BackfillsWaiting  uint64                 `protobuf:"varint,28,opt,name=backfills_waiting,json=backfillsWaiting,proto3" json:"backfills_waiting,omitempty"`
-	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`           // version 6
-	Held              uint64                 `protobuf:"varint,80,opt,name=held,proto3" json:"held,omitempty"`                                      // version 7: the sum of that of all jobs
-	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"`      // version 7: the release with version 6 created the cluster
-	SharesUsers       bool                   `protobuf:"varint,100,opt,name=shares_users,json=sharesUsers,proto3" json:"shares_users,omitempty"`    // version 7: an earlier release created the cluster, so its scopes do not reserve their users
-	Archive           *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                                // version 7; absent: there never was one
-	Cut               *HistoryCut            `protobuf:"bytes,150,opt,name=cut,proto3" json:"cut,omitempty"`                                        // version 7: of all jobs
-	UnownedCut        *HistoryCut            `protobuf:"bytes,151,opt,name=unowned_cut,json=unownedCut,proto3" json:"unowned_cut,omitempty"`        // version 7: of jobs that were deleted or had left the scope, and of earlier versions
-	SkippedSeven      bool                   `protobuf:"varint,280,opt,name=skipped_seven,json=skippedSeven,proto3" json:"skipped_seven,omitempty"` // version 8: the state never had version 7
-	TestHolds         []*TestHold            `protobuf:"bytes,300,rep,name=test_holds,json=testHolds,proto3" json:"test_holds,omitempty"`           // version 8: oldest first
-	Restored          *Restored              `protobuf:"bytes,310,opt,name=restored,proto3" json:"restored,omitempty"`                              // version 8; absent: no snapshot was restored
-	Unapproved        uint64                 `protobuf:"varint,360,opt,name=unapproved,proto3" json:"unapproved,omitempty"`                         // version 8: the sum of that of all jobs
-	Configured        []*ConfiguredSettings  `protobuf:"bytes,420,rep,name=configured,proto3" json:"configured,omitempty"`                          // version 9: the latest report comes last
+	LastToken         uint64                 `protobuf:"varint,30,opt,name=last_token,json=lastToken,proto3" json:"last_token,omitempty"`                // version 6
+	Held              uint64                 `protobuf:"varint,80,opt,name=held,proto3" json:"held,omitempty"`                                           // version 7: the sum of that of all jobs
+	BeganAtSix        bool                   `protobuf:"varint,95,opt,name=began_at_six,json=beganAtSix,proto3" json:"began_at_six,omitempty"`           // version 7: the release with version 6 created the cluster
+	SharesUsers       bool                   `protobuf:"varint,100,opt,name=shares_users,json=sharesUsers,proto3" json:"shares_users,omitempty"`         // version 7: an earlier release created the cluster, so its scopes do not reserve their users
+	Archive           *ArchiveState          `protobuf:"bytes,170,opt,name=archive,proto3" json:"archive,omitempty"`                                     // version 7; absent: there never was one
+	Cut               *HistoryCut            `protobuf:"bytes,150,opt,name=cut,proto3" json:"cut,omitempty"`                                             // version 7: of all jobs
+	UnownedCut        *HistoryCut            `protobuf:"bytes,151,opt,name=unowned_cut,json=unownedCut,proto3" json:"unowned_cut,omitempty"`             // version 7: of jobs that were deleted or had left the scope, and of earlier versions
+	SkippedSeven      bool                   `protobuf:"varint,280,opt,name=skipped_seven,json=skippedSeven,proto3" json:"skipped_seven,omitempty"`      // version 8: the state never had version 7
+	TestHolds         []*TestHold            `protobuf:"bytes,300,rep,name=test_holds,json=testHolds,proto3" json:"test_holds,omitempty"`                // version 8: oldest first
+	Restored          *Restored              `protobuf:"bytes,310,opt,name=restored,proto3" json:"restored,omitempty"`                                   // version 8; absent: no snapshot was restored
+	Unapproved        uint64                 `protobuf:"varint,360,opt,name=unapproved,proto3" json:"unapproved,omitempty"`                              // version 8: the sum of that of all jobs
+	Configured        []*ConfiguredSettings  `protobuf:"bytes,420,rep,name=configured,proto3" json:"configured,omitempty"`                               // version 9: the latest report comes last
+	HeadsWanted       uint64                 `protobuf:"varint,470,opt,name=heads_wanted,json=headsWanted,proto3" json:"heads_wanted,omitempty"`         // version 9: index of the latest entry that asked for all next due times to be recomputed; 0: they are
+	StaleBeforeNs     int64                  `protobuf:"varint,471,opt,name=stale_before_ns,json=staleBeforeNs,proto3" json:"stale_before_ns,omitempty"` // version 9: earlier stamps are from before the latest step of the time, which was forward; 0: none
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -10222,6 +10232,20 @@ func (x *StateMeta) GetConfigured() []*ConfiguredSettings {
 		return x.Configured
 	}
 	return nil
+}
+
+func (x *StateMeta) GetHeadsWanted() uint64 {
+	if x != nil {
+		return x.HeadsWanted
+	}
+	return 0
+}
+
+func (x *StateMeta) GetStaleBeforeNs() int64 {
+	if x != nil {
+		return x.StaleBeforeNs
+	}
+	return 0
 }
 
 // Restored is what a state knows of the restores that it has come from.
@@ -10849,6 +10873,7 @@ type JobState struct {
 	Unapproved       uint64                 `protobuf:"varint,360,opt,name=unapproved,proto3" json:"unapproved,omitempty"`                                      // version 8: of the waiting ones, those that wait for an approval
 	CpuUs            uint64                 `protobuf:"varint,430,opt,name=cpu_us,json=cpuUs,proto3" json:"cpu_us,omitempty"`                                   // version 8: CPU time of its attempts, since counts_since
 	LastMemoryBytes  int64                  `protobuf:"varint,431,opt,name=last_memory_bytes,json=lastMemoryBytes,proto3" json:"last_memory_bytes,omitempty"`   // version 8: the largest process of its latest measured execution; 0: there is none
+	ReportedByNs     int64                  `protobuf:"varint,470,opt,name=reported_by_ns,json=reportedByNs,proto3" json:"reported_by_ns,omitempty"`            // version 9: the finish_by that was last reported as late, even if late is absent; 0: none
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -11467,6 +11492,13 @@ func (x *JobState) GetCpuUs() uint64 {
 func (x *JobState) GetLastMemoryBytes() int64 {
 	if x != nil {
 		return x.LastMemoryBytes
+	}
+	return 0
+}
+
+func (x *JobState) GetReportedByNs() int64 {
+	if x != nil {
+		return x.ReportedByNs
 	}
 	return 0
 }
@@ -28182,14 +28214,15 @@ const file_orrery_proto_rawDesc = "" +
 	"\x06parent\x18\x01 \x01(\x04R\x06parent\x12\x14\n" +
 	"\x05child\x18\x02 \x01(\x04R\x05child\"5\n" +
 	"\x06Assign\x12+\n" +
-	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.AssignItemR\x05items\"\x94\x01\n" +
+	"\x05items\x18\x01 \x03(\v2\x15.orrery.v1.AssignItemR\x05items\"\xb0\x01\n" +
 	"\n" +
 	"AssignItem\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\x04R\texecution\x12/\n" +
 	"\x05slots\x18\x02 \x03(\v2\x19.orrery.v1.SlotAssignmentR\x05slots\x12\x16\n" +
 	"\x06paused\x18\x03 \x01(\bR\x06paused\x12\x1f\n" +
 	"\vjob_version\x18P \x01(\x04R\n" +
-	"jobVersion\"Z\n" +
+	"jobVersion\x12\x1a\n" +
+	"\bready_ns\x18\xd6\x03 \x01(\x03R\areadyNs\"Z\n" +
 	"\x0eSlotAssignment\x12\x12\n" +
 	"\x04slot\x18\x01 \x01(\rR\x04slot\x12\f\n" +
 	"\x01n\x18\x02 \x01(\rR\x01n\x12&\n" +
@@ -28553,7 +28586,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x04rows\x18\xaa\x01 \x01(\x04R\x04rows\x12\x19\n" +
 	"\asettled\x18\xb6\x02 \x01(\x04R\asettled\x12\x1e\n" +
 	"\n" +
-	"still_held\x18\xb7\x02 \x01(\x04R\tstillHeld\"\x8b\v\n" +
+	"still_held\x18\xb7\x02 \x01(\x04R\tstillHeld\"\xd8\v\n" +
 	"\tStateMeta\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x19\n" +
 	"\blast_uid\x18\x02 \x01(\x04R\alastUid\x12%\n" +
@@ -28604,7 +28637,9 @@ const file_orrery_proto_rawDesc = "" +
 	"unapproved\x12>\n" +
 	"\n" +
 	"configured\x18\xa4\x03 \x03(\v2\x1d.orrery.v1.ConfiguredSettingsR\n" +
-	"configured\"\xa7\x02\n" +
+	"configured\x12\"\n" +
+	"\fheads_wanted\x18\xd6\x03 \x01(\x04R\vheadsWanted\x12'\n" +
+	"\x0fstale_before_ns\x18\xd7\x03 \x01(\x03R\rstaleBeforeNs\"\xa7\x02\n" +
 	"\bRestored\x12\x13\n" +
 	"\x05at_ns\x18\x01 \x01(\x03R\x04atNs\x12#\n" +
 	"\rversion_floor\x18\x02 \x01(\x04R\fversionFloor\x12\x1a\n" +
@@ -28665,7 +28700,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
 	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
 	"datesMoved\x12*\n" +
-	"\x06editor\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x06editor\"\xa8\x16\n" +
+	"\x06editor\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x06editor\"\xcf\x16\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -28764,7 +28799,8 @@ const file_orrery_proto_rawDesc = "" +
 	"unapproved\x18\xe8\x02 \x01(\x04R\n" +
 	"unapproved\x12\x16\n" +
 	"\x06cpu_us\x18\xae\x03 \x01(\x04R\x05cpuUs\x12+\n" +
-	"\x11last_memory_bytes\x18\xaf\x03 \x01(\x03R\x0flastMemoryBytes\";\n" +
+	"\x11last_memory_bytes\x18\xaf\x03 \x01(\x03R\x0flastMemoryBytes\x12%\n" +
+	"\x0ereported_by_ns\x18\xd6\x03 \x01(\x03R\freportedByNs\";\n" +
 	"\n" +
 	"UsualItems\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x17\n" +

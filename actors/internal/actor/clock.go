@@ -39,6 +39,19 @@ func (c Clock) At(boot time.Duration) time.Time {
 // SlewEnd returns when a clock has applied all of the correction c.Owed.
 func SlewEnd(c Clock) Uptime { return Uptime(c.Boot + slewFactor*c.Owed.Abs()) }
 
+// StillOwed returns the part of the correction c.Owed that a clock has yet to apply.
+func StillOwed(c Clock, now Uptime) time.Duration {
+	made := max(0, (time.Duration(now)-c.Boot)/slewFactor)
+	return c.Owed - max(-made, min(c.Owed, made))
+}
+
+// Until returns how long a timer must run from the boot time now, for a clock to show a time when it fires. It is shorter
+// than the difference while the clock slews forward. While the clock slews back, the timer fires early.
+func Until(c Clock, now Uptime, at time.Time) time.Duration {
+	left := at.Sub(c.At(time.Duration(now)))
+	return left - max(0, min(StillOwed(c, now), left/(slewFactor+1)))
+}
+
 // StepClock returns a clock that is ahead of c by the given amount. An unknown clock stays unknown.
 func StepClock(c Clock, by time.Duration) Clock {
 	if c.Known() {
@@ -66,6 +79,9 @@ func NewLeaderClock(env Env, gained LeadershipGained) LeaderClock {
 
 // Now returns the time for stamping commands and judging due times, or zero if the time is unknown.
 func (c LeaderClock) Now() time.Time { return c.At(c.env.Boot()) }
+
+// Until is the function [Until] for the present.
+func (c LeaderClock) Until(at time.Time) time.Duration { return Until(c.Clock, UptimeOf(c.env), at) }
 
 // LeaderTime returns what the state needs to decide which of its stored timers have expired.
 func (c LeaderClock) LeaderTime() store.LeaderTime {

@@ -7,6 +7,7 @@ const (
 	KnobTellEndEarly         = "tell-end-early"
 	KnobLostAtOnce           = "lost-at-once"
 	KnobAckBeforeCommit      = "ack-before-commit"
+	KnobStarveAJob           = "starve-a-job"
 	KnobIgnoreTags           = "ignore-tags"
 	KnobNeverRedeliver       = "never-redeliver"
 	KnobAssignWithoutSession = "assign-without-session"

@@ -18,13 +18,15 @@ type Start struct{}
 // terms, and once the cluster's time is known. Only the Proposer and the Dispatcher get it while the time is still
 // unknown, because the Dispatcher must then find the time.
 type LeadershipGained struct {
-	Term     uint64
-	Wall     time.Time     // the cluster's time; zero if it is unknown
-	Boot     time.Duration // the boot-time clock at the moment of Wall
-	LastAt   time.Time     // the latest stamp that earlier leaders have put on a command
-	ClockSet uint64        // see ClockSet.Index
-	Config   orrery.ClusterConfig
-	Version  uint32 // current version of Apply
+	Term      uint64
+	Wall      time.Time     // the cluster's time; zero if it is unknown
+	Boot      time.Duration // the boot-time clock at the moment of Wall
+	LastAt    time.Time     // the latest stamp that earlier leaders have put on a command
+	ClockSet  uint64        // see ClockSet.Index
+	Config    orrery.ClusterConfig
+	Version   uint32             // current version of Apply
+	Newest    orrery.ExecutionID // the latest execution that was created; 0: none
+	LastFence orrery.Fence       // of the latest attempt, or the gap that a restore has left after that
 
 	// Silence is how long after the start of this leadership the lease of a silent member has certainly run out. That
 	// is lost_after, or an earlier and larger value of that setting under which a lease may have been granted.

@@ -35,6 +35,7 @@ const (
 	ProbeLeaderLinksPoor  Probe = "dispatcher-leader-links-poor"
 	ProbeLeaderCutOff     Probe = "dispatcher-leader-cut-off"
 	ProbeClockOff         Probe = "dispatcher-clock-off"
+	ProbeSlewReplaced     Probe = "dispatcher-slew-replaced"
 	ProbeRestartableAfter Probe = "dispatcher-restartable-edited"
 )
 

@@ -85,6 +85,14 @@ func (d *Dispatcher) Receive(msg any) {
 		return
 	}
 	d.succession.CountMessage(msg)
+	hasNews := d.bringsNews(msg)
+	before := d.opening(msg)
+	d.route(msg)
+	d.flush(hasNews || d.opening(msg) != before)
+}
+
+// route passes a message to the parts that handle it.
+func (d *Dispatcher) route(msg any) {
 	switch m := msg.(type) {
 	case actor.Start:
 
@@ -177,7 +185,8 @@ func (d *Dispatcher) Receive(msg any) {
 		d.placing.Fires.StopHoldingBack()
 	case placing.PauseTimer:
 		d.placing.Holds.Invalidate()
-		d.placing.Holds.AllowRetry()
+	case placing.DoubtTimer:
+		d.resolveDoubts()
 	case duties.BurstTimer:
 		d.bursts.Expect(m.At())
 	case sessions.RenewalTimer:
@@ -186,7 +195,6 @@ func (d *Dispatcher) Receive(msg any) {
 	default:
 		actor.Unexpected(actor.DispatcherName, msg)
 	}
-	d.flush()
 }
 
 // stale reports whether a message belongs to a past leadership, timer or query, and so is to be dropped. It answers a
@@ -272,6 +280,7 @@ func Kinds() []any {
 		attempts.FinishTimer{},
 		placing.FireTimer{},
 		placing.PauseTimer{},
+		placing.DoubtTimer{},
 		duties.BurstTimer{},
 		sessions.RenewalTimer{},
 

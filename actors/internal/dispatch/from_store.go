@@ -36,7 +36,9 @@ func (d *Dispatcher) happened(m actor.Happened) {
 
 		case store.EventSlotDue:
 			d.placing.Slots.AddDue(execution, int(e.GetAttempt().GetSlot()), int(e.GetAttempt().GetN()))
-		case store.EventSlotsHeld, store.EventSlotsStopped:
+		case store.EventSlotsHeld:
+			d.placing.Slots.Held(execution)
+		case store.EventSlotsStopped:
 			d.placing.Slots.Reread(execution)
 
 		case store.EventAttemptAssigned:
@@ -91,7 +93,6 @@ func (d *Dispatcher) clockSet(m actor.ClockSet) {
 // catalogChanged adopts new pauses, scopes and resources, any of which may let waiting work start.
 func (d *Dispatcher) catalogChanged(catalog *store.Catalog) {
 	d.lead.Catalog = catalog
-	d.members.NoteFreedCapacity()
 	d.placing.Holds.Invalidate()
 }
 
@@ -142,6 +143,9 @@ func (d *Dispatcher) readyRead(m actor.ReadyRead) {
 
 // proposed routes the outcome of a command to the part that has proposed it.
 func (d *Dispatcher) proposed(outcome actor.Proposed) {
+	if outcome.Fate == actor.FateUnknown {
+		d.placing.Reservations.AwaitDoubt()
+	}
 	switch p := d.lead.TakeProposal(outcome.Ref).(type) {
 	case clocks.StepProposal:
 		d.clocks.Proposed()
@@ -172,6 +176,13 @@ func (d *Dispatcher) proposed(outcome actor.Proposed) {
 	default:
 		actor.Unexpected(actor.DispatcherName, p)
 	}
+}
+
+// resolveDoubts frees what commands with an unknown outcome have claimed, or asks the state what has become of them.
+func (d *Dispatcher) resolveDoubts() {
+	d.placing.Reservations.ExpireDoubts()
+	d.placing.Resources.RereadGranted()
+	d.boots.Tick()
 }
 
 // finishProposed handles the outcome of a Finish command, which records the results of attempts. Each recorded result

@@ -22,11 +22,10 @@ func TestARetryKeepsItsTurnIfOnlyOtherItemsOfItsAssignApply(t *testing.T) {
 	k.wantSlot(id, 0, orrery.StateRunning, 2, "m1")
 }
 
-func TestARefusedAssignWaitsForTheTickEvenIfARetryAwaitsItsRelease(t *testing.T) {
+func TestARefusedAssignWaitsForTheTick(t *testing.T) {
 	k := harnessWithSessions(t, orrery.Job{}, "m1")
 	k.held = true
 	k.trigger()
-	*private[bool](k.d.Placing().Reservations, "awaited") = true
 	k.commit(k.waiting[0], actors.FateRefused)
 	k.settle()
 	if len(k.waiting) != 1 {

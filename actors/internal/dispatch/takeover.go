@@ -37,6 +37,7 @@ func (d *Dispatcher) beginTakeover(m actor.LeadershipGained) {
 	d.succession.Begin()
 	d.version.Begin(m.Report.GetDropped())
 	d.placing.Holds.Begin(m.Holds)
+	d.placing.Tracker.Created(m.Newest)
 	for _, h := range m.Tests.GetTestHolds() {
 		d.placing.Resources.PutTestHold(h)
 	}
@@ -100,7 +101,6 @@ func (d *Dispatcher) advanceTakeover() {
 	d.lead.Placing = true
 	d.placing.Unplaced.ReadInherited()
 	d.placing.Backlog.SweepAll()
-	d.members.NoteFreedCapacity()
 }
 
 // findTime tries to compute the cluster's time from the members' clocks. A new cluster raises its version first.

@@ -73,18 +73,17 @@ func (d *Dispatcher) tick() {
 
 // flush ends the handling of every message. The parts only collect offers, reads and the items of commands, so that a
 // message with hundreds of events causes few messages and entries. flush sends what they have collected, once there is
-// a time to stamp commands with.
-func (d *Dispatcher) flush() {
+// a time to stamp commands with. serve says that the queue is to be served first.
+func (d *Dispatcher) flush(serve bool) {
 	if d.lead.Term == 0 || !d.lead.Clock.Known() {
 		return
 	}
 
 	// Free capacity goes first to the executions that wait, and then to the due times that were held back.
-	if d.members.HasFreedCapacity() && d.lead.Placing {
+	if serve && d.lead.Placing {
 		d.placing.Rounds.Serve()
 	}
-	d.placing.Fires.Continue()
-	d.members.ClearFreedCapacity()
+	d.placing.Fires.Continue(serve)
 
 	// The state must learn of a new pause before it applies the assignments below.
 	d.placing.Holds.Propose(d.placing.Assigns.HasQueued())

@@ -137,6 +137,7 @@ func (m *clusterMember) connect(ctx context.Context) {
 	if m.raft != nil {
 		m.raft.Start()
 	}
+	m.host.Post(actors.GatewayName, message.AwaitSettings{Awaits: m.raft != nil})
 	m.gossip.Start()
 	m.web.start(m.fail)
 	m.loops.Go(func() { m.reconcile(ctx) })

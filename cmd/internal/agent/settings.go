@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/agent/config"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/message"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -39,6 +41,9 @@ func (m *clusterMember) configure(ctx context.Context) {
 			if err != nil {
 				m.log.Debug("the cluster is not configured yet", "error", err)
 				delay = minDelay
+			}
+			if r.isApplied {
+				m.host.Post(actors.GatewayName, message.AwaitSettings{})
 			}
 			if changes != "" {
 				m.log.Info("this server's configuration has changed the cluster's settings", "changes", changes)

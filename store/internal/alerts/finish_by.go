@@ -3,6 +3,7 @@ package alerts
 import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
+	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -43,6 +44,9 @@ func ScheduleFinishChecks(tx *txn.Tx, at int64) {
 // job's own webhook and one for the receivers that the members have configured, if they subscribe to late jobs.
 func ReportLate(tx *txn.Tx, j *txn.Job, late *orrerypb.Forecast) {
 	j.Late = late
+	if tx.Has(feature.LateOnce) {
+		j.ReportedByNs = late.ByNs
+	}
 	// An earlier acknowledgement of lateness was for another promise, and must not silence this report.
 	Unacknowledge(j, func(kind attention.Kind) bool { return kind == attention.Late })
 	addTrouble(tx, j, orrery.NewsLate)

@@ -74,7 +74,7 @@ func (o Outbox) AddExecution(x *orrerypb.ExecutionRecord) uint64 {
 	return o.add(row)
 }
 
-// AddAccepted adds a row about accepted work, which is written within seconds. The archive must be on.
+// AddAccepted adds a row about accepted work, which is written within seconds once the archive is on.
 func (o Outbox) AddAccepted(work *orrerypb.Accepted) {
 	o.Meta.Archive.Prompt = o.add(&orrerypb.ArchiveRow{AtNs: o.At, Body: &orrerypb.ArchiveRow_Accepted{Accepted: work}})
 }

@@ -157,6 +157,9 @@ type restorer struct {
 	// the restore itself.
 	guesses map[uint64][]uint64
 
+	// closedByID indexes the closed executions of the replaced state. It is nil until [restorer.formerRow] needs it.
+	closedByID map[uint64]string
+
 	// droppedSince is the creation time, in Unix nanoseconds, of the oldest execution that the restore has removed from
 	// the history. It is math.MaxInt64 if none was removed.
 	droppedSince int64
@@ -184,6 +187,7 @@ func (r *restorer) step(do func(tx *txn.Tx)) {
 		tx := txn.New(r.state, t)
 		tx.At = r.as.Floor.UnixNano()
 		tx.Restoring = true
+		tx.FormerRow = r.formerRow
 		do(tx)
 		tx.Flush()
 		for _, id := range slices.Sorted(maps.Keys(tx.Executions)) {

@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gap"
 	"github.com/orrery-scheduler/orrery/internal/restore"
@@ -114,8 +116,34 @@ func accountForClosed(tx *txn.Tx, w *witnesses) {
 	}
 }
 
-// executionRow locates the field archive_row, so that it can be read without decoding the whole execution.
-var executionRow = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "archive_row")
+// These fields can be read without decoding the whole execution.
+var (
+	executionID  = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "id")
+	executionRow = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "archive_row")
+)
+
+// formerRow implements [txn.Tx.FormerRow]. A restore that replays a change, such as the creation of a repair, arrives at a
+// record that the replaced state has archived already.
+func (r *restorer) formerRow(x *orrerypb.ExecutionRecord) uint64 {
+	if r.closedByID == nil {
+		r.closedByID = map[uint64]string{}
+		for _, value := range r.witnesses.replaced.closed {
+			r.closedByID[peek.Number(value, executionID)] = value
+		}
+	}
+	value, found := r.closedByID[x.Id]
+	if !found {
+		return 0
+	}
+	former := new(orrerypb.ExecutionRecord)
+	records.Decode(value, former)
+	row := former.ArchiveRow
+	former.ArchiveRow = x.ArchiveRow
+	if !proto.Equal(former, x) {
+		return 0
+	}
+	return row
+}
 
 // accountForOpen adds an archive row or a gap for each open execution of the replaced state that the restore has ended
 // or dropped. A row is safe here: the execution was still open, so the archive has no other outcome for it.

@@ -74,6 +74,8 @@ func (r *restorer) settleDueTimes(tx *txn.Tx, uid uint64) {
 		r.skipDueTimes(tx, j, times, all.Skipped)
 	case !ran.Due.IsZero():
 		r.skipDueTimes(tx, j, times, ran.Skipped)
+	case isSpent && tx.Has(feature.RestoredWork):
+		r.skipDueTimes(tx, j, times, all.Skipped)
 	case isSpent:
 		starts.Settle(tx, j, wire.FromDecision(orrery.Settle(times, head, now, orrery.ReasonMisfire)))
 	}

@@ -4,7 +4,9 @@ import (
 	"slices"
 
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+	"github.com/orrery-scheduler/orrery/store/internal/defs"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/fired"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
@@ -60,9 +62,7 @@ func Unfire(tx *txn.Tx, j *txn.Job, x *txn.Execution) {
 			return
 		}
 		if x.DueNs > tx.At && (j.NextNs == 0 || j.NextNs > x.DueNs) {
-			// The job's head is already past this due time. Clearing the release of the zone data makes the leader
-			// recompute the next due times of all jobs, which moves the head back.
-			tx.Meta.Zones = ""
+			tx.WantHeads() // the job's head is already past this due time, and must move back
 		}
 	}
 	j.Fired = fired.Spans(j.Fired).Without(tx.At, x.DueNs, x.DueNs)
@@ -92,7 +92,7 @@ func mayUnfireEarly(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 // Otherwise it starts a new span. For example, joining an hourly span with the 12:10 of a new schedule would give a
 // step of ten minutes, and 11:10 would count as fired although it never was due.
 func addFired(tx *txn.Tx, j *txn.Job, previous, due int64) {
-	point, written := fired.NewSpan(due, due, 0), j.Def.Record.UpdatedNs
+	point, written := fired.NewSpan(due, due, 0), lastRescheduled(tx, j)
 	// A ping can claim a future due time. A span may then begin after an edit and still stem from the old schedule.
 	claimed := due > tx.At && tx.Has(feature.ExactSpans)
 	for i, s := range slices.Backward(j.Fired) {
@@ -104,6 +104,19 @@ func addFired(tx *txn.Tx, j *txn.Job, previous, due int64) {
 		}
 	}
 	j.Fired = fired.Spans(j.Fired).With(tx.At, point)
+}
+
+// lastRescheduled returns the latest time at which the due times of a job may have changed: when it was written, or one
+// of its calendars.
+func lastRescheduled(tx *txn.Tx, j *txn.Job) int64 {
+	at := j.Def.Record.UpdatedNs
+	if !tx.Has(feature.CalendarSpans) {
+		return at
+	}
+	for _, name := range j.Def.Job.Days.Calendars() {
+		at = max(at, defs.Current(tx.State.Catalog, defs.RefOf(wire.KindCalendar, name)).GetUpdatedNs())
+	}
+	return at
 }
 
 // everyTime is a step of one nanosecond. A span with this step contains every instant between its ends.

@@ -64,8 +64,8 @@ func addVersion(tx *txn.Tx, j *txn.Job, record *orrerypb.JobRecord, next int64) 
 	}
 	if tx.Has(feature.SetClock) && j.LastDecidedNs-tx.At > int64(tx.State.Config().MisfireAfter) {
 		// The job's last decided due time lies in the future: the job was disabled when the cluster's time stepped
-		// back. Clearing Zones makes the leader examine the due times of all jobs again.
-		tx.Meta.Zones = ""
+		// back.
+		tx.WantHeads()
 	}
 	catalog.ReindexJob(tx, j, former)
 	tx.KV.Put(records.Definitions.Key(j.Uid, j.Version), records.Encode(record))

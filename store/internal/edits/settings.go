@@ -86,7 +86,7 @@ func replaceSettings(tx *txn.Tx, config *orrerypb.ClusterConfig) {
 	dueTimesChange := rulesChange || tx.Meta.Config.GetZone() != config.GetZone()
 	tx.Meta.Config = config
 	if dueTimesChange {
-		tx.Meta.Zones = "" // makes the leader examine the next due times of all jobs again
+		tx.WantHeads()
 		if tx.Has(feature.MoveDue) {
 			tx.Meta.ZoneSet = tx.Index
 		}

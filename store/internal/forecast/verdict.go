@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -71,7 +72,7 @@ func checkFinish(tx *txn.Tx, command *orrerypb.CheckFinish) *orrerypb.Answer {
 		return apply.Unchanged()
 	}
 	// A job that was disabled and enabled may make the same promise again, which must not be reported again.
-	if late := command.Late; late != nil && late.ByNs != j.Late.GetByNs() && !tx.Knob("forget-late") {
+	if late := command.Late; late != nil && late.ByNs != cmp.Or(j.ReportedByNs, j.Late.GetByNs()) && !tx.Knob("forget-late") {
 		reportLate(tx, j, late)
 		if tx.Knob("late-twice") {
 			reportLate(tx, j, late)

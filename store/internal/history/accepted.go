@@ -39,8 +39,10 @@ func ArchiveDismissal(tx *txn.Tx, j *txn.Job, execution uint64, date int32) {
 	}
 }
 
+// archivesAccepted reports whether a job's accepted work gets rows. They also wait for an archive that a restore has left
+// off, because no copy of the history would add them later.
 func archivesAccepted(tx *txn.Tx, j *txn.Job) bool {
-	if tx.Meta.Archive.GetLocation() == nil || tx.Restoring || !tx.Has(feature.RestoredWork) {
+	if a := tx.Meta.Archive; (a.GetLocation() == nil && !a.GetUndecided()) || tx.Restoring || !tx.Has(feature.RestoredWork) {
 		return false
 	}
 	return j.Def != nil && j.Def.Job.History != orrery.NoHistory

@@ -20,6 +20,8 @@ func Archive(tx *txn.Tx, x *txn.Execution) {
 	outbox := tx.ArchiveOutbox()
 	switch {
 	case tx.Meta.Archive == nil || !x.Closed() || mayBeWithdrawn(tx, x):
+	case tx.FormerRow != nil && tx.FormerRow(x.ExecutionRecord) != 0:
+		x.ArchiveRow = tx.FormerRow(x.ExecutionRecord)
 	case outbox.IsOn() && !hasNoHistory(tx, x):
 		x.ArchiveRow = outbox.AddExecution(ArchivedOf(x))
 		if endsAcceptedWork(x) && tx.Has(feature.RestoredWork) {

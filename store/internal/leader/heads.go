@@ -72,10 +72,10 @@ func lacksHead(s *txn.State, t *kv.Tx, j *orrerypb.JobState) bool {
 }
 
 // FollowsZones reports whether the next due times of all jobs were computed with the given release of the time zone
-// database. It also returns true if the state's version is too old to record the release.
+// database, and nothing has asked since for them to be recomputed. It also returns true if the state's version is too old to record the release.
 func FollowsZones(s *txn.State, release string) bool {
 	meta := s.Meta
-	return !feature.Has(meta.GetVersion(), feature.MoveDue) || meta.GetZones() == release
+	return !feature.Has(meta.GetVersion(), feature.MoveDue) || (meta.GetZones() == release && meta.GetHeadsWanted() == 0)
 }
 
 // Walk is one page of the jobs whose next due times must be computed again, because a named definition that affects

@@ -64,7 +64,7 @@ func admitAfterWaitFor(tx *txn.Tx, j *txn.Job, x *txn.Execution, members []*orre
 // limitPileUp bounds how many chained executions of a job wait, and how many of its due times wait for resources. It
 // reports whether it has skipped the new execution x.
 func limitPileUp(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
-	switch source := owed.SourceOf(x.ExecutionRecord); {
+	switch source := gate.SourceOf(x.ExecutionRecord); {
 	case !tx.Has(feature.Holds):
 		return false
 	case source == gate.Chain:
@@ -79,7 +79,7 @@ func limitPileUp(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 	}
 	inLine := slices.DeleteFunc(load.OpenIDs(tx.KV, j.Uid), func(id uint64) bool {
 		other := tx.Execution(id)
-		return !other.Ready || owed.SourceOf(other.ExecutionRecord) != gate.DueTime
+		return !other.Ready || gate.SourceOf(other.ExecutionRecord) != gate.DueTime
 	})
 	if len(inLine) < limit {
 		return false
@@ -121,7 +121,7 @@ func limitChained(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		return false
 	}
 	held := slices.DeleteFunc(owed.RivalsIn(tx, records.Queued.Of(j.Uid, index.LaneHeld), x), func(id uint64) bool {
-		return owed.SourceOf(tx.Execution(id).ExecutionRecord) != gate.Chain
+		return gate.SourceOf(tx.Execution(id).ExecutionRecord) != gate.Chain
 	})
 	switch orrery.Missed(h.Missed) {
 	case orrery.MissedSkip:

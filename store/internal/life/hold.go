@@ -17,7 +17,6 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
-	"github.com/orrery-scheduler/orrery/store/internal/owed"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -121,7 +120,7 @@ func HoldOf(tx *txn.Tx, j *txn.Job, x *txn.Execution) (wait gate.Wait, pause str
 	if !tx.Has(feature.Holds) || waivesAll(x) || x.Elsewhere || tx.Knob("start-in-pause") {
 		return "", ""
 	}
-	switch rules, h := gate.Of(owed.SourceOf(x.ExecutionRecord)), pauseOf(tx, j, x); {
+	switch rules, h := gate.Of(gate.SourceOf(x.ExecutionRecord)), pauseOf(tx, j, x); {
 	case j.Disabled && rules.Disabled == gate.Waits && !x.Waiver.GetDisabled():
 		return gate.ForEnabling, ""
 	case h != nil && rules.Pause == gate.Waits:

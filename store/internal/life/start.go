@@ -59,7 +59,8 @@ func startPinned(tx *txn.Tx, x *txn.Execution) {
 //	no slots                no member was found in time for the execution
 func Assign(tx *txn.Tx, x *txn.Execution, item *orrerypb.AssignItem) bool {
 	if len(item.Slots) == 0 {
-		return handleUnplaced(tx, x)
+		waitsAnew := item.ReadyNs != 0 && item.ReadyNs != x.ReadyNs // as after a pause that began after the report
+		return !waitsAnew && handleUnplaced(tx, x)
 	}
 	if !facts.HasSlots(x.ExecutionRecord) {
 		return assignFirst(tx, x, item.Slots)

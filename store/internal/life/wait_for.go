@@ -69,7 +69,7 @@ func recheckWaitFor(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 // backfill's own jobs and outcomes count.
 func unmetWaits(tx *txn.Tx, j *txn.Job, x *txn.Execution) (names []string) {
 	if len(j.Def.Job.WaitFor) == 0 || x.Date == 0 || (waivesAll(x) && tx.Has(feature.Rechecks)) ||
-		gate.Of(owed.SourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || tx.Knob("ignore-wait-for") {
+		gate.Of(gate.SourceOf(x.ExecutionRecord)).WaitFor == gate.Passes || tx.Knob("ignore-wait-for") {
 		return nil
 	}
 	backfill := load.Backfill(tx.KV, x.Backfill)

@@ -3,10 +3,8 @@ package owed
 import (
 	"slices"
 
-	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/internal/gate"
-	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
@@ -22,7 +20,7 @@ import (
 // holds for owed runs that a parent job has started, except in backfills, which have their own rules. It does not
 // hold for a run that is owed only because a command reads its date.
 func KeepsTurn(tx *txn.Tx, x *txn.Execution) bool {
-	return x.Owed && !x.Yields && SourceOf(x.ExecutionRecord) == gate.Chain &&
+	return x.Owed && !x.Yields && gate.SourceOf(x.ExecutionRecord) == gate.Chain &&
 		tx.Has(feature.OwedWaits) && !tx.Knob("drop-owed")
 }
 
@@ -65,28 +63,4 @@ func BacklogIsFull(tx *txn.Tx, j *txn.Job, x *txn.Execution) bool {
 		return !KeepsTurn(tx, other) || !facts.WaitsInLane(other.ExecutionRecord)
 	})
 	return len(waiting) >= limit
-}
-
-// SourceOf classifies what has started an execution, which determines the conditions that may keep it waiting (see
-// package gate). An execution for a boot or a ping counts as started by a person, so nothing holds it.
-func SourceOf(x *orrerypb.ExecutionRecord) gate.Source {
-	switch cause := orrery.CauseKind(x.Cause); {
-	case x.Backfill != 0, cause == orrery.CauseBackfill:
-		return gate.Backfill
-	case cause == orrery.CauseScheduled:
-		return gate.DueTime
-	case cause == orrery.CauseCatchUp:
-		return gate.CatchUp
-	case cause == orrery.CauseChain:
-		return gate.Chain
-	case x.FollowUp:
-		return gate.FollowUp
-	case cause == orrery.CauseRepair:
-		return gate.Repair
-	case cause == orrery.CauseBooking && x.Source != "":
-		return gate.Trigger
-	case cause == orrery.CauseBooking:
-		return gate.Booking
-	}
-	return gate.Person
 }

@@ -141,7 +141,7 @@ func (l *lookup) repeatsDownstream(run *txn.Execution) *orrerypb.Standing {
 // has values or a date of its own, or tries again after a failure.
 func (l *lookup) isRetrying(x *orrerypb.ExecutionRecord, run *txn.Execution) bool {
 	isSpecial := x.Subject != 0 || x.OwnDate || x.Repairs != 0 || hasFailedSlot(x)
-	return isSpecial && l.Sees(x.Scope) && l.wouldDo(run, asOwedRecord(l.withDefinition(x)))
+	return isSpecial && l.Sees(x.Scope) && l.wouldDo(run, asOwedRecord(l.KV, l.withDefinition(x)))
 }
 
 // hasFailedSlot reports whether an open execution has got an automatic retry, or waits for one.

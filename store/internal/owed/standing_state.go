@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -27,7 +28,7 @@ func (l *lookup) stateOf(old *txn.Execution) (work.State, uint64) {
 	if x.DoneBy != 0 {
 		return work.Done, x.DoneBy
 	}
-	asRecord := asOwedRecord(old)
+	asRecord := asOwedRecord(l.KV, old)
 	u := l.recordOf(x)
 	if u == nil && x.Subject != 0 && isStartedByHand(load.Execution(l.KV, x.Root)) && len(x.Parents) == 0 && !items.HasRows(x) {
 		u = oldestWithInput(l.KV, l.job, old) // see retriesOtherWork
@@ -119,11 +120,15 @@ func (l *lookup) stateOfRepair(x *orrerypb.ExecutionRecord) (work.State, uint64)
 }
 
 // asOwedRecord describes the work of an execution in the form of an undone record, to compare other runs with it.
-func asOwedRecord(x *txn.Execution) *orrerypb.Undone {
-	return &orrerypb.Undone{
+func asOwedRecord(t *kv.Tx, x *txn.Execution) *orrerypb.Undone {
+	u := &orrerypb.Undone{
 		Owed: true, Date: x.Date, Subject: x.Subject, Occurrence: x.Occurrence, Origin: x.Origin,
 		Booking: facts.BookingKeyOf(x.ExecutionRecord), Input: inputOf(x),
 	}
+	if len(x.Parents) > 0 && x.Subject != 0 { // it does the work of the booking that began its chain, if any
+		u.Booking = facts.BookingKeyOf(load.Execution(t, x.Root))
+	}
+	return u
 }
 
 // comingFromUpstream returns an open execution of a job before that of x, in a chain that a person has started anew for

@@ -26,7 +26,7 @@ func trackSuccess(tx *txn.Tx, j *txn.Job, x *txn.Execution, settled *Settled) {
 		}
 	}
 	if !hasOwnRecord {
-		if u := recordByInput(tx, j, x); u != nil {
+		if u := recordByInput(tx, j, x); u != nil && !beganBefore(x, u) {
 			noteDone(tx, x, u)
 			settle(tx, j, x, u, settled)
 		}
@@ -143,7 +143,7 @@ func doesWork(x *txn.Execution, u *orrerypb.Undone) bool {
 	switch {
 	case continuesWork(x, u):
 		return true
-	case facts.IsReopened(x.ExecutionRecord) && u.Execution > x.Id: // x began before the run that left the record
+	case beganBefore(x, u):
 		return false
 	case u.Former: // the record predates version 8, so its subject is unknown
 		return x.Backfill == 0
@@ -157,6 +157,11 @@ func doesWork(x *txn.Execution, u *orrerypb.Undone) bool {
 	// Scheduled runs are compared by id, because a later run can have an earlier date after the time steps back.
 	isNextDue := orrery.CauseKind(x.Cause) == orrery.CauseScheduled && x.Id > u.Execution
 	return isNextDue || x.Date > u.Date || x.Date == 0
+}
+
+// beganBefore reports whether x is a lost run that has come back, and is older than the run that left the record u.
+func beganBefore(x *txn.Execution, u *orrerypb.Undone) bool {
+	return facts.IsReopened(x.ExecutionRecord) && u.Execution > x.Id
 }
 
 // endsLateness reports whether the success of x ends the lateness of a job that has missed its finish_by. x must be

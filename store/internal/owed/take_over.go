@@ -25,7 +25,7 @@ func RetryingSameWork(tx *txn.Tx, x *txn.Execution) (all []*txn.Execution) {
 		if id >= x.Root {
 			continue
 		}
-		if old := tx.Execution(id); mayRetry(old) && doesSameWork(x, old) {
+		if old := tx.Execution(id); mayRetry(old) && doesSameWork(tx, x, old) {
 			all = append(all, old)
 		}
 	}
@@ -43,16 +43,16 @@ func mayRetry(x *txn.Execution) bool {
 
 // doesSameWork reports whether x, which a person has asked for, does the work of the open execution old. If they have
 // items, that applies to the items of the same name.
-func doesSameWork(x, old *txn.Execution) bool {
+func doesSameWork(tx *txn.Tx, x, old *txn.Execution) bool {
 	switch {
 	case old.Date != x.Date, old.Scope != x.Scope:
 		return false
 	case old.FansOut() != x.FansOut(), old.Def.Job.Each.IsZero() != x.Def.Job.Each.IsZero():
 		return false
 	case old.FansOut():
-		return sharesItems(x, old, asOwedRecord(old), true)
+		return sharesItems(x, old, asOwedRecord(tx.KV, old), true)
 	}
-	return work.KeyOf(x).Covers(work.KeyOf(old)) || hasSameInput(x, inputOf(x), asOwedRecord(old))
+	return work.KeyOf(x).Covers(work.KeyOf(old)) || hasSameInput(x, inputOf(x), asOwedRecord(tx.KV, old))
 }
 
 // YieldsRetry reports whether a slot of old has an automatic retry left, and gives it up for a new run of the same work.

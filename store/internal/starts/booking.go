@@ -79,7 +79,7 @@ func book(tx *txn.Tx, command *orrerypb.Book) *orrerypb.Answer {
 	if refused := cmp.Or(tx.CheckJobVersion(j.Name, j, 0, command.Base), txn.RefuseElsewhere(j)); refused != nil {
 		return refused
 	}
-	if isOfRemovedTrigger(tx, j, request) {
+	if isOfRemovedTrigger(tx, j, request) && !tx.Knob("book-without-trigger") {
 		return apply.Refuse(orrery.NotFound, "job %q no longer has a trigger for %.200q", j.Name, request.Source)
 	}
 	b := &orrerypb.Booking{

@@ -18,6 +18,7 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
 	"github.com/orrery-scheduler/orrery/store/internal/life"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
@@ -90,8 +91,7 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 		tx.Meta.FormerUntilNs = min(tx.Meta.FormerUntilNs+by, now+tx.Meta.FormerLostAfterNs)
 	}
 	if tx.Meta.LastAtNs-now > int64(tx.State.Config().MisfireAfter) {
-		// Decided due times may be in the future now. Clearing Zones makes the leader recompute the head of every job.
-		tx.Meta.Zones = ""
+		tx.WantHeads() // decided due times may be in the future now
 	}
 	if tx.Has(feature.Steps) {
 		alerts.Outbox(tx).Redate(move)
@@ -107,6 +107,9 @@ func SetClock(tx *txn.Tx, command *orrerypb.SetClock) *orrerypb.Answer {
 	redateBookings(tx, now, tx.Meta.LastAtNs)
 	tx.Meta.LastAtNs = now
 	tx.Meta.ClockSet = tx.Index
+	if tx.Has(feature.StaleStamps) {
+		tx.Meta.StaleBeforeNs = pick.If(by > int64(tx.State.Config().MisfireAfter), now-by/2, 0)
+	}
 	redateNamed(tx, now)
 	tx.Emit(&orrerypb.Event{Kind: event.ClockSet, ForNs: by})
 	alerts.ScheduleFinishChecks(tx, min(now, tx.At))

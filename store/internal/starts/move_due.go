@@ -1,6 +1,8 @@
 package starts
 
 import (
+	"cmp"
+
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/apply"
@@ -23,12 +25,13 @@ var moveDueCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.MoveDue]{
 
 // moveDue stores the heads that the leader has recomputed after a change of a time zone, a calendar, a pause or the
 // cluster's time. It ignores the whole command if the cluster's zone has changed meanwhile, and a single item if the
-// item's job has changed.
+// item's job has changed. The last page of a recomputation completes it only if no later one has been asked for.
 //
 // An item that applies also says whether a pause holds the job's head. If the item names no pause, the job is released.
 func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 	answer := apply.Unchanged()
-	if command.ZoneSet != tx.Meta.ZoneSet {
+	isLatest := command.ZoneSet == cmp.Or(tx.Meta.HeadsWanted, tx.Meta.ZoneSet)
+	if !isLatest && command.ZoneSet != tx.Meta.ZoneSet {
 		return answer
 	}
 	answer.Changed = catalog.AdvanceWalk(tx, command)
@@ -64,8 +67,9 @@ func moveDue(tx *txn.Tx, command *orrerypb.MoveDue) *orrerypb.Answer {
 		life.ReviewWaitersOf(tx, j, 0)
 		answer.Changed = true
 	}
-	if command.Zones != "" && tx.Meta.Zones != command.Zones {
+	if command.Zones != "" && isLatest && (tx.Meta.Zones != command.Zones || tx.Meta.HeadsWanted != 0) {
 		tx.Meta.Zones = command.Zones
+		tx.Meta.HeadsWanted = 0
 		answer.Changed = true
 	}
 	return answer

@@ -74,5 +74,5 @@ func racesWithMove(tx *txn.Tx, j *txn.Job, settle *orrerypb.Decision) bool {
 	if !computedAfterStepBack(tx, settle) {
 		return false
 	}
-	return settle.NextNs != j.NextNs || (tx.Meta.ClockSet != 0 && tx.Meta.Zones == "")
+	return settle.NextNs != j.NextNs || (tx.Meta.ClockSet != 0 && tx.AwaitsHeads())
 }

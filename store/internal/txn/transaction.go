@@ -47,6 +47,10 @@ type Tx struct {
 	Restoring        bool   // the transaction prepares a backup for a restore, instead of applying an entry
 	StoppingBackfill uint64 // the id of the backfill whose executions are being ended, or 0
 
+	// FormerRow returns the archive's row for a closed execution if the state that a restore replaces has archived the
+	// same record, and otherwise 0. It is nil outside a restore.
+	FormerRow func(*orrerypb.ExecutionRecord) uint64
+
 	// DeferDeletes is set while a command writes a list of jobs. A finished ephemeral job is normally deleted as soon
 	// as no job needs it, but a later job of the list may need it again.
 	DeferDeletes bool

@@ -47,6 +47,22 @@ func (e *Eligibility) Includes(m *members.Member) bool {
 		!m.HasLeft() && m.Roster.Incarnation == m.Session.Incarnation
 }
 
+// Standing is what placement knows about a member, as far as the member's own messages can change it.
+type Standing struct {
+	eligible, drains, sick, noPods bool
+	free                           int
+}
+
+// StandingOf returns the standing of a member. It is zero if the member is unknown.
+func (e *Eligibility) StandingOf(name string) Standing {
+	m := e.members.Find(name)
+	if m == nil {
+		return Standing{}
+	}
+	c := m.Candidate()
+	return Standing{eligible: e.Includes(m), drains: m.Drains(), sick: c.Sick, noPods: c.NoPods, free: c.Slots - c.Running}
+}
+
 // Candidates returns the eligible members, sorted by name, in a new slice. A member in a pause is marked as draining.
 // There are no candidates until the leader's takeover is complete.
 func (e *Eligibility) Candidates() []orrery.Candidate { return e.CandidatesAround(time.Time{}) }

@@ -96,7 +96,6 @@ func (r *Mirror) Ended(e *orrerypb.Event) *Attempt {
 	if a != nil {
 		r.table.remove(a)
 		r.orders.advanceUnsent(a.member)
-		r.members.NoteFreedCapacity()
 		if lost {
 			r.strays.addIfReturned(a, orrery.Reason(e.GetReason()))
 			r.table.lostPods.add(a, r.lead.Uptime())

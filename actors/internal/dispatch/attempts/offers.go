@@ -142,10 +142,7 @@ func (f *Offers) Accepted(answer *orrerypb.OfferAccepted) {
 	if offer <= o.accepted {
 		return
 	}
-	if f.eligibility.isAbsent(m) {
-		f.eligibility.notePresent(m)
-		f.members.NoteFreedCapacity()
-	}
+	f.eligibility.notePresent(m)
 	o.accepted = offer
 	o.roundTrip = f.lead.Since(offer)
 	o.tries = 0

@@ -211,17 +211,11 @@ func (t *Strays) Refused(msg *orrerypb.AttemptRefused) (unblocked bool) {
 // remove forgets a stray that needs no further attention.
 func (t *Strays) remove(s *Stray) (unblocked bool) {
 	delete(t.byMember[s.member], fenceOf(s.ref))
-	return t.checkUnblocked(s.member)
+	return t.isUnblocked(s.member)
 }
 
-// checkUnblocked has waiting work placed if no stray blocks a member any more.
-func (t *Strays) checkUnblocked(m *members.Member) (unblocked bool) {
-	if !t.canResume() || t.Block(m) {
-		return false
-	}
-	t.members.NoteFreedCapacity()
-	return true
-}
+// isUnblocked reports whether no stray blocks a member any more.
+func (t *Strays) isUnblocked(m *members.Member) bool { return t.canResume() && !t.Block(m) }
 
 // repeatCancels sends CancelAttempt for each cancelled stray of a member.
 func (t *Strays) repeatCancels(m *members.Member) {

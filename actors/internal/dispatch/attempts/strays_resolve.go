@@ -40,9 +40,6 @@ func (t *Strays) Resolve(s *Stray, je store.JobExecution) (unblocked bool) {
 		mayCount := je.Definition != nil && !s.isCancelledIn(je)
 		s.awaited = resumable && (mayCount || je.Execution.GetRepairedBy() != 0)
 		t.cancel(s)
-		if t.canResume() && !s.awaited {
-			t.members.NoteFreedCapacity()
-		}
 	case resumable && !s.resumeTried:
 		t.proposeResume(s)
 	case s.ended || !t.canResume():
@@ -52,7 +49,7 @@ func (t *Strays) Resolve(s *Stray, je store.JobExecution) (unblocked bool) {
 		t.cancel(s)
 	default:
 		s.step = strayTolerated
-		return t.checkUnblocked(s.member)
+		return t.isUnblocked(s.member)
 	}
 	return false
 }

@@ -45,6 +45,11 @@ func (k *Keeper) Follow() {
 		// distributed.
 		from := time.Duration(now) + k.lead.Config.HeartbeatEvery
 		k.publish(actor.Clock{Wall: k.lead.Clock.At(from), Boot: from, Owed: off})
+	case (off - actor.StillOwed(k.lead.Clock, now)).Abs() > actor.SlowDelivery:
+		// The clocks have changed during a slew, which would take the time to where they no longer are. The new slew
+		// starts at once, since the two clocks agree only at that moment.
+		k.lead.Env.Emit(actor.ProbeSlewReplaced)
+		k.publish(actor.Clock{Wall: k.lead.Clock.At(time.Duration(now)), Boot: time.Duration(now), Owed: off})
 	}
 }
 

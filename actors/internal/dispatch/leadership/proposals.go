@@ -43,6 +43,9 @@ func (s *State) Submit(m actor.Propose, p Proposal) {
 // IsPending reports whether the proposal with a reference awaits its outcome.
 func (s *State) IsPending(ref uint64) bool { return s.proposals[ref] != nil }
 
+// Proposal returns the pending proposal with a reference, or nil.
+func (s *State) Proposal(ref uint64) Proposal { return s.proposals[ref] }
+
 // Pending returns the proposals that await their outcome, in random order.
 func (s *State) Pending() iter.Seq[Proposal] { return maps.Values(s.proposals) }
 

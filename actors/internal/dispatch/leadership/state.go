@@ -7,12 +7,15 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/restore"
 	"github.com/orrery-scheduler/orrery/store"
 )
 
 // State describes one leadership of this server. All parts read its fields. Only the Dispatcher writes them, except
 // for Clock, which package clocks writes.
 type State struct {
+	restores uint64 // the gaps that restores have left among the fencing tokens
+
 	Env actor.Env
 	Log store.Log
 
@@ -54,10 +57,14 @@ func (s *State) Begin(m actor.LeadershipGained) {
 	s.Config = m.Config.WithDefaults()
 	s.Version = m.Version
 	s.Archives = m.Archives
+	s.restores = uint64(m.LastFence) / restore.IDGap
 	if m.Silence > s.Config.LostAfter {
 		s.OldLeasesEnd = actor.Uptime(m.Boot).Add(m.Silence)
 	}
 }
+
+// PredatesRestore reports whether a fencing token was issued before the state was last restored.
+func (s *State) PredatesRestore(f orrery.Fence) bool { return uint64(f)/restore.IDGap < s.restores }
 
 // LeadsIn reports whether this server leads, and does so in the given term.
 func (s *State) LeadsIn(term uint64) bool { return s.Term != 0 && term == s.Term }

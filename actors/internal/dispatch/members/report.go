@@ -52,10 +52,6 @@ func (t *Table) TakeReport(m *Member, h *orrerypb.Heartbeat, problems map[string
 	r.ApplyVersion = h.GetApplyVersion()
 	r.BootID = h.GetBoot()
 	sick := h.GetTrouble() != ""
-	if sick != r.Sick || h.GetNoPods() != r.noPods {
-		t.NoteFreedCapacity() // also for a new sickness: work that has waited for this member may now try the others
-	}
-
 	r.noPods = h.GetNoPods()
 
 	missing := placement.Missing(wire.OfferedFeatures(h))

@@ -30,7 +30,6 @@ type Table struct {
 
 	hasRoster      bool
 	previousLeader string
-	capacityFreed  bool
 
 	ownLinksPoor bool // the latest result of JudgeOwnLinks
 
@@ -86,7 +85,6 @@ func (t *Table) Update(m *Member, update actor.Member) {
 	if life := actor.LifeOf(&m.Roster); life.Drained() && t.lead.Env.Knob(actor.KnobIgnoreWorkerDrain) {
 		life.IgnoreDrain()
 	}
-	t.NoteFreedCapacity()
 }
 
 // NoteRosterRead records that the table has received the Roster's full list of members.
@@ -135,16 +133,6 @@ func (t *Table) InTouch(m *Member) bool {
 	hears := now.Sub(m.Session.GrantSeenAt) < t.lead.Beats(FreshBeats+1) // only the next heartbeat confirms a grant
 	return m.Session.Confirmed && isHeard && hears
 }
-
-// NoteFreedCapacity records that waiting work may fit now, for example because an attempt has ended or a member has
-// returned. The Dispatcher then serves the queue once, after it has handled the current message.
-func (t *Table) NoteFreedCapacity() { t.capacityFreed = true }
-
-// HasFreedCapacity reports whether NoteFreedCapacity was called since the last ClearFreedCapacity.
-func (t *Table) HasFreedCapacity() bool { return t.capacityFreed }
-
-// ClearFreedCapacity records that the free capacity has been offered to the waiting work.
-func (t *Table) ClearFreedCapacity() { t.capacityFreed = false }
 
 // Pauses returns the pauses of members that are in force now.
 func (t *Table) Pauses() orrery.Pauses { return t.PausesAround(time.Time{}) }

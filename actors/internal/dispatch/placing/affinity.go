@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
+	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/attempts"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	"github.com/orrery-scheduler/orrery/internal/queue"
@@ -13,9 +14,10 @@ import (
 // Affinity chooses the member for the next attempt of a single slot. The choice depends on where the slot has run
 // before, and on where the other slots of its execution run.
 type Affinity struct {
-	lead    *leadership.State
-	members *members.Table
-	queue   *waitQueue
+	lead        *leadership.State
+	members     *members.Table
+	queue       *waitQueue
+	eligibility *attempts.Eligibility
 }
 
 // choose returns the one member for a slot's next attempt, or nil if the slot has to wait.
@@ -103,7 +105,16 @@ func (f *Affinity) staysOnMember(w *waiter) bool {
 		return true
 	}
 	same := w.Work.job().Retry.Node == orrery.RetrySame && w.Kind == queue.Retry
-	return same && !f.hasWaitedTooLong(w) && f.mayReturn(w.Work.previous)
+	return same && (!f.hasWaitedTooLong(w) || f.isBack(w)) && f.mayReturn(w.Work.previous)
+}
+
+// isBack reports whether a slot's previous member can run it now. Its absence is only tracked at each tick.
+func (f *Affinity) isBack(w *waiter) bool {
+	p := f.lead.PlacementWithUses(w.Work.job())
+	p.Needs |= w.Work.needs
+	return slices.ContainsFunc(f.eligibility.Candidates(), func(c orrery.Candidate) bool {
+		return c.Member == w.Work.previous && p.Suits(c)
+	})
 }
 
 // isPinned reports whether a slot is one particular member's share of the work, so that no other member can run it.

@@ -18,14 +18,11 @@ type Backlog struct {
 	ref uint64 // the reference of the pending query for a page; 0 if there is none
 }
 
-// sweepFrom notes that runs may wait from a turn on, and has them placed. If capacity has just become free, the sweep
-// begins at the first waiting run instead, so that the new runs do not overtake older ones.
+// sweepFrom notes that runs may wait from a turn on, and has them placed. If a member has room, the round
+// after this message restarts the sweep at the first waiting run, so that the new runs do not overtake older ones.
 func (b *Backlog) sweepFrom(from queue.Turn) {
 	backlog := &b.queue.Backlog
 	backlog.Add(from)
-	if b.members.HasFreedCapacity() {
-		from, _ = backlog.First()
-	}
 	if b.lead.Placing {
 		backlog.Sweep(from)
 	}

@@ -9,7 +9,7 @@
 //     for one member or one item, and a fan-out is an execution whose slots become due one after another.
 //
 // Package queue decides who is served next, and package placement which members suit a job. This package fills the
-// queue from events and reads, begins a round of serving whenever something may have become free, and proposes the
+// queue from events and reads, runs a round of serving whenever the Dispatcher asks for one, and proposes the
 // outcome. It proposes the commands Fire, Assign, Holds and HoldForTest, and writes [members.Member.Reserved]. It sends
 // nothing to members: once an assignment is committed, package attempts takes over.
 //

@@ -106,12 +106,12 @@ func (s *Fires) Begin(m actor.FireDue) {
 
 // Continue proposes the next part of a burst, or the calls that were held back if capacity may have become free. Those
 // calls wait for the end of a sweep, because the executions in the backlog are older.
-func (s *Fires) Continue() {
+func (s *Fires) Continue(mayHaveRoom bool) {
 	f := s.rest
 	if f == nil {
 		return
 	}
-	f.tryAgain = f.tryAgain || s.members.HasFreedCapacity()
+	f.tryAgain = f.tryAgain || mayHaveRoom
 	if !f.pending && (f.untried || f.overdue || (f.tryAgain && !s.queue.Backlog.Sweeping())) {
 		s.fire(f)
 	}
@@ -242,9 +242,6 @@ func (s *Fires) isFreshBurst(items []actor.DueItem) bool {
 func (s *Fires) Proposed(p FireProposal, outcome actor.Proposed) {
 	applied := outcome.Fate == actor.FateApplied
 	s.reservations.proposed(outcome.Fate, doubtKey{stamp: p.stamp}, p.reserved)
-	if applied && len(p.reserved) > 0 && s.queue.HasSlots() {
-		s.members.NoteFreedCapacity() // until now, the new attempts have counted both as load and as reservations
-	}
 	if s.rest != nil && s.rest.due.Ref == p.ref {
 		if applied {
 			s.rest.pending = false

@@ -43,7 +43,10 @@ func (h *Holds) Begin(stored bool) { h.stored = stored }
 
 // Invalidate marks the list of active pauses as outdated. Call it when the catalog, which defines the pauses, or the
 // cluster's time has changed.
-func (h *Holds) Invalidate() { h.current = false }
+func (h *Holds) Invalidate() {
+	h.current = false
+	h.failed = false
+}
 
 // AllowRetry lets Propose repeat a command that was not applied.
 func (h *Holds) AllowRetry() { h.failed = false }
@@ -75,7 +78,8 @@ func (h *Holds) proposeAt(at time.Time) {
 	h.Stop()
 	*h = Holds{lead: h.lead, current: true, until: until, inForce: inForce, stored: h.stored || inForce}
 	if !until.IsZero() {
-		h.stopTimer = h.lead.Env.After(min(until.Sub(h.lead.Now()), actor.MaxWait), PauseTimer{h.lead.Term})
+		left := actor.Until(h.lead.Clock, h.lead.Uptime(), until)
+		h.stopTimer = h.lead.Env.After(min(left, actor.MaxWait), PauseTimer{h.lead.Term})
 	}
 	if h.stored { // an empty list need not replace an empty list
 		command := &orrerypb.Command{

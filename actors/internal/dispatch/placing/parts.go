@@ -41,7 +41,7 @@ func New(
 	p.Assigns = &Assigns{lead: lead, reservations: p.Reservations}
 	p.Backlog = &Backlog{lead: lead, members: all, queue: waiting}
 	p.Attendance = &Attendance{lead: lead, members: all, eligibility: open.Eligibility}
-	p.Affinity = &Affinity{lead: lead, members: all, queue: waiting}
+	p.Affinity = &Affinity{lead: lead, members: all, queue: waiting, eligibility: open.Eligibility}
 	p.Slots = &Slots{
 		lead: lead, reads: reads, members: all, attempts: open.Table, eligibility: open.Eligibility,
 		queue: waiting, assigns: p.Assigns, attendance: p.Attendance, affinity: p.Affinity,

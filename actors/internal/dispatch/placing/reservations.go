@@ -18,6 +18,12 @@ import (
 // times what a commit takes.
 const minDoubt = 100 * time.Millisecond
 
+// DoubtTimer says that a command with an unknown outcome is no longer expected to be applied.
+type DoubtTimer struct{ term uint64 }
+
+// Term returns the Raft term in which the leader set the timer.
+func (t DoubtTimer) Term() uint64 { return t.term }
+
 // Reservations claims capacity on a member from the moment the member is chosen until the assignment is committed, so
 // that no capacity is given out twice. From then on, the attempt itself counts toward the member's load.
 type Reservations struct {
@@ -26,10 +32,6 @@ type Reservations struct {
 	offers  *attempts.Offers
 
 	inDoubt map[doubtKey][]reservation // the reservations of commands whose outcome is unknown
-
-	// awaited says that a slot has passed up a slow member, in the hope that a better member is only full of
-	// reservations. The next release of a reservation then begins a round.
-	awaited bool
 }
 
 // reservation is the capacity that a pending command claims on a member for one attempt.
@@ -83,9 +85,6 @@ func (r *Reservations) reserve(candidates []orrery.Candidate, names []string, jo
 // proposed releases the reservations of a command that was applied or refused. If the command may still be applied, its
 // reservations stay until an event shows that it was, or until ExpireDoubts gives up.
 func (r *Reservations) proposed(fate actor.Fate, key doubtKey, reserved []reservation) {
-	if fate == actor.FateRefused {
-		r.awaited = false // a round now would propose the same again, in a tight loop; the next tick begins a round
-	}
 	if fate != actor.FateUnknown {
 		r.release(reserved)
 		return
@@ -95,6 +94,9 @@ func (r *Reservations) proposed(fate actor.Fate, key doubtKey, reserved []reserv
 	}
 	r.inDoubt[key] = append(r.inDoubt[key], reserved...)
 }
+
+// AwaitDoubt sets a [DoubtTimer] for a command whose outcome has just been reported as unknown.
+func (r *Reservations) AwaitDoubt() { r.lead.Env.After(minDoubt, DoubtTimer{r.lead.Term}) }
 
 // ExpireDoubts releases the reservations of commands with an unknown outcome that are no longer expected to be applied.
 func (r *Reservations) ExpireDoubts() {
@@ -116,15 +118,8 @@ func (r *Reservations) endDoubt(key doubtKey) {
 	delete(r.inDoubt, key)
 }
 
-// awaitRelease has a round begun when the next reservation is released.
-func (r *Reservations) awaitRelease() { r.awaited = true }
-
 // release gives reserved capacity back to the members.
 func (r *Reservations) release(reserved []reservation) {
-	if r.awaited && len(reserved) > 0 {
-		r.awaited = false
-		r.members.NoteFreedCapacity()
-	}
 	for _, one := range reserved {
 		if m := r.members.Find(one.place.GetMember()); m != nil {
 			m.Reserved = max(0, m.Reserved-one.cost)

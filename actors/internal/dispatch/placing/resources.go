@@ -126,7 +126,6 @@ func (r *Resources) executionRead(id orrery.ExecutionID, je store.JobExecution) 
 	if !r.hasGrants(id) {
 		return
 	}
-	r.members.NoteFreedCapacity()
 	r.grants[id] = slices.DeleteFunc(r.grants[id], func(g *grant) bool { return r.releaseIfDecided(g, je) })
 	if len(r.grants[id]) == 0 {
 		delete(r.grants, id)
@@ -155,12 +154,7 @@ func (r *Resources) RereadGranted() {
 }
 
 // endRoll frees the resources that an execution has kept between its members, if it is such a fan-out.
-func (r *Resources) endRoll(id orrery.ExecutionID) {
-	if r.rolls[id] != nil {
-		delete(r.rolls, id)
-		r.members.NoteFreedCapacity()
-	}
-}
+func (r *Resources) endRoll(id orrery.ExecutionID) { delete(r.rolls, id) }
 
 // PutTestHold records that a test run holds resources: it has taken or renewed them, or did so before this leadership.
 func (r *Resources) PutTestHold(h *orrerypb.TestHold) {
@@ -172,7 +166,6 @@ func (r *Resources) PutTestHold(h *orrerypb.TestHold) {
 // RemoveTestHold frees the resources of a test run.
 func (r *Resources) RemoveTestHold(h *orrerypb.TestHold) {
 	r.tests = slices.DeleteFunc(r.tests, func(t testHold) bool { return t.hold.GetId() == h.GetId() })
-	r.members.NoteFreedCapacity()
 }
 
 // ExpiryProposal is a pending command that ends the hold of a test run. Its outcome needs no handling, because each

@@ -3,6 +3,7 @@ package placing
 import (
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -44,15 +45,10 @@ func (r *Rounds) begin(candidates []orrery.Candidate) *round {
 	return r.queue.Round(cluster{r}, queue.Moment{Now: r.lead.Now(), Boot: r.lead.Env.Boot(), Candidates: candidates})
 }
 
-// Tick asks for a round if anything waits in memory, since some waits end merely by the passing of time.
-func (r *Rounds) Tick() {
-	if r.queue.Lines() > 0 {
-		r.members.NoteFreedCapacity()
-	}
-	r.seeksSpare = r.seeksSpare || r.lead.Uptime() >= r.seekSpareFrom
-}
+// Tick lets the next sweep seek spare capacity, unless the last one that did was too recent.
+func (r *Rounds) Tick() { r.seeksSpare = r.seeksSpare || r.lead.Uptime() >= r.seekSpareFrom }
 
-// Serve runs a round after capacity may have become free. The waiters that come before the backlog's first run are
+// Serve runs a round, and costs nothing if no work waits. The waiters that come before the backlog's first run are
 // served at once. If capacity is left, a sweep begins, and ServePage serves the later waiters in order with the
 // backlog's runs.
 func (r *Rounds) Serve() {
@@ -117,7 +113,7 @@ func (r *Rounds) placeRun(je store.JobExecution, in *round) queue.Outcome {
 	x, job := je.Execution, &je.Definition.Job
 	p := r.lead.Placement(job)
 	p.Needs |= je.Needs
-	if r.attendance.mustWait(p) {
+	if r.attendance.mustWait(p) || (r.lead.Env.Knob(actor.KnobStarveAJob) && strings.HasPrefix(job.Name, "starved")) {
 		return queue.NoMembers
 	}
 	candidates := homeOf(x).narrow(in.Members(x.GetRank()), p)
@@ -203,7 +199,6 @@ func (c cluster) Choose(w *waiter, candidates []orrery.Candidate) []string {
 	// member.
 	if len(c.Uses(w)) == 0 && anySlow(chosen, candidates) &&
 		!anySlow(r.affinity.choose(w, r.reservations.ignoredIn(candidates)), candidates) {
-		r.reservations.awaitRelease()
 		return nil
 	}
 	return chosen

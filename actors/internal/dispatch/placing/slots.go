@@ -72,11 +72,16 @@ func (s *Slots) Reread(id orrery.ExecutionID) {
 	}
 }
 
+// Held handles the event that a pause holds the slots of a fan-out, or no longer does.
+func (s *Slots) Held(id orrery.ExecutionID) {
+	s.queue.Held(id)
+	s.Reread(id)
+}
+
 // removeAll takes the waiting slots of an execution out of the queue.
 func (s *Slots) removeAll(id orrery.ExecutionID) {
 	if s.queue.Slots(id) != nil {
 		s.queue.RemoveSlots(id, 0)
-		s.members.NoteFreedCapacity() // rounds may have set capacity or resources aside for these slots
 	}
 }
 
@@ -96,7 +101,6 @@ func (s *Slots) executionRead(id orrery.ExecutionID, je store.JobExecution) {
 		if w == nil {
 			continue
 		}
-		s.members.NoteFreedCapacity()
 		if orrery.State(slot.GetState()) == orrery.StateBackoff && int(slot.GetN())+1 == w.Attempt {
 			describeSlot(w, shared, slot)
 		} else {

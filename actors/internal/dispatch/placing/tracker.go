@@ -59,7 +59,7 @@ func (t *Tracker) Ready(e *orrerypb.Event) {
 func (t *Tracker) Remove(id orrery.ExecutionID) {
 	t.unplaced.remove(id)
 	t.slots.removeAll(id)
-	t.leaveLine(id)
+	t.queue.RemoveRun(id)
 	t.resources.endRoll(id)
 }
 
@@ -68,7 +68,7 @@ func (t *Tracker) Remove(id orrery.ExecutionID) {
 func (t *Tracker) FileSeen(e *orrerypb.Event) {
 	id := orrery.ExecutionID(e.GetExecution())
 	if t.queue.Run(id) != nil || t.queue.Slots(id) != nil {
-		t.leaveLine(id) // the read puts the run into the line for its new set of members
+		t.queue.RemoveRun(id) // the read puts the run into the line for its new set of members
 		t.reads.Want(id)
 		t.slots.Reread(id)
 	} else if t.unplaced.has(id) {
@@ -139,7 +139,7 @@ func (t *Tracker) updateLine(id orrery.ExecutionID, je store.JobExecution) {
 		return // the record may predate a pending assignment, and must not put the run into a line again
 	}
 	if !je.Execution.GetReady() || !store.UsesResources(je.Execution, je.Definition) {
-		t.leaveLine(id)
+		t.queue.RemoveRun(id)
 		return
 	}
 	if t.queue.Run(id) != nil {
@@ -148,28 +148,17 @@ func (t *Tracker) updateLine(id orrery.ExecutionID, je store.JobExecution) {
 	w := &waiter{Kind: queue.Run, Attempt: 1}
 	describeWaiter(w, &je)
 	t.queue.AddRun(w, w.Work.shape(t.lead.Config))
-	t.members.NoteFreedCapacity()
 	if !t.unplaced.has(id) {
 		t.unplaced.startTimeout(id)
 	}
 }
 
-// leaveLine removes an execution from its line, if it is in one.
-func (t *Tracker) leaveLine(id orrery.ExecutionID) {
-	if t.queue.RemoveRun(id) {
-		t.members.NoteFreedCapacity() // rounds may have set capacity or resources aside for the run
-	}
-}
-
-// AssignProposed handles the outcome of an Assign command, for each assignment in the command. A failed command
-// triggers no new placement round, which avoids a tight loop while the log refuses proposals. The next tick places the
-// work of that command again.
+// AssignProposed handles the outcome of an Assign command, for each assignment in the command. The next tick
+// places the work of a failed command again.
 func (t *Tracker) AssignProposed(p AssignProposal, outcome actor.Proposed) {
 	failed := !actor.TookEffect(outcome) || !outcome.Answer.GetChanged()
 	if failed {
 		t.lead.Env.Emit(actor.ProbeAssignAgain)
-	} else {
-		t.members.NoteFreedCapacity() // the command may have reserved members whose attempts have ended since
 	}
 	for _, a := range p.batch {
 		id := orrery.ExecutionID(a.item.GetExecution())

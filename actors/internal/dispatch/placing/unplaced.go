@@ -117,15 +117,18 @@ func (u *Unplaced) Tick() {
 }
 
 // markOverdue reports whether an execution whose timeout has ended has been waiting for a member. The answer is no if
-// the execution has recently lacked a resource of the cluster instead. A run in a line remembers the answer for
-// takeOverdue.
+// the execution has recently lacked a resource of the cluster instead, and its timeout then counts from that moment.
+// A run in a line remembers the answer for takeOverdue.
 func (u *Unplaced) markOverdue(id orrery.ExecutionID) bool {
 	w := u.queue.Run(id)
 	if w == nil {
 		return true
 	}
-	lackedAt := actor.Uptime(u.queue.LackedAt(id))
-	w.Work.overdue = lackedAt.Add(u.lead.Config.MisfireAfter+u.lead.Beats(1)) <= u.lead.Uptime()
+	overdueAt := actor.Uptime(u.queue.LackedAt(id)).Add(u.lead.Config.MisfireAfter + u.lead.Beats(1))
+	w.Work.overdue = overdueAt <= u.lead.Uptime()
+	if !w.Work.overdue {
+		u.checkAt[id] = overdueAt
+	}
 	return w.Work.overdue
 }
 
@@ -165,7 +168,11 @@ func (u *Unplaced) executionRead(id orrery.ExecutionID, je store.JobExecution) {
 		}
 	}
 	u.lead.Env.Emit(actor.ProbeUnplaced)
-	u.assigns.add(assignment{item: &orrerypb.AssignItem{Execution: uint64(id)}})
+	report := &orrerypb.AssignItem{Execution: uint64(id)}
+	if u.lead.Has(feature.NamedWaits) {
+		report.ReadyNs = x.GetReadyNs()
+	}
+	u.assigns.add(assignment{item: report})
 }
 
 // catchUpTimeLeft returns how much longer an execution that catches up on a missed due time may wait for a member. For

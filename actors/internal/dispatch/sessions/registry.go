@@ -147,7 +147,6 @@ func (r *Registry) Heartbeat(m *members.Member, h *orrerypb.Heartbeat) Verdict {
 	// Confirming comes last, because sending the waiting attempts needs the member's capacity, features and clock.
 	s.Confirmed = true
 	r.attempts.Orders.AdvanceAll(m)
-	r.members.NoteFreedCapacity()
 	return NewlyConfirmed
 }
 

@@ -427,6 +427,7 @@ var uncheckable = map[string]string{
 	"clocks-do-no-harm": "clock errors are not recorded",
 	"timely":            "machine and network slowdowns are not recorded",
 	"calm":              "the end of the last fault is not recorded",
+	"no-starvation":     "the end of the last fault is not recorded",
 	"bounded":           "queue lengths are not recorded",
 	"notified":          "delivery of notifications is not recorded",
 }
