@@ -412,6 +412,7 @@ func (l *modelAgent) streamStalled(to string, size int) bool {
 	}
 	if size > netsim.MaxThin {
 		l.stalled[to] = receiver
+		w.history.Stalls = append(w.history.Stalls, promise.Stall{At: w.now, From: l.member.name, To: to})
 	}
 	return false
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -29,6 +30,16 @@ func TestOpenFindingsAreListedAndStillFail(t *testing.T) {
 		}
 		if s := load(t, string(text)); run(t, s, s.Seeds.First, Options{}).Kept {
 			t.Errorf("%s keeps its promises: move it to scenarios/bugs if it is fixed, or find a seed that fails", name)
+		}
+	}
+}
+
+// TestEachBugNamesItsProbe holds the rule that `sim run --guards` relies on.
+func TestEachBugNamesItsProbe(t *testing.T) {
+	t.Parallel()
+	for name, s := range scenarios(t) {
+		if strings.HasPrefix(name, "bugs/") && (len(s.Expects) > 0) == slices.Contains(s.Sets, "retired") {
+			t.Errorf("%s needs either an expect probe that shows that it reaches its bug, or set retired", name)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/logprobe"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/sim/promise"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
@@ -64,7 +65,7 @@ func Check(s *scenario.Scenario) error {
 		}
 	}
 	for _, e := range s.Expects {
-		if !probes.Has(e.Probe) {
+		if !probes.Has(e.Probe) && !logprobe.Is(e.Probe) {
 			errs = append(errs, fmt.Errorf("%s:%d: unknown probe %q; sim coverage lists them", s.Name, e.Line, e.Probe))
 		}
 	}

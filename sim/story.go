@@ -13,8 +13,8 @@ import (
 	"github.com/orrery-scheduler/orrery/store"
 )
 
-// Story summarizes a trace for people: leaders and times without one, faults and repairs, lost
-// attempts, skipped due times and refused steps. Normal and very frequent events appear only as counts.
+// Story summarizes a trace for people: leaders and times without one, faults and repairs, lost attempts, processes
+// that a lease has killed, skipped due times and refused steps. Normal and very frequent events appear only as counts.
 type Story struct {
 	starts time.Time
 	say    func(line string)
@@ -106,7 +106,7 @@ func (s *Story) End(at time.Duration) {
 	s.print(at, "  the run ends")
 }
 
-// world prints faults and panics.
+// world prints faults, panics, and the processes that a lease has killed.
 func (s *Story) world(r Record) {
 	switch {
 	case r.Kind == Faulted:
@@ -118,7 +118,23 @@ func (s *Story) world(r Record) {
 		s.stepDown(r)
 	case r.What == "crashed", r.What == "lost power":
 		s.stepDown(r)
+	case r.Actor == "process":
+		s.killedByLease(r)
 	}
+}
+
+// killedByLease prints the end of a process if its member has lost the lease. The cluster learns of that much later.
+func (s *Story) killedByLease(r Record) {
+	process, isCutOff := strings.CutSuffix(r.What, " ended: "+string(orrery.ReasonCutOff))
+	if !isCutOff {
+		return
+	}
+	job, attempt, _ := strings.Cut(process, " ")
+	how := fmt.Sprintf("killed on %s, whose lease has run out", r.Member)
+	text := fmt.Sprintf("%s (attempt %s)", job, attempt)
+	s.addToLine(storyEvent{r.At, "killed by a lease", how, text}, mergeWindow, func(texts []string) string {
+		return fmt.Sprintf("! %s: %s", how, shorten(texts))
+	})
 }
 
 // repairVerbs are the verbs that end faults.

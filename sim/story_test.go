@@ -327,3 +327,19 @@ func TestTheStoryShowsRefusedSteps(t *testing.T) {
 		}
 	}
 }
+
+func TestTheStorySaysWhenALeaseKillsAProcess(t *testing.T) {
+	s := load(t, `members 3 servers, 1 agent
+		lasts 90s
+		tag m4 far=yes
+		job backup at 5s takes 5m overlap skip on far=yes
+		at 10s partition m4 | m1, m2, m3 for 70s`)
+	var lines []string
+	story := NewStory(s.Starts, func(line string) { lines = append(lines, line) })
+	story.End(run(t, s, 1, Options{Watch: story.Add}).Virtual)
+	got := strings.Join(lines, "\n")
+	killed := strings.Index(got, "! killed on m4, whose lease has run out: backup (attempt 1.0.1)")
+	if lost := strings.Index(got, "! lost on m4"); killed < 0 || lost < killed {
+		t.Errorf("the story does not tell of the kill, and then of the loss:\n%s", got)
+	}
+}

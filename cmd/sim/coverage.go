@@ -127,8 +127,8 @@ func (c *coverage) add(o *outcome) {
 		p := c.probe(name)
 		p.times += o.result.Probes[name]
 		p.runs++
-		reached[name] = true
 	}
+	o.addReached(reached)
 	addCounts(c.reactions, o.result.Reactions)
 }
 

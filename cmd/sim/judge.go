@@ -48,6 +48,7 @@ func (o *outcome) brokenPromises() []promise.Verdict {
 type tally struct {
 	scenario *scenario.Scenario
 	noProbes bool   // the engine reports no probes
+	guards   bool   // even a single seed must reach the expected probes
 	first    uint64 // seed
 	seeds    int    // to run
 	runs     int
@@ -79,9 +80,7 @@ func (t *tally) add(o *outcome) {
 	case diverged:
 		t.fail(o, "not deterministic", strings.Split(o.divergence, "\n"))
 	}
-	for probe := range o.result.Probes {
-		t.reached[probe] = true
-	}
+	o.addReached(t.reached)
 }
 
 func (t *tally) fail(o *outcome, what string, lines []string) {
@@ -119,7 +118,7 @@ func (t *tally) unmet() []string {
 	if len(t.scenario.MustBreaks) > 0 && t.caught == nil {
 		unmet = append(unmet, fmt.Sprintf("NOT CAUGHT with %s: %s must break", t.seedsText(), mustBreak(t.scenario)))
 	}
-	if t.seeds > 1 {
+	if t.seeds > 1 || t.guards {
 		for _, probe := range t.unreached() {
 			unmet = append(unmet, fmt.Sprintf("probe %s was not reached with %s", probe, t.seedsText()))
 		}

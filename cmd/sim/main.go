@@ -91,7 +91,8 @@ func rootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return usage.FlagError(cmd, err) })
 	root.AddCommand(
 		runCommand(), listCommand(), showCommand(), checkCommand(), traceCommand(), replayCommand(),
-		exploreCommand(), randomCommand(), campaignCommand(), coverageCommand(), decisionsCommand(), mutantsCommand(),
+		exploreCommand(), randomCommand(), campaignCommand(), coverageCommand(), pairsCommand(), decisionsCommand(),
+		mutantsCommand(),
 	)
 	root.AddCommand(shrinkCommand(), causeCommand(), diffCommand(), reportCommand(), compareCommand(), versionCommand())
 	return root

@@ -18,10 +18,11 @@ import (
 
 type runFlags struct {
 	workFlags
-	set   string
-	seed  seedFlag
-	seeds seedsFlag
-	twice bool
+	set    string
+	seed   seedFlag
+	seeds  seedsFlag
+	twice  bool
+	guards bool
 
 	allPromises bool
 }
@@ -53,6 +54,7 @@ func runCommand() *cobra.Command {
 	cmd.Flags().Var(&f.seed, "seed", "seed for all random choices")
 	cmd.Flags().Var(&f.seeds, "seeds", "range of seeds, such as 1..50")
 	cmd.Flags().BoolVar(&f.twice, "twice", false, "run each scenario twice and compare the trace hashes")
+	cmd.Flags().BoolVar(&f.guards, "guards", false, "run only the scenarios that expect a probe, and fail if even a single seed misses it")
 	addAllPromisesFlag(cmd, &f.allPromises)
 	f.addFormat(cmd, "text, json (one object per line) or junit", "text", "json", "junit")
 	f.addJobs(cmd, "runs; always 1 with --engine live")
@@ -122,6 +124,12 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	if f.guards {
+		scenarios = slices.DeleteFunc(scenarios, func(s *scenario.Scenario) bool { return len(s.Expects) == 0 })
+		if len(scenarios) == 0 {
+			return errors.New("--guards: no scenario expects a probe")
+		}
+	}
 	w, scenarios, err := f.engine.prepare(cmd, scenarios, namedDirectly(args, f.set))
 	if err != nil {
 		return err
@@ -170,7 +178,7 @@ func (f *runFlags) plan(w runner, scenarios []*scenario.Scenario) ([]*tally, []j
 		case f.seeds.set:
 			first, n = f.seeds.from, f.seeds.to-f.seeds.from+1
 		}
-		t := &tally{scenario: s, noProbes: w.live(), first: first, seeds: int(n), reached: map[string]bool{}}
+		t := &tally{scenario: s, noProbes: w.live(), guards: f.guards, first: first, seeds: int(n), reached: map[string]bool{}}
 		tallies = append(tallies, t)
 		for i := range n {
 			jobs = append(jobs, job{scenario: s, seed: first + i, tally: t, twice: f.twice, runner: w})

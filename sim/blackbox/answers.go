@@ -48,7 +48,8 @@ func (j *judge) answerAboutRun(r *orrerypb.Request) (a answer) {
 	case repair != nil:
 		a = answer{asked: "repair", refusal: j.ref.CheckRepair(run, j.repairOf(repair))}
 		a.mayRefuse = run != nil &&
-			((repair.GetDone() && j.ref.MayRefuseMark(run, who)) || (repair.GetRedo() && j.ref.MayRefuseRedo(run)))
+			((repair.GetDone() && j.ref.MayRefuseMark(run, who)) || (repair.GetRedo() && j.ref.MayRefuseRedo(run)) ||
+				j.ref.MayHaveForgottenRepair(run))
 	case cancel != nil:
 		a = answer{asked: "cancel", refusal: j.ref.CheckCancel(run, cancel.GetItems())}
 	case r.GetRelease() != nil:

@@ -193,13 +193,7 @@ func (j *judge) decision(c *orrerypb.Command, a *orrerypb.Answer, e *effects) {
 	case *orrerypb.Command_Slow:
 		j.timer(reference.Slow, j.runs[body.Slow.GetExecution()])
 	case *orrerypb.Command_CheckFinish:
-		if late := body.CheckFinish.GetLate(); late != nil {
-			job := j.jobs[body.CheckFinish.GetUid()]
-			j.check(
-				j.ref.ReportLate(job, dateOf(late.GetDate()), j.time(late.GetByNs())), "%s was reported as late for %s",
-				job.Name, dateOf(late.GetDate()),
-			)
-		}
+		j.checkFinish(body.CheckFinish, e)
 	case *orrerypb.Command_Trigger:
 		if key := body.Trigger.GetChain(); key != nil {
 			j.chain(key, e)
@@ -491,5 +485,25 @@ func (j *judge) notBefore(at time.Duration, r *reference.Run, kind reference.Kin
 	if j.ref.Now < at-early && !r.Recalled {
 		j.breach("%s: the cluster had to %s at %s, and did so %v earlier",
 			j.name(r), kind, promise.Moment(at), (at - j.ref.Now).Round(time.Millisecond))
+	}
+}
+
+// checkFinish follows a verdict on a finish_by. One that repeats a report must have no effect.
+func (j *judge) checkFinish(command *orrerypb.CheckFinish, e *effects) {
+	late, job := command.GetLate(), j.jobs[command.GetUid()]
+	if late == nil {
+		return
+	}
+	date, by := dateOf(late.GetDate()), j.time(late.GetByNs())
+	isReported := false
+	for _, event := range e.commit.Events {
+		if event.GetKind() == "late" && event.GetUid() == command.GetUid() {
+			about := mention{text: job.Name, Subject: reference.Subject{Kind: reference.Late, Job: job}}
+			j.check(j.ref.ReportLate(job, date, by), "%s was reported as late for %s", about, date)
+			isReported = true
+		}
+	}
+	if !isReported && job != nil {
+		job.RepeatLate(date, by)
 	}
 }

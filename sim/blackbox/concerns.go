@@ -111,6 +111,7 @@ func (j *judge) features() (all []scenario.PromiseName) {
 		}
 	}
 	add(scenario.Booked, j.about.Kind == reference.OpenBooking || (r != nil && r.Cause == reference.Booked && !created))
+	add(scenario.Foretold, j.about.Kind == reference.Late)
 	add(scenario.Heard, job.Elsewhere)
 	add(scenario.Waits, job.WaitsFor != nil && created)
 	add(scenario.Paused, job.PauseAfter > 0 && !created)

@@ -86,7 +86,28 @@ func changesOf(h *promise.History, faults []promise.Fault) (all []change) {
 	for _, c := range h.Crashes {
 		all = append(all, change{c.At, worker(c.Member)})
 	}
+	for _, l := range h.Leaders {
+		if l.To > h.Healed && !h.InCore(l.Member) { // its faults have not ended, and it has noticed them
+			all = append(all, change{at: l.To})
+			break
+		}
+	}
+	for _, s := range h.Stalls {
+		if cutsLeaderOff(h, faults, s) {
+			all = append(all, change{at: s.At})
+		}
+	}
 	return all
+}
+
+// cutsLeaderOff reports whether a stall hits a leader that is on the smaller side of narrow links. Such links work
+// until then, so the cluster has had no reason to replace it.
+func cutsLeaderOff(h *promise.History, faults []promise.Fault, s promise.Stall) bool {
+	faulty, _ := faultyAt(h, faults, s.At)
+	return slices.ContainsFunc(h.Leaders, func(l promise.Leadership) bool {
+		leads := l.From <= s.At && (l.To < 0 || s.At < l.To)
+		return leads && (l.Member == s.From || l.Member == s.To) && slices.Contains(faulty, l.Member)
+	})
 }
 
 // faultyAt returns the members that are not healthy at a time. ok reports whether most servers are.

@@ -186,6 +186,7 @@ func (j *judge) end(fence uint64) *reference.Part {
 
 func (j *judge) finish(fence uint64, w *orrerypb.Result) {
 	result := reference.Result{Reason: w.GetReason(), Exit: int(w.GetExitCode()), Results: w.GetResults()}
+	result.Took = time.Duration(w.GetFinishedNs() - w.GetStartedNs())
 	if part := j.end(fence); part != nil {
 		j.check(
 			j.ref.Report(part, result),

@@ -295,7 +295,7 @@ func (j *judge) overdueAt(st reference.Step) time.Duration {
 		limit += 2*j.history.Config.LostAfter + 10*time.Second
 	case st.Kind == reference.Kill && !j.ignoresTerm[st.Job.Name]:
 		due = max(st.At, j.seen[st.Subject].since)
-	case st.Kind == reference.Launch && j.mayAwaitOffer(st.Part):
+	case (st.Kind == reference.Launch || st.Kind == reference.Report) && st.Part != nil && j.mayAwaitOffer(st.Part):
 		limit += offerBudget
 	case st.Kind == reference.Start, st.Kind == reference.Launch:
 		limit -= j.spent[st.Run]

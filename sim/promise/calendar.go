@@ -2,7 +2,6 @@ package promise
 
 import (
 	"math"
-	"time"
 )
 
 // calendar compares the decisions for each job with an oracle: each fired due time, both
@@ -47,10 +46,10 @@ func (w *calendarWalk) written(v *version) {
 		w.latest = v.stamp
 	}
 	fired := w.version != nil && !w.version.def.Disabled
-	same := v.revised || (w.version != nil && v.continuesSchedule(w.version))
-	hasOtherExpiry := same && w.version != nil && !w.version.def.ExpiresAt.Equal(v.def.ExpiresAt)
+	same := v.revised || (w.version != nil && w.continuesSchedule(w.version, v))
+	isUnchanged := w.version != nil && w.version.def.SameSchedule(v.def)
 	w.version = v
-	if !same || hasOtherExpiry || v.revised || v.reach != 0 {
+	if !isUnchanged || v.revised || v.reach != 0 {
 		w.read(v)
 	}
 	if w.oracle == nil || v.def.Disabled || (fired && same) {
@@ -68,14 +67,9 @@ func (w *calendarWalk) written(v *version) {
 }
 
 // continuesSchedule reports whether a version goes on where the former one has stopped. It does if the schedule is the
-// same. It also does if only an expiry differs that is still ahead, and a pause has kept a past due time undecided.
-func (v *version) continuesSchedule(former *version) bool {
-	def := v.def
-	isAhead := func(expiry time.Time) bool { return expiry.IsZero() || expiry.UnixNano() > v.stamp }
-	if isAhead(def.ExpiresAt) && isAhead(former.def.ExpiresAt) && v.next != 0 && v.next <= v.stamp {
-		def.ExpiresAt = former.def.ExpiresAt
-	}
-	return former.def.SameSchedule(def)
+// same. It also does if a pause has kept past due times undecided that both have.
+func (t *checker) continuesSchedule(former, v *version) bool {
+	return former.def.SameSchedule(v.def) || (v.next != 0 && v.next <= v.stamp && t.hasSameDueTimes(former, v, v.next-1))
 }
 
 // onlyDue returns the due time of a schedule that has only one, if it passed just before the

@@ -65,12 +65,27 @@ func (c *Commit) askTakers(replica *store.State) {
 		if e.GetKind() != store.EventExecutionClosed || orrery.Outcome(e.GetOutcome()) == orrery.OutcomeSucceeded {
 			continue
 		}
-		for i, slot := range recordOf(replica, e.GetExecution()).GetSlots() {
+		record := recordOf(replica, e.GetExecution())
+		if by := c.manualRunOf(e.GetUid()); record == nil && by != 0 {
+			c.takers = append(c.takers, taker{from, anySlot, by})
+		}
+		for i, slot := range record.GetSlots() {
 			if slot.TakenOverBy != 0 {
 				c.takers = append(c.takers, taker{from, i, orrery.ExecutionID(slot.TakenOverBy)})
 			}
 		}
 	}
+}
+
+// manualRunOf returns the manual execution of a job that the commit has created, or 0. It is the only one that can have
+// taken over from an execution that has left the history at once.
+func (c *Commit) manualRunOf(uid uint64) (id orrery.ExecutionID) {
+	for _, e := range c.Events {
+		if e.GetKind() == store.EventExecutionCreated && e.GetUid() == uid && orrery.CauseKind(e.GetCause()) == orrery.CauseManual {
+			id = orrery.ExecutionID(e.GetExecution())
+		}
+	}
+	return id
 }
 
 // taker says that the execution by has taken over from the retries of a slot.
@@ -80,12 +95,15 @@ type taker struct {
 	by   orrery.ExecutionID
 }
 
-// beforeSlots stands in a taker for the whole of a repair that has no slots yet.
-const beforeSlots = -1
+// Besides the number of a slot, a taker can have these.
+const (
+	beforeSlots = -1 // the whole of a repair that has no slots yet
+	anySlot     = -2 // the execution's record is gone
+)
 
 // claimedTaker returns the execution that has just taken over a slot of x, or nil if the log allows none.
 func (r *reader) claimedTaker(x *execution, slot int) *execution {
-	i := slices.IndexFunc(r.commit.takers, func(t taker) bool { return t.from == x.id && t.slot == slot })
+	i := slices.IndexFunc(r.commit.takers, func(t taker) bool { return t.from == x.id && (t.slot == slot || (t.slot == anySlot && slot >= 0)) })
 	if i < 0 || x.cause == orrery.CauseBoot {
 		return nil
 	}

@@ -24,8 +24,8 @@ const (
 )
 
 // clocksDoNoHarm compares decisions and deadlines with the true time: nothing may happen early, and nothing
-// late unless a fault other than a wrong clock explains it. Times when more than half of the members have wrong
-// clocks are excluded, because the true time is then unknowable.
+// late unless a fault other than a wrong clock explains it. Times when half or more of the members have wrong
+// clocks are excluded, because no system can know the time then. Even then, no due time may be decided twice.
 func clocksDoNoHarm(t *checker) {
 	w := newTimekeeping(t)
 	w.checkSteps()
@@ -96,9 +96,8 @@ func (h *History) mostlyWrong() spans {
 	return wrong
 }
 
-// mostlyWrongAmong returns the times at which the clocks of more than half of some members were wrong enough to
-// mislead a leader, plus the recovery after each. Half of them are enough where nothing breaks the tie: once
-// members have left, if the clocks were wrong before the log had its first time stamp, and if they drifted.
+// mostlyWrongAmong returns the times at which the clocks of half or more of some members were wrong enough to
+// mislead a leader, plus the recovery after each.
 // A member that has been down or cut off for lost_after has no vote. Once all agents have restarted, a bare majority
 // of the servers may find the time, and the last stamp does not tell close clocks apart. A single server that restarts
 // begins with its own clock.
@@ -127,15 +126,11 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 	for _, f := range slices.Concat(leaves, outages, cuts, restarts) {
 		edges = append(edges, f.From, f.until(h))
 	}
-	skew, stamped := h.Config.WithDefaults().MaxClockSkew, h.End
-	if i := slices.IndexFunc(h.Commits, func(c Commit) bool { return c.Entry != nil }); i >= 0 {
-		stamped = h.Commits[i].At
-	}
+	skew := h.Config.WithDefaults().MaxClockSkew
 	return h.periodsWhen(edges, clockRecovery, func(from, to time.Duration) bool {
 		off := 0
 		near := 0
 		left := 0
-		undetectable := false
 		trusted := false // a single server is restarting with a wrong clock
 		outvoted := 0    // among the members that have a vote: wrong clocks, less correct ones
 		for name, pieces := range clocks {
@@ -149,11 +144,9 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 				return p.At <= from && to <= p.to && max(p.ahead(from).Abs(), p.ahead(to).Abs()) > skew/2
 			}); i >= 0 {
 				off, vote = off+1, 1
-				undetectable = undetectable || pieces[i].At <= stamped ||
-					slices.ContainsFunc(pieces[:i+1], func(p piece) bool { return p.PPM != 0 })
 				for _, f := range restarts {
 					if h.servers() == 1 && h.member(name).Server && slices.Contains(f.Members, name) && f.From <= from {
-						trusted, undetectable = trusted || hits(f), true
+						trusted = trusted || hits(f)
 					}
 				}
 				if from >= restarted && pieces[i].ahead(from).Abs() < time.Minute {
@@ -169,8 +162,7 @@ func (h *History) mostlyWrongAmong(members []Member) spans {
 		if slices.ContainsFunc(restarts, func(f Fault) bool { return f.From <= from && to <= f.until(h) }) {
 			heard = h.servers()/2 + 1
 		}
-		return trusted || 2*off > len(clocks) || outvoted > 0 ||
-			((left > 0 || undetectable) && off > 0 && 2*off >= len(clocks)-left) || (near > 0 && 2*near >= heard)
+		return trusted || (off > 0 && 2*off >= len(clocks)-left) || outvoted > 0 || (near > 0 && 2*near >= heard)
 	})
 }
 

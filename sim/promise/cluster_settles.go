@@ -50,7 +50,11 @@ func (c sampleCheck) leadership(before *Sample) {
 	case len(s.Leaders) > 1:
 		c.report("leader", "%s believed they led", strings.Join(s.Leaders, " and "))
 	}
-	if before != nil && before.Term != s.Term {
+	// The faults of a leader outside the core have not ended, and it may notice them at any time.
+	leftFaulty := before != nil && len(before.Leaders) == 1 && !c.InCore(before.Leaders[0]) && !c.reported["handover"]
+	if before != nil && before.Term+1 == s.Term && leftFaulty {
+		c.reported["handover"] = true
+	} else if before != nil && before.Term != s.Term {
 		c.report("term", "the term went from %d to %d", before.Term, s.Term)
 	}
 	// A leader outside the core may be cut off from part of the core permanently.

@@ -325,11 +325,11 @@ const (
 
 // reaches has the promises that are not checked in each epoch.
 var reaches = map[string]reach{
-	"never-twice": wholeRun, "own-promises": outside, "calm": wholeRun, "bounded": wholeRun,
+	"never-twice": wholeRun, "no-starvation": wholeRun, "own-promises": outside, "calm": wholeRun, "bounded": wholeRun,
 
 	"states-agree": eachCluster, "one-leader-per-term": eachCluster, "log-matching": eachCluster,
 
-	"foretold": firstEpoch, "jobs-linearizable": firstEpoch, "workers-tracked": firstEpoch,
+	"jobs-linearizable": firstEpoch, "workers-tracked": firstEpoch,
 }
 
 // alsoLeftOut has what else a checker leaves out in the epochs after the first.

@@ -99,7 +99,7 @@ func (w *dueWalk) written(v *version) {
 		w.latest = v.stamp
 	}
 	former := w.version
-	same := former != nil && !former.def.Disabled && !v.def.Disabled && (v.revised || v.continuesSchedule(former))
+	same := former != nil && !former.def.Disabled && !v.def.Disabled && (v.revised || w.continuesSchedule(former, v))
 	isHeld := same && (w.ledger().pausedUpTo(former, v.point) || w.ledger().schedulerPausedAt(v.point))
 	if former != nil && !v.revised && !isHeld {
 		w.requireUntil(v.stamp, v.at, "the job was written")
@@ -114,9 +114,12 @@ func (w *dueWalk) written(v *version) {
 		return
 	}
 	if same {
-		hasOtherBounds := v.reach != former.reach || !v.def.ExpiresAt.Equal(former.def.ExpiresAt)
-		if hasOtherBounds || v.config.Compat != former.config.Compat || v.config.Zone != former.config.Zone {
+		isChanged := v.reach != former.reach || !former.def.SameSchedule(v.def)
+		if isChanged || v.config.Compat != former.config.Compat || v.config.Zone != former.config.Zone {
 			w.schedule = w.parse(v)
+		}
+		if !v.revised && !former.def.SameSchedule(v.def) {
+			w.cursor = max(w.cursor, min(v.next, v.stamp)-1) // before the held due times, the two may differ
 		}
 		return
 	}
@@ -363,9 +366,13 @@ func (w *dueWalk) checkPolicyUnder(d *decision, cfg orrery.ClusterConfig) {
 		dueWalk:       w,
 		decision:      d,
 	}
+	started := 0
 	for _, e := range d.elements {
 		if e.to == 0 && e.catchUp {
 			p.catchUps++
+		}
+		if e.catchUp && e.execution != nil { // one that has run early starts nothing
+			started++
 		}
 	}
 	for _, e := range d.elements {
@@ -378,8 +385,8 @@ func (w *dueWalk) checkPolicyUnder(d *decision, cfg orrery.ClusterConfig) {
 			p.fired(e)
 		}
 	}
-	if most := p.maxCatchUps(); p.catchUps > most {
-		p.fail("caught up %d due times; its misfire policy allows %d", p.catchUps, most)
+	if most := p.maxCatchUps(); started > most {
+		p.fail("caught up %d due times; its misfire policy allows %d", started, most)
 	}
 }
 

@@ -261,10 +261,19 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 	case ran > 1+t.successions(m.Name, from, to), fired > 0 && !matches:
 		t.violation(to, "%s ran %d times on %s after one start of the machine, at %s",
 			j.name, ran, m.Name, moment(from))
-	case fired == 0 && owed && !t.askedAtBoot(j, m, from, to):
+	case fired == 0 && owed && !t.askedAtBoot(j, m, from, to) && !awaitsResources(j, from, to):
 		t.violation(late, "%s did not run on %s, whose machine was started again after %s",
 			j.name, m.Name, moment(from))
 	}
+}
+
+// awaitsResources reports whether a boot within a period has a run that uses resources, and is still open. Whether it
+// could have had them is for timely.
+func awaitsResources(j *job, from, to time.Duration) bool {
+	return slices.ContainsFunc(j.executions, func(x *execution) bool {
+		isOfBoot := x.cause == orrery.CauseBoot && from <= x.created.at && x.created.at < to
+		return isOfBoot && x.version != nil && len(x.version.def.Uses) > 0 && !x.closed.happened()
+	})
 }
 
 // askedAtBoot reports whether the start of a machine within a period has made a run of a job ask for an approval.

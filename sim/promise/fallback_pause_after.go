@@ -19,13 +19,12 @@ func pausedAfterFailures(t *checker) {
 // checkPauseAfter checks that a job is paused exactly when it has failed pause_after times in a row, until a later run
 // succeeds. Runs by hand, repairs and backfills do not count as failures.
 func (t *checker) checkPauseAfter(j *job) {
-	name := failurePause + j.name
 	failures := 0
 	want := false
 	began := point{}
 	causes := map[orrery.ExecutionID]bool{} // of pauses; one that succeeds after all ends the pause
 	pausedAt := func(p point) bool {
-		pause, exists := t.ledger().catalogAt(p).pauses[name]
+		pause, exists := t.ledger().catalogAt(p).pauses[failurePause+j.nameAt(p)]
 		return exists && pause.Resumed.IsZero()
 	}
 	ends := slices.DeleteFunc(slices.Clone(j.withFormerEnds()), func(x *execution) bool {

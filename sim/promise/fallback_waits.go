@@ -45,6 +45,8 @@ func (t *checker) checkDate(x *execution, want orrery.Date) {
 	case want != 0:
 	case x.repairs != nil:
 		want = cmp.Or(x.repairs.date, x.date) // a chain's refusal does not show its date
+	case x.booking != nil && x.booking.request == nil:
+		want = x.date // a person has released it after a restore, and it keeps its date
 	case x.booking != nil && x.booking.version != nil:
 		if o, err := l.timetableOf(x.booking.version); err == nil {
 			want = o.dateFor(x.booking.due)
@@ -98,14 +100,14 @@ func (t *checker) awaited(x *execution, p point) (name string, since point) {
 		}) {
 			return need.Job, p
 		}
-		since = later(since, t.lastStir(other, p))
+		since = later(since, t.lastStir(other, x.due, p))
 	}
 	return "", since
 }
 
 // lastStir returns when a job, or one before it in its chain, last changed before a point in a way that may settle a
-// date. It is p if one still has work.
-func (t *checker) lastStir(v *version, p point) point {
+// date. It is p if one still has work, now or up to the due time of the run that waits.
+func (t *checker) lastStir(v *version, due int64, p point) point {
 	last := v.point
 	for _, x := range v.job.withFormerEnds() {
 		if x.openAt(p) {
@@ -115,7 +117,7 @@ func (t *checker) lastStir(v *version, p point) point {
 		}
 	}
 	if o, err := t.ledger().timetableOf(v); err == nil && !v.def.Disabled {
-		if next := o.next(v.job.decidedBefore(p, v.dueAfter())); next != 0 && t.wall(next) <= p.at {
+		if next := o.next(v.job.decidedBefore(p, v.dueAfter())); next != 0 && (t.wall(next) <= p.at || next <= due) {
 			return p
 		}
 	}
@@ -126,7 +128,7 @@ func (t *checker) lastStir(v *version, p point) point {
 	}
 	for _, need := range v.def.Needs {
 		if parent := t.ledger().named(need.Job, p); parent != nil {
-			last = later(last, t.lastStir(parent, p))
+			last = later(last, t.lastStir(parent, due, p))
 		}
 	}
 	return last

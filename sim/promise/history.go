@@ -37,6 +37,7 @@ type History struct {
 	Leaders   []Leadership
 	Hashes    []StateHash
 	Crashes   []Crash
+	Stalls    []Stall
 	Samples   []Sample // taken at Healed and after it
 	Panics    []Panic
 	Faults    []Fault   // injected faults, by start
@@ -63,7 +64,9 @@ type History struct {
 	compared  *Comparison // its result; nil: it was not asked yet
 
 	watched  map[orrery.UID]*watchedJob
-	listings []listing // of attention, at the end
+	listings []listing    // of attention, at the end
+	waiting  []waitingRun // at the end
+	resting  []string     // the members that a pause has covered just before the end, if anything waits
 
 	// Of an epoch after a break.
 	founded time.Duration // when the cluster before its own was lost; 0: there was none
@@ -251,6 +254,12 @@ type StateHash struct {
 	Index    uint64
 	Hash     uint64
 	Restored bool
+}
+
+// Stall is the moment at which a narrow link stops, because a frame is too large for it. Only the model records these.
+type Stall struct {
+	At       time.Duration
+	From, To string // members
 }
 
 // Crash is the end of an agent, or of its whole machine.
@@ -496,7 +505,8 @@ func (h *History) FillSample(replica *store.State, s *Sample) {
 				case overdue:
 					s.Unreported++
 				case absent:
-					if old && !h.full(slot.GetMember(), s.At, slots) && !h.inPause(replica, slot.GetMember(), wall) {
+					awaitsPerson := slot.GetOrphaned() && e.Definition.Job.OnLost == orrery.OnLostWait // no lease will end it
+					if old && !awaitsPerson && !h.full(slot.GetMember(), s.At, slots) && !h.inPause(replica, slot.GetMember(), wall) {
 						s.Orphans++
 					}
 				}
@@ -593,6 +603,7 @@ func (h *History) Finish(replica *store.State) {
 		})
 	}
 	h.listings = h.askAllAttention(replica)
+	h.noteWaiting(replica)
 	h.Retained = h.retained(replica)
 	h.Archive.finish(replica)
 	if len(h.Breaks) > 0 || h.MayBreak {

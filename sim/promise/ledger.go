@@ -94,6 +94,8 @@ type chainKey struct {
 
 // job has everything written and decided for one uid.
 type job struct {
+	formerNames []formerName // oldest first
+
 	fired   map[int64][]*execution // by due time
 	initial *orrerypb.JobState     // nil unless it existed before the history
 
@@ -112,9 +114,8 @@ type job struct {
 	formerEnds []*execution // of all of them
 	bookings   []*booking
 	keys       map[string]*booking // the latest with each key
-	warnings   []warning
-	open       int   // executions, so far
-	over       point // it is ephemeral, has succeeded, and was not written since
+	open       int                 // executions, so far
+	over       point               // it is ephemeral, has succeeded, and was not written since
 
 	rerun   point          // when a person last made its early due times due again
 	cleared point          // its history, for the last time
@@ -325,11 +326,21 @@ func (j *job) current() *version {
 // version returns a version as it was written, under the latest rules of the cluster, or nil.
 func (j *job) version(number uint64) (found *version) {
 	for _, v := range j.versions {
-		if v.number == number && (found == nil || v.config.Compat != found.config.Compat) {
+		if v.number == number && (found == nil || v.config.Compat != found.config.Compat || v.config.Zone != found.config.Zone) {
 			found = v
 		}
 	}
 	return found
+}
+
+// revision returns a version with the latest calendars and settings that it has had so far.
+func (j *job) revision(v *version) *version {
+	for _, later := range j.versions {
+		if later.number == v.number {
+			v = later
+		}
+	}
+	return v
 }
 
 // slotBefore returns the previous attempt on the same slot, or nil.

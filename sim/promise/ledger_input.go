@@ -31,7 +31,7 @@ func (r *reader) sharesDate(x *execution) bool {
 		return r.commit.backfillsOthersOn(x.job.name, x.date)
 	}
 	isDue := x.cause == orrery.CauseScheduled || x.cause == orrery.CauseCatchUp
-	o, err := r.timetableOf(x.version)
+	o, err := r.timetableOf(x.job.revision(x.version))
 	if !isDue || x.version.def.ForDate.Shift() == 0 || err != nil {
 		return false
 	}
@@ -48,7 +48,7 @@ func (r *reader) sharesDate(x *execution) bool {
 func (c *Commit) backfillsOthersOn(job string, date orrery.Date) bool {
 	for _, command := range c.Entry.GetCommands() {
 		parts := append([]*orrerypb.Backfill{command.GetTrigger().GetBackfill()}, command.GetStartBackfill().GetJobs()...)
-		for _, part := range parts {
+		for _, part := range append(parts, command.GetRerunEarly().GetPassed().GetJobs()...) {
 			others := slices.DeleteFunc(slices.Clone(part.GetDates()), func(d int32) bool { return orrery.Date(d) != date })
 			if part.GetJob() == job && len(others) > 1 {
 				return true

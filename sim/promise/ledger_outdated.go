@@ -16,12 +16,26 @@ func (r *reader) trackOutdated() {
 		}
 		for _, j := range r.jobs {
 			if x := j.endIn(root, r.point); x != nil && r.isOutdated(x) && !r.hasRedoUpstream(x, x.closed) {
-				j.backlog.leave(&undone{task: x.task, x: x, at: r.at, owed: x.owed, missed: true, outdated: true})
+				u := &undone{task: x.task, x: x, at: r.at, owed: x.owed, missed: true, outdated: true}
+				u.forgotten = x.mayHaveLeftHistory()
+				j.backlog.leave(u)
 				j.backlog.count(r.commit.Index)
 			}
 		}
 		return true
 	})
+}
+
+// mayHaveLeftHistory reports whether as many later executions have ended as the key history of the job keeps.
+func (x *execution) mayHaveLeftHistory() bool {
+	later := 0
+	for _, y := range x.job.executions {
+		if y.closed.happened() && x.closed.before(y.closed) {
+			later++
+		}
+	}
+	keepsFewer := func(v *version) bool { return v.def.History > 0 && v.def.History <= later }
+	return slices.ContainsFunc(x.job.versions, keepsFewer)
 }
 
 // endIn returns the end of a job that counted in the chain of root just before a point, or nil.

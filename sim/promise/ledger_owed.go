@@ -113,7 +113,7 @@ func (r *reader) isForAnotherDay(x *execution) bool {
 	if x.cause != orrery.CauseManual || x.date == 0 {
 		return false
 	}
-	o, err := r.timetableOf(x.version)
+	o, err := r.timetableOf(x.job.revision(x.version))
 	return err == nil && x.date != o.dateFor(x.created.stamp)
 }
 

@@ -1,7 +1,10 @@
 package promise
 
 import (
+	"cmp"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/orrery-scheduler/orrery"
 )
@@ -102,4 +105,35 @@ func (x *execution) lastAttempts() map[int]*attempt {
 		last[a.id.Slot] = a
 	}
 	return last
+}
+
+// never is later than any time or stamp.
+const never = math.MaxInt64 / 2
+
+// pointAt returns the point after everything that was applied by a time.
+func (h *History) pointAt(at time.Duration) point {
+	commits := h.ledger().commits
+	i, _ := slices.BinarySearchFunc(commits, at+1, func(p point, at time.Duration) int { return cmp.Compare(p.at, at) })
+	if i > 0 {
+		return point{seq: commits[i-1].seq, at: at}
+	}
+	return point{seq: 1, at: at}
+}
+
+// dueAfter returns the stamp after which the due times of a version count. It may have kept a head that a pause holds.
+func (v *version) dueAfter() int64 {
+	if v.next != 0 {
+		return min(v.stamp, v.next-1)
+	}
+	return v.stamp
+}
+
+// decidedBefore returns the latest due time that was decided before a point, or since if that is later.
+func (j *job) decidedBefore(p point, since int64) int64 {
+	for _, d := range slices.Backward(j.decisions) {
+		if d.before(p) {
+			return max(since, d.last())
+		}
+	}
+	return since
 }

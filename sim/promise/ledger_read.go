@@ -278,7 +278,8 @@ func (r *reader) event(e *orrerypb.Event) {
 	case store.EventBackfillCancelled:
 		r.cancelled(r.backfill(e.GetBackfill()))
 	case store.EventLate:
-		r.warned(r.job(e), e)
+		r.job(e).backlog.late = orrery.Date(e.GetDate())
+		r.trouble(r.job(e), orrery.NewsLate)
 	case store.EventExecutionReady:
 		x := r.execution(e)
 		r.permit(x)
@@ -374,7 +375,7 @@ func (r *reader) configured() {
 		v.config = r.config
 		for _, x := range j.executions {
 			if !x.closed.happened() && x.version != nil && x.version.number == v.number {
-				if x.fired == x.version {
+				if x.fired == x.version && x.fired.config.Zone == v.config.Zone { // its date stays
 					x.fired = v
 				}
 				x.version = v

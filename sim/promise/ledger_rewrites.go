@@ -30,7 +30,24 @@ func (r *reader) rename(j *job, to string) {
 			}
 		}
 	}
+	j.formerNames = append(j.formerNames, formerName{j.name, r.point})
 	j.name = to
+}
+
+// formerName is a name that a job has had until a point.
+type formerName struct {
+	name  string
+	until point
+}
+
+// nameAt returns the name that a job had just before a point.
+func (j *job) nameAt(p point) string {
+	for _, former := range j.formerNames {
+		if !former.until.before(p) {
+			return former.name
+		}
+	}
+	return j.name
 }
 
 func (v *version) renameParent(from, to string) {

@@ -64,6 +64,8 @@ type undone struct {
 
 	leftOut  bool // only the members that x lacks are undone, which delays no recovery
 	outdated bool // x has succeeded before the repair of a parent, which delays no recovery either
+
+	forgotten bool // x is outdated, but may have left the history before that, so the state cannot know
 }
 
 // shares reports whether a job keeps only one of two.

@@ -245,35 +245,23 @@ func (e *errands) checkKept(x *errand) (unknowable string) {
 	case forgotten && !x.offered: // it is still outside, and its job no longer asks for it or has no room
 		return ""
 	}
-	e.violation(e.End, "%s came at %s, and has not run, does not wait, is not held, and was in no plan of a restore",
+	e.violation(e.End, "%s came at %s, and has not run, does not wait, and is not held",
 		x.text, moment(x.accepted))
 	return ""
 }
 
 // isAccountedFor reports whether an errand is pending, a person has withdrawn it or its job, its execution has ended,
-// or a plan has named its end. No plan may drop a booking that the archive had.
+// or a person has restored a snapshot without its job. What the plan of a restore says excuses nothing.
 func (e *errands) isAccountedFor(x *errand) bool {
 	return slices.Contains(e.Bookings, Booking{Job: x.job, Key: x.key, Pending: true}) ||
 		x.withdrawn != nil || anyBetween(e.deleted[x.job], x.accepted, e.End) ||
 		slices.ContainsFunc(x.runs, func(r *errandRun) bool { return r.closed != 0 }) ||
-		slices.ContainsFunc(e.restores(x.accepted, e.End), func(b *Break) bool {
-			return slices.ContainsFunc(b.Restore.Plan, x.isEndedBy) && !b.hadBooking(x, b.At)
-		})
+		slices.ContainsFunc(e.restores(x.accepted, e.End), func(b *Break) bool { return !b.Restore.hasJob(x.job) })
 }
 
-// isEndedBy reports whether a change of a plan says that an errand will not run. What it says is held or will run must
-// really be so.
-func (x *errand) isEndedBy(p Planned) bool {
-	switch p.Effect + " " + p.Kind {
-	case "drop job":
-		return slices.Contains(p.Names, x.job)
-	case "drop booking":
-		return p.Job == x.job && slices.Contains(p.Names, x.key)
-	case "stop execution":
-		return p.Reason == "since" &&
-			slices.ContainsFunc(x.runs, func(r *errandRun) bool { return slices.Contains(p.Names, fmt.Sprint(r.id)) })
-	}
-	return false
+// hasJob reports whether the snapshot of a restore has a job.
+func (r *Restore) hasJob(name string) bool {
+	return slices.ContainsFunc(r.state.Jobs, func(j *orrerypb.JobView) bool { return j.GetRecord().GetJob().GetName() == name })
 }
 
 // isAcked reports whether the broker has got an acknowledgement for the message of an errand.

@@ -242,7 +242,7 @@ func (t *checker) checkListing(in inspection) {
 // mayOmit reports whether undone work needs no entry of its own: a run is taking care of it, or another entry shows it.
 func (in inspection) mayOmit(u *undone) bool {
 	switch {
-	case in.cut, u.former, u.x.openAt(in.point):
+	case in.cut, u.former, u.forgotten, u.x.openAt(in.point):
 		return true
 	case !u.owed && (u.leftOut || u.outdated):
 		isOpen := func(x *execution) bool { return x.openAt(in.point) }

@@ -100,12 +100,12 @@ func (p pausedDecision) policyFor(due int64) (policy orrery.MisfirePolicy, misse
 }
 
 // owed reports whether a due time must run. With once, any later one that is missed with once replaces it. With all,
-// the latest misfire_max of those run.
+// the latest misfire_max of those run. One that has run early replaces none.
 func (p pausedDecision) owed(due int64) bool {
 	policy, missed := p.policyFor(due)
 	left := policy.Waiting()
 	for later := p.oracle.next(due); left > 0 && later != 0 && later <= p.stamp; later = p.oracle.next(later) {
-		if then, missed := p.policyFor(later); missed && then.Policy == policy.Policy {
+		if then, missed := p.policyFor(later); missed && then.Policy == policy.Policy && !p.version.job.hadFired(later, p.point) {
 			left--
 		}
 	}
@@ -137,7 +137,7 @@ func (p pausedDecision) fault(e element, due int64, now string) string {
 		return "was decided during the pause " + now
 	case fired && !p.owed(due):
 		return "was caught up, which the policy " + policy.Policy.String() + " does not allow"
-	case !fired && p.owed(due):
+	case !fired && p.owed(due) && !p.version.job.hadFired(due, p.point):
 		return "was skipped, but it is owed under the policy " + policy.Policy.String()
 	case fired && e.catchUp != missed, !fired && (e.reason == orrery.ReasonPaused) != (p.windowAt(due).pause != ""):
 		return "was decided for the wrong reason"

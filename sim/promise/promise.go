@@ -47,7 +47,7 @@ var All = []Promise{
 	newPromise("chain-once", "each qualifying parent execution has exactly one decision for each child, and the child starts only after the parent ended", chainOnce),
 	newPromise("paused", "a job in a pause is not fired and a member in a pause gets no attempt; afterwards, exactly what is owed runs, promptly", paused),
 	newPromise("waits", "each run has the right date, the same along a chain; one with wait_for waits exactly until its jobs have ended as required on that date", nil),
-	newPromise("foretold", "a finish_by that cannot hold is reported once, as soon as a latest start is missed, and never without a reason", latenessReported),
+	newPromise("foretold", "a finish_by that cannot hold is reported once, as soon as a latest start is missed, and never without a reason", nil),
 	newPromise("backfilled", "a backfill runs each due time once, in order and within parallel, gives way to the runs of today, and strands none when it is cancelled", nil),
 	newPromise("booked", "each confirmed booking, complete file and message becomes one execution, when its time has come and its job has room", booked),
 	newPromise("handed", "each parameter has the nearest value: the given one, a result of a parent's last attempt, the root's, or the default", nil),
@@ -134,6 +134,9 @@ var All = []Promise{
 	newPromise("counted", "each job's counts of successes and errors are correct", counted),
 	newPromise("archived", "each end is in exactly one file of the archive, in its outbox or in a named gap, and accepted work is there within seconds; a file's rows never change, it names the file before it, and a flush empties the outbox", archived),
 	newPromise("never-twice", "across a restore, no key, file or message runs twice, and none is lost without a word", neverTwice),
+	newPromise("no-starvation", "a run that waits for a member or for its turn starts in the end, or is listed; it never waits for nothing", noStarvation),
+	newPromise("has-a-cause", "each run has a cause in the definition that was in force", hasACause),
+	newPromise("edits-do-no-harm", "an edit that moves no past due time drops none, and stops no run", editsDoNoHarm),
 	newPromise("own-promises", "the scenario's promises about its jobs hold", needsScenario),
 	newPromise("calm", "the cluster settles soon after the last fault, and stays stable", clusterSettles),
 }

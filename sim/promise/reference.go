@@ -90,6 +90,8 @@ var shares = map[string]share{
 	"paused":     {about: func(x *execution) bool { return x.version.def.PauseAfter > 0 }},
 	"no-overlap": {about: func(x *execution) bool { return x.reason == orrery.ReasonQueueFull }},
 
+	"foretold": {about: func(x *execution) bool { return x.version.def.FinishBy != "" }},
+
 	"targets-respected": {about: func(x *execution) bool { return x.assigned && x.placement.Count() != 1 }},
 
 	"handed":         {recalled: true, about: func(x *execution) bool { return len(x.version.def.Params) > 0 }},
@@ -117,7 +119,8 @@ func (t *checker) askReference(name string) {
 	}
 	hasGaps := c == nil || (c.Stopped && t.Opening != nil) || len(c.Unknown) > 0 ||
 		(len(c.Recalled) > 0 && !s.recalled)
-	if hasGaps && t.fallBack(name) {
+	followsRestore := t.earlier != nil && t.reference != nil // the log alone lacks too much of the past
+	if hasGaps && !followsRestore && t.fallBack(name) {
 		return
 	}
 	for _, x := range t.ledger().executions {

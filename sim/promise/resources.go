@@ -119,7 +119,7 @@ func (a *attempt) heldSince() point {
 }
 
 // notice is how long the leader may take to learn of a run or of free room, or to repeat an assignment.
-const notice = 2 * time.Second
+const notice = 500 * time.Millisecond
 
 // inTurn checks that no run overtakes one that waits for the same job's resources, or for the only thing that it lacks.
 func inTurn(t *checker) {

@@ -92,6 +92,9 @@ const (
 	NeverTwice          PromiseName = "never-twice"
 	OwedVisible         PromiseName = "owed-visible"
 	IncidentsMatch      PromiseName = "incidents-match"
+	NoStarvation        PromiseName = "no-starvation"
+	HasACause           PromiseName = "has-a-cause"
+	EditsDoNoHarm       PromiseName = "edits-do-no-harm"
 	Calm                PromiseName = "calm"
 	OwnPromises         PromiseName = "own-promises" // those that the scenario makes about its jobs
 )
@@ -115,7 +118,8 @@ var promiseNames = []PromiseName{
 	JobsLinearizable, AckedIsDurable, StatesAgree, OneLeaderPerTerm, LogMatching, NothingForged, Bounded, Calendar,
 	ClocksDoNoHarm, RevisionAtomic, Notified, Counted, Paused, Waits, Foretold, Backfilled,
 	Booked, Handed, Mended, WithinCapacity, InTurn, EachItemOnce, ParallelRespected, ItemsGoOn, Approved,
-	Heard, Apart, Contained, WorkersTracked, Archived, NeverTwice, OwedVisible, IncidentsMatch, Calm, OwnPromises,
+	Heard, Apart, Contained, WorkersTracked, Archived, NeverTwice, OwedVisible, IncidentsMatch,
+	NoStarvation, HasACause, EditsDoNoHarm, Calm, OwnPromises,
 }
 
 // promises has the titles, in the order of promiseNames.

@@ -215,8 +215,8 @@ func (e Engines) Include(engine Engine) bool {
 func (e Engines) String() string { return join(e.Only) }
 
 // sets are collections of scenarios that are run together: smoke for every change, faults to cover every fault, soak
-// for runs of several hours.
-var sets = vocabulary[string]{kind: "set", words: []string{"smoke", "faults", "soak"}}
+// for runs of several hours. retired has the scenarios of bugs whose situation can no longer arise.
+var sets = vocabulary[string]{kind: "set", words: []string{"smoke", "faults", "soak", "retired"}}
 
 // Defaults.
 const (

@@ -49,6 +49,7 @@ const (
 
 // features are the topics of what the product does.
 var features = []*topic{
+	pairs,
 	{
 		name: "basics", percent: 100,
 		options: []template{

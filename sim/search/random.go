@@ -16,7 +16,7 @@ func Random(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenari
 	return random(salt, check).s
 }
 
-// Faultless draws a small scenario without faults or random clients. Its three to seven jobs combine many features, and
+// Faultless draws a small scenario without faults or random clients. Its two to seven jobs combine many features, and
 // steps edit them while work waits. It starts in any of a dozen zones between 2024 and 2040, mostly just before a
 // midnight or a DST change. Within a release, equal salts give equal scenarios. All pass check, which must accept some.
 func Faultless(salt uint64, check func(*scenario.Scenario) error) *scenario.Scenario {
@@ -55,6 +55,9 @@ func (w *workload) build(name string) (err error) {
 		strings.Join(names(w.topics.subjects), " and "), strings.Join(names(w.topics.all), ", "))
 	if !w.faulty {
 		return nil
+	}
+	for _, at := range w.faultsAt {
+		w.s.Faults = append(w.s.Faults, w.drawFaultAt(at))
 	}
 	for len(w.s.Faults) == 0 || w.half() {
 		w.s.Faults = append(w.s.Faults, w.drawFault())

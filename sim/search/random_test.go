@@ -66,7 +66,7 @@ func fields(of any, has func(string, bool)) {
 
 func TestFaultlessDrawsEveryOptionAndStep(t *testing.T) {
 	sharesOf(1000, Faultless, func(s *scenario.Scenario, has func(string, bool)) {
-		if len(s.Faults)+len(s.Clients) > 0 || len(s.Jobs) < 3 || len(s.Jobs) > 7 {
+		if len(s.Faults)+len(s.Clients) > 0 || len(s.Jobs) < 2 || len(s.Jobs) > 7 {
 			t.Errorf("too much or too little:\n%s", scenario.Print(s))
 		}
 		for _, j := range s.Jobs {

@@ -29,7 +29,7 @@ var troubles = []*topic{
 			}},
 		},
 		plots: []template{
-			{4, longJob, "at {1st starting|2nd starting|2nd assigning|3rd leasing|12th leasing|40th leasing} <job> " + silence + " " + aroundLostAfter},
+			{6, longJob, "at {1st starting|2nd starting|2nd assigning|3rd leasing|12th leasing|40th leasing} <job> " + silence + " " + aroundLostAfter},
 			{3, longJob, "at {1st|2nd} starting <job> partition that-member ¦ rest for 50s..90s"},
 			{
 				3, longJob, // something else happens while the lease runs out

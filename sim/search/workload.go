@@ -22,6 +22,9 @@ type workload struct {
 	options  []template
 	jobs     []*job
 	lines    []string
+
+	during   scenario.Range  // to which the times of steps are confined; zero: the whole run
+	faultsAt []time.Duration // the times of further faults
 }
 
 // job is a job as its line is written.
@@ -73,6 +76,13 @@ func (m *mutator) drawWorkload(topics selection, faulty bool) *workload {
 			w.add(line, nil)
 		}
 	}
+	if slices.Contains(topics.subjects, pairs) {
+		w.addPair()
+		for _, t := range topics.subjects { // more might keep its run from getting into that state
+			w.addActions(t)
+		}
+		return w
+	}
 	for _, t := range topics.all {
 		w.addActions(t)
 	}
@@ -106,7 +116,11 @@ func (w *workload) addJobs() {
 			w.addJob(w.cast(t, r))
 		}
 	}
-	for want := 3 + w.below(5); len(w.jobs) < want; {
+	want := 3 + w.below(5)
+	if slices.Contains(w.topics.subjects, pairs) {
+		want = 1 + w.below(2)
+	}
+	for len(w.jobs) < want {
 		w.addJob(w.drawJob())
 	}
 }
@@ -178,16 +192,28 @@ func (w *workload) drawJob() *job {
 }
 
 func (w *workload) addJob(j *job) {
-	j.name = fmt.Sprint(j.kind, len(w.jobs)+1)
+	j.name = w.nextName(j) // its templates may use it
 	j.hangs = j.kind != "remote" && j.topic == nil && w.percent(6)
-	j.root = cmp.Or(j.root, j.name)
-	j.schedule = w.expand(schedules[j.kind], j)
+	schedule := w.expand(schedules[j.kind], j)
+	var own []string
 	for _, option := range j.role {
-		j.own = append(j.own, w.expand(option, j))
+		own = append(own, w.expand(option, j))
 	}
+	w.addJobAs(j, schedule, own)
+}
+
+// addJobAs names a job, and adds it with a schedule, its own options, and some more.
+func (w *workload) addJobAs(j *job, schedule string, own []string) {
+	j.name = w.nextName(j)
+	j.root = cmp.Or(j.root, j.name)
+	j.schedule = schedule
+	j.own = own
 	density := 100
 	if j.topic != nil { // each further option may keep it from running at all
 		density = one(w.mutator, []int{0, 15, 40, 80})
+	}
+	if j.topic == pairs {
+		density /= 3
 	}
 	j.options = make([]string, len(w.options))
 	for i, option := range w.options {
@@ -195,6 +221,8 @@ func (w *workload) addJob(j *job) {
 	}
 	w.jobs, w.lines = append(w.jobs, j), append(w.lines, "job "+j.String())
 }
+
+func (w *workload) nextName(j *job) string { return fmt.Sprint(j.kind, len(w.jobs)+1) }
 
 // setOption draws the ith option of j anew, or removes it.
 func (w *workload) setOption(j *job, i int, given bool) {
@@ -279,7 +307,9 @@ func (w *workload) edit(j *job) {
 // drawTime draws the time of a step, half of them near the occasion. It is between whole seconds, when nothing is due.
 func (w *workload) drawTime() time.Duration {
 	at := w.duration(5*time.Second, w.lasts-10*time.Second)
-	if w.half() {
+	if w.during != (scenario.Range{}) {
+		at = w.duration(w.during.Lo, w.during.Hi)
+	} else if w.half() {
 		at = w.occasion.after + w.duration(0, 40*time.Second) - 25*time.Second
 	}
 	return at.Truncate(time.Second) + time.Duration(3+w.below(5))*100*time.Millisecond

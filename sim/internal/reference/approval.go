@@ -28,10 +28,7 @@ func (r *Run) proposal() string {
 	if r.hasItems() {
 		items, _, _ = r.items()
 	}
-	var parents []int
-	for _, parent := range r.parents {
-		parents = append(parents, parent.number)
-	}
+	parents := mapped(r.parents, func(parent *Run) string { return fmt.Sprint(parent.number, parent.Outcome) })
 	slices.Sort(parents)
 	memberOf := mapped(r.parentsNamed(v.MemberOf), func(parent *Run) int { return parent.number })
 	return fmt.Sprintln(v.Su, v.Secrets, v.Scope, v.On, v.Everywhere, memberOf, v.Canary, v.Parallel, v.StopAfter,

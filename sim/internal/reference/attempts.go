@@ -67,6 +67,7 @@ type Result struct {
 	Reason  string // "": it succeeded
 	Exit    int
 	Results map[string]string
+	Took    time.Duration // by its member's clock
 }
 
 // Assign gives a ready run to some members; one with items, its first item. The parts that are due are then
@@ -224,7 +225,7 @@ func (s *Scheduler) Report(p *Part, result Result) error {
 	switch {
 	case result.Reason == "":
 		if !r.FansOut() {
-			r.Job.trouble.succeeded(s.Now - p.assigned)
+			r.Job.trouble.succeeded(s.Now-p.assigned, result.Took)
 		}
 		s.endPart(p, Succeeded, "")
 		return err

@@ -22,7 +22,7 @@
 //	outcome.go    how a run ends; with chain.go, follow.go and values.go for what follows
 //	resume.go     a member comes back with a lost attempt
 //	restore.go    a snapshot is restored; with snapshot.go, and held.go for the bookings that are in doubt
-//	notify.go     notifications; with finish_by.go, owed.go and undone.go
+//	notify.go     notifications; with finish_by.go, forecast.go, owed.go and undone.go
 //
 // The other files have no rules. Those named tolerance_*.go say how far a real cluster may differ from the rules, and
 // docs/dev/reference.md gives the reasons. recall.go follows a cluster that the rules do not cover, effort.go bounds

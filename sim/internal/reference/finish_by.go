@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/orrery-scheduler/orrery/sim/internal/oracle"
 	"github.com/orrery-scheduler/orrery/sim/scenario"
 )
 
@@ -13,6 +12,8 @@ import (
 type promises struct {
 	since time.Duration // due times after this count
 	next  promise       // the zero value until it is computed
+
+	doubted time.Duration // when it was last seen that next may not be kept
 }
 
 // promise says by when a job must have succeeded for a date.
@@ -44,13 +45,9 @@ func (s *Scheduler) promise(j *Job) promise {
 // promiseAfter returns the first promise about due times after a time. If several of them precede finish_by, it is
 // about the date of the last one.
 func (s *Scheduler) promiseAfter(j *Job, after time.Duration) promise {
-	root := j
-	for len(root.Schedule.Needs) > 0 {
-		need := root.Schedule.Needs[0]
-		if awaitsTrouble(need.On) {
-			return promise{by: Never} // it is not expected to run
-		}
-		root = s.named[need.Job]
+	root := s.rootOf(j)
+	if root == nil {
+		return promise{by: Never}
 	}
 	following := func(due time.Duration) time.Duration { // calendars may have changed since the past ones
 		known := slices.Concat([]time.Duration{root.decided}, root.overdue, []time.Duration{root.next})
@@ -64,24 +61,59 @@ func (s *Scheduler) promiseAfter(j *Job, after time.Duration) promise {
 		return s.dueAfter(root, due)
 	}
 	due := following(after)
-	at, err := time.Parse(time.TimeOnly, (j.FinishBy + ":00")[:min(len(j.FinishBy)+3, len(time.TimeOnly))])
 	triggered := root.Watches+root.Listens != "" && root.Schedule.Kind == scenario.Manually
 	if triggered {
 		due = after
 	}
-	if due >= j.Expires || err != nil || (root.Schedule.Kind == scenario.Manually && !triggered) {
+	if due >= j.Expires || (root.Schedule.Kind == scenario.Manually && !triggered) {
 		return promise{by: Never}
 	}
-	spec := oracle.Spec{Text: at.Format("5 4 15 * * *"), Zone: j.zone.String()}
-	daily, _ := s.readCron(spec, s.End+3*day) // it has only numbers
-	by := s.nextOf(daily, due)
+	by := s.finishAfter(j, due)
+	if by >= Never {
+		return promise{by: Never}
+	}
 	if triggered {
-		return promise{s.dateAt(j, by-1), s.nextOf(daily, by-day-2*time.Hour), by, true}
+		return promise{s.dateAt(j, by-1), s.finishAfter(j, by-day-2*time.Hour), by, true}
 	}
 	for next := following(due); next < by; next = following(due) {
 		due = next
 	}
 	return promise{s.dateAt(root, due), due, by, false}
+}
+
+// finishAfter returns the first time after another at which a job's clock shows its finish_by, or Never if it has none.
+func (s *Scheduler) finishAfter(j *Job, after time.Duration) time.Duration {
+	at, err := time.Parse(time.TimeOnly, (j.FinishBy + ":00")[:min(len(j.FinishBy)+3, len(time.TimeOnly))])
+	if err != nil {
+		return Never
+	}
+	for year, month, day := s.Start.Add(after).In(j.zone).Date(); ; day++ {
+		if by := time.Date(year, month, day, at.Hour(), at.Minute(), at.Second(), 0, j.zone).Sub(s.Start); by > after {
+			return by
+		}
+	}
+}
+
+// rootOf returns the first job of a chain, or nil if the chain is not expected to run.
+func (s *Scheduler) rootOf(j *Job) *Job {
+	for len(j.Schedule.Needs) > 0 {
+		need := j.Schedule.Needs[0]
+		if awaitsTrouble(need.On) {
+			return nil
+		}
+		j = s.named[need.Job]
+	}
+	return j
+}
+
+// isFinal reports whether no edit of another job changes a promise any more, because its chain has been due for the
+// last time before it. The run of that due time keeps its date.
+func (s *Scheduler) isFinal(j *Job, p promise) bool {
+	root := s.rootOf(j)
+	if root == nil || root.undecided() == Never || p.triggered || p.by == Never {
+		return false
+	}
+	return p.due <= root.decided && root.undecided() >= p.by
 }
 
 // kept reports whether a job has succeeded for the date of a promise, and nothing that is due before its time is left.
@@ -108,35 +140,70 @@ func (s *Scheduler) unsettled(j *Job, p promise) bool {
 		})
 }
 
-// keepPromises moves on from the promises that are kept now. What happens on their dates later no longer matters.
+// keepPromises moves on from the promises that are kept now, and looks at the others. What happens later on the date of
+// a kept promise no longer matters.
 func (s *Scheduler) keepPromises() {
 	for _, j := range s.promising {
 		if !j.deleted && !s.writing {
-			s.promise(j)
+			s.lateStep(j)
 		}
 	}
 }
 
-// lateStep says by when a promise is reported as broken. The product warns earlier, as soon as median run times say so.
+// lateStep says by when a promise is reported as broken: as soon as median run times say that it cannot be kept.
 func (s *Scheduler) lateStep(j *Job) Step {
-	return step(Subject{Kind: Late, Job: j}, s.promise(j).by)
+	p, seen := s.promise(j), &j.promises
+	if p.by == Never {
+		return step(Subject{Kind: Late, Job: j}, Never)
+	}
+	if s.mayBeLate(j, p) {
+		seen.doubted = s.Now
+	}
+	best := forecast{Scheduler: s, promise: p}
+	from := best.lateFrom(scenario.Need{Job: j.Name}, p.by)
+	return step(Subject{Kind: Late, Job: j}, min(p.by, max(seen.since, from)))
+}
+
+// mayBeLate reports whether a promise cannot be kept, if all that is uncertain counts against it.
+func (s *Scheduler) mayBeLate(j *Job, p promise) bool {
+	worst := forecast{Scheduler: s, promise: p, isWorst: true}
+	return min(p.by, worst.lateFrom(scenario.Need{Job: j.Name}, p.by)) <= s.Now+verdictSlack
 }
 
 // ReportLate reports that a job cannot succeed for a date by the time that it has promised. It fails if the job
-// promises nothing.
-func (s *Scheduler) ReportLate(j *Job, date string, by time.Duration) error {
+// does not promise that time, if that time has been reported, or if the job could still finish.
+func (s *Scheduler) ReportLate(j *Job, date string, by time.Duration) (err error) {
 	if j.FinishBy == "" {
 		return errors.New("it has no finish_by")
 	}
-	if p := s.promise(j); p.by == by {
+	if by == j.reported {
+		return errors.New("that was reported before")
+	}
+	j.reported = by
+	p := s.promise(j)
+	if p.by == by {
 		j.settled = append(j.settled, p.date)
+	} else {
+		p = promise{date: date, due: by - 1, by: by, triggered: p.triggered} // an edit has just ended it
+	}
+	if s.finishAfter(j, by-1) != by {
+		err = errors.New("it does not promise that time")
+	} else if !s.mayBeLate(j, p) && s.Now-j.promises.doubted > verdictAge {
+		err = errors.New("it could still finish in time")
 	}
 	j.settled = append(j.settled, date)
 	j.trouble.any = true
 	j.trouble.late = date
 	wanted := j.NotifyOn != scenario.NotifyNever
 	s.notify("late", j, nil, j.wantsAlerts() || (j.NotifyOn != "" && wanted), wanted)
-	return nil
+	return err
+}
+
+// RepeatLate notes that a job is late for a date, if it has already been reported as late for that time.
+func (j *Job) RepeatLate(date string, by time.Duration) {
+	if by == j.reported {
+		j.settled = append(j.settled, date)
+	}
 }
 
 // awaitsTrouble reports whether a need is only met if something goes wrong.

@@ -65,7 +65,8 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 	if min(j.Expires, v.Expires) > s.Now {
 		soFar.Expires = j.Expires
 	}
-	s.decideAll(j, !v.Disabled && sameTimes(j.Job, soFar) && sameCount(j.Version, v))
+	s.Fire(j, s.Now)
+	s.decideAll(j, !v.Disabled && ((sameTimes(j.Job, soFar) && sameCount(j.Version, v)) || s.hasOverdue(j, v)))
 	if v.Scope != j.Scope {
 		s.deletePause(j.failurePause())
 	}
@@ -83,7 +84,9 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 		if other.promises.next.by == Never { // it has promised nothing, and no edit changes the past
 			other.promises.since = max(other.promises.since, s.Now)
 		}
-		other.promises.next = promise{}
+		if !s.isFinal(other, other.promises.next) {
+			other.promises.next = promise{}
+		}
 	}
 	if v.Upstream() != nil && !slices.Contains(s.dependents, j) {
 		s.dependents = append(s.dependents, j)
@@ -114,6 +117,23 @@ func (s *Scheduler) daysLeaveOne(j *Job) bool {
 	}
 	times, _ := s.readCron(s.specOf(j), century) // it was read when the job was written
 	return s.nextOf(times, due) >= j.Expires && s.nextOf(times, -century) == due
+}
+
+// hasOverdue reports whether a new version has exactly the undecided due times of a job, for the same dates.
+func (s *Scheduler) hasOverdue(j *Job, v *Version) bool {
+	if len(j.overdue) == 0 || s.CoarseWork {
+		return false
+	}
+	edited := *j
+	edited.Version = v
+	before := j.overdue[0] - 1
+	for _, due := range j.overdue {
+		if s.scheduledAfter(&edited, before) != due || s.dateAt(&edited, due) != s.dateAt(j, due) {
+			return false
+		}
+		before = due
+	}
+	return s.scheduledAfter(&edited, before) > s.Now
 }
 
 func sameTimes(a, b scenario.Job) bool {

@@ -27,11 +27,14 @@ type trouble struct {
 	done      string // the latest date of a success without values of its own
 	successes int    // attempts, or runs if they fan out
 	longest   time.Duration
+	runTimes  []time.Duration // of the latest successes, as many as a median takes
 }
 
-func (t *trouble) succeeded(took time.Duration) {
-	t.successes = t.successes + 1
+// succeeded notes a success, which has taken some time since its assignment, and has run for a part of that.
+func (t *trouble) succeeded(took, ran time.Duration) {
+	t.successes++
 	t.longest = max(t.longest, took)
+	t.runTimes = append(slices.Clone(t.runTimes[max(0, len(t.runTimes)+1-medianOf):]), ran)
 }
 
 // notify adds a notice for the job's own webhook and one for the cluster's receivers, as far as they want it.

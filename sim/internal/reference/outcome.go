@@ -93,7 +93,7 @@ func (s *Scheduler) close(r *Run, outcome Outcome, reason string) {
 	if outcome == Succeeded {
 		j.succeeded = s.Now
 		if r.FansOut() && r.started != 0 && r.Cause != Repaired {
-			j.trouble.succeeded(s.Now - r.started)
+			j.trouble.succeeded(s.Now-r.started, s.Now-r.started)
 		}
 	}
 	s.countFailure(r)

@@ -89,6 +89,7 @@ func (s *Scheduler) ClearHistory(j *Job) {
 // remember adds a run to its job's history, which keeps the latest ones and the latest failure.
 func (j *Job) remember(r *Run) {
 	j.history = append(j.history, r)
+	slices.SortFunc(j.history, func(a, b *Run) int { return a.number - b.number })
 	for i := len(j.history) - 1 - j.History; i >= 0; i-- {
 		if old := j.history[i]; !old.failed() || slices.ContainsFunc(j.history[i+1:], (*Run).failed) {
 			j.history = slices.Delete(j.history, i, i+1)

@@ -294,8 +294,12 @@ func (r *Run) pinsParts() bool {
 	return r.Def.Everywhere || r.pinned != nil || (r.FansOut() && !r.hasItems())
 }
 
+// member returns the member with a name. A person can ask for a run on one that does not exist, and that is never there.
 func (s *Scheduler) member(name string) *Member {
-	return s.Members[slices.IndexFunc(s.Members, func(m *Member) bool { return m.Name == name })]
+	if i := slices.IndexFunc(s.Members, func(m *Member) bool { return m.Name == name }); i >= 0 {
+		return s.Members[i]
+	}
+	return &Member{Name: name, Faulty: true}
 }
 
 // choose returns members with room for a claim, or nil if there are too few.
@@ -331,7 +335,6 @@ func (s *Scheduler) placementSteps() (all []Step) {
 			s.reserve(c, true, lacks, used)
 			s.leaveHeadroom(c, h, running)
 		case members != nil && lacks == nil:
-			c.By += s.slackIfFull(c, used)
 			all = append(all, c.Step)
 			s.take(used, c.Run, members, c.Run.holdsResources())
 			if c.Run.leavesHeadroom() {
@@ -345,7 +348,7 @@ func (s *Scheduler) placementSteps() (all []Step) {
 			if at := c.Run.overtakenUntil(); s.usesResources(c.Run) && at > s.Now {
 				all = append(all, step(Subject{Kind: Wake}, at))
 			}
-			s.reserve(c, s.choose(c, used) == nil, lacks, used)
+			s.reserve(s.withFaulty(c), s.choose(c, used) == nil, lacks, used)
 			s.leaveHeadroom(c, h, running)
 		}
 	}

@@ -196,6 +196,7 @@ func (s *Scheduler) restoreJob(j *Job, saved Job, how Restore, exists bool) {
 	j.Recalled = true
 	j.restored = true
 	j.settled = former.settled
+	j.reported = 0 // the snapshot may be from before the report
 	j.ends = former.ends
 	j.succeeded = former.succeeded
 	j.trouble = former.trouble
@@ -309,6 +310,9 @@ func (s *Scheduler) ResumeSchedule(j *Job, next time.Duration, how Restore, sinc
 	}
 	if j.next <= s.Now && s.dueAfter(j, j.next) == Never {
 		last = Never // a single due time that has passed is skipped
+	}
+	if first == Never && next > s.End+day { // the reference looks no further
+		return nil
 	}
 	if next < first || next > last {
 		return fmt.Errorf("it had to be %s", dueText(first))

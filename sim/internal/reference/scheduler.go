@@ -137,8 +137,8 @@ type Job struct {
 	cleared   int    // the length of Scheduler.Closed when its history was last cleared
 	trouble   trouble
 	promises  promises
-	settled   []string // the dates whose promise was kept or reported
-
+	settled   []string      // the dates whose promise was kept or reported
+	reported  time.Duration // the latest finish_by that was reported as late
 }
 
 // Version is one definition of a job, with the defaults filled in. A run follows edits until it has members.

@@ -1,7 +1,6 @@
 package reference
 
 import (
-	"cmp"
 	"slices"
 )
 
@@ -116,7 +115,7 @@ func (r *Run) noteTakenOver() {
 		if p.taker == nil || p.taker.Phase != Closed || p.succeeded() || !r.FansOut() || r.former != Open {
 			continue
 		}
-		if done := cmp.Or(p.taker.rowNamed(p.name()), p); done.succeeded() {
+		if done := p.taker.successNamed(p.name()); done != nil {
 			r.noteDoneElsewhere(p.Item, done, done.result)
 		}
 	}

@@ -23,6 +23,12 @@ func (s *Scheduler) MayBeForgotten(r *Run) bool {
 		s.Settings.HistoryMaxBytes != 0 || s.Now-r.ended >= cmp.Or(s.Settings.HistoryMaxAge, 30*day)
 }
 
+// MayHaveForgottenRepair reports whether a later repair of a run may have left the history, so that a request for items
+// cannot be passed on to the latest.
+func (s *Scheduler) MayHaveForgottenRepair(r *Run) bool {
+	return r.repairedBy != nil && (s.MayBeForgotten(r.repairedBy) || s.MayHaveForgottenRepair(r.repairedBy))
+}
+
 // isForgotten reports whether the history has rightly dropped one of some runs, so that a mark cannot know of it.
 func (s *Scheduler) isForgotten(mark Repair, runs ...*Run) bool {
 	return slices.ContainsFunc(runs, func(r *Run) bool {

@@ -25,6 +25,15 @@ func (s *Scheduler) mayWaitForFaulty(c claim, used amounts) bool {
 	})
 }
 
+// withFaulty returns a claim that has no healthy member with the faulty ones that match. If those are still there, the
+// cluster keeps resources for the claim.
+func (s *Scheduler) withFaulty(c claim) claim {
+	if c.members == nil {
+		c.members = where(s.Members, func(m *Member) bool { return m.Faulty && s.matches(c.Run, m) })
+	}
+	return c
+}
+
 // mayWaitAtHome reports whether the first choice among the homes of a claim may be a faulty member that is full.
 func (s *Scheduler) mayWaitAtHome(c claim, used amounts) bool {
 	for _, name := range c.Run.homes(c.Part) {

@@ -46,13 +46,12 @@ func (s *Scheduler) lastPauseEnd(m *Member) time.Duration {
 	return last
 }
 
-// slackIfFull returns how much later an attempt may be given to a member on which it could not start anyway.
-func (s *Scheduler) slackIfFull(c claim, used amounts) time.Duration {
-	if c.Part != nil && c.queues && !s.fits(c.Run, c.members[0], used) {
-		return s.heartbeat()
-	}
-	return 0
-}
-
 // surelySlow exceeds twice the usual time of a job, which the cluster estimates.
 func (t *trouble) surelySlow() time.Duration { return 3 * t.longest }
+
+const (
+	// verdictSlack is how early the leader's timer may say that a finish_by cannot hold.
+	verdictSlack = 50 * time.Millisecond
+	// verdictAge is how old the state may be from which the leader has computed that.
+	verdictAge = time.Second
+)

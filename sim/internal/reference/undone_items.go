@@ -43,6 +43,11 @@ func (r *Run) rowNamed(name string) *Part {
 	return nil
 }
 
+// successNamed returns a part of a run that has succeeded for an item or member, or nil. A list may have an item twice.
+func (r *Run) successNamed(name string) *Part {
+	return cmp.Or(where(r.Parts, func(p *Part) bool { return p.name() == name && p.succeeded() })...)
+}
+
 // hasAll reports whether a run has a row for each of some others.
 func (r *Run) hasAll(rows []*Part) bool {
 	return !slices.ContainsFunc(rows, func(p *Part) bool { return r.rowNamed(p.name()) == nil })
@@ -91,7 +96,7 @@ func (s *Scheduler) noteMovedItems(r *Run) {
 		if other == nil {
 			continue
 		}
-		if done := other.rowNamed(p.name()); done != nil && done.Run == other && done.succeeded() {
+		if done := other.successNamed(p.name()); done != nil {
 			r.noteDoneElsewhere(p.Item, done, done.result)
 		}
 	}
@@ -130,8 +135,8 @@ func (s *Scheduler) settleItems(r *Run) bool {
 func (s *Scheduler) settleItemsOf(u undone, r *Run) bool {
 	old, isShared := u.run, u.sharesItems(r)
 	for _, p := range old.currentRows() {
-		done := r.rowNamed(p.name())
-		if p.settled() || done == nil || done.Run != r || !done.succeeded() || (!isShared && s.movedTo(old, p) != r.tree) {
+		done := r.successNamed(p.name())
+		if p.settled() || done == nil || (!isShared && s.movedTo(old, p) != r.tree) {
 			continue
 		}
 		old.noteDoneElsewhere(p.Item, done, done.result)

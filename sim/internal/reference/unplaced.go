@@ -34,7 +34,11 @@ func (s *Scheduler) unplacedStep(c claim) Step {
 		if p.stranded {
 			at = max(at, p.retryBy+r.Def.Backoff.Max)
 		}
-		return Step{Subject{Kind: Strand, Job: r.Job, Run: r, Part: p}, at, s.absenceNoticed(at)}
+		by := at
+		if r.Recalled { // no event says whether it has been stranded
+			by = max(at, p.retryBy+r.Def.Backoff.Max)
+		}
+		return Step{Subject{Kind: Strand, Job: r.Job, Run: r, Part: p}, at, s.absenceNoticed(by)}
 	}
 	return r.step(Miss, Never)
 }

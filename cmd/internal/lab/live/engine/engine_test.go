@@ -93,6 +93,7 @@ func TestAScenarioIsRunAndChecked_alone(t *testing.T) {
 	unused := []string{
 		"no-overlap", "timely", "paused", "foretold", "backfilled", "booked",
 		"handed", "mended", "within", "in-turn", "heard", "apart", "owed-visible", "items-go-on", "approved",
+		"edits-do-no-harm",
 	}
 	for _, v := range r.Verdicts {
 		const breaks = "one-attempt-at-a-time"
