@@ -233,6 +233,9 @@ func (a *Archiver) decide() {
 func (a *Archiver) patience() time.Duration {
 	since, limit := a.work.Waiting, ArchiveEvery
 	if a.work.Prompt {
+		if since.Before(a.sealedAt) {
+			return 0 // the last file had no room for them
+		}
 		since, limit = a.sealedAt, promptEvery
 	}
 	age := a.clock.Now().Sub(since)

@@ -250,6 +250,8 @@ func (g *Gateway) route(r *clientRequest) {
 		g.readState(r)
 	case r.kind == requestRead:
 		g.forwardRead(r)
+	case g.term != 0 && g.readsSettingsEarly(r):
+		g.awaitSettings(r)
 	case g.term != 0 && r.kind == requestConsistent:
 		g.verifyRead(r)
 	case g.term != 0:

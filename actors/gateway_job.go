@@ -8,6 +8,7 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/codec"
 	"github.com/orrery-scheduler/orrery/internal/feature"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
 	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -54,7 +55,7 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: e.encode(settled),
+		Settle: e.encodeOwing(settled, job),
 		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, Skip: e.movedSkip(job),
 		KeepsDue: keepsDue, WhilePaused: keepsDue && e.Paused,
 	}}, nil
@@ -78,6 +79,21 @@ func (e jobEdit) encode(d orrery.Decision) *orrerypb.Decision {
 	encoded := decisionOrNil(d, e.Schedule)
 	if encoded == nil && feature.Has(e.Version, feature.Steps) && e.steppedBack() {
 		return &orrerypb.Decision{NextNs: e.State.GetNextNs()}
+	}
+	return encoded
+}
+
+// encodeOwing is encode for an edit that replaces the stored job. If it skips due times that a pause holds, and that would
+// have run at its end, their dates stay owed. Disabling a job lets them go.
+func (e jobEdit) encodeOwing(d orrery.Decision, job orrery.Job) *orrerypb.Decision {
+	encoded := e.encode(d)
+	if d.Skipped.Pause == "" || job.Disabled || !feature.Has(e.Version, feature.Work) {
+		return encoded
+	}
+	times, head := e.timeline()
+	pauses := e.Catalog.JobPauses(head, e.at).OfJob(e.Job.Name, e.Job.Scope())
+	if pause.MakesUp(pauses, e.Job.MisfirePolicy(e.Config), d.Skipped.To) {
+		encoded.SkippedDates = datesOf(times, d.Skipped)
 	}
 	return encoded
 }
@@ -158,7 +174,7 @@ func (e jobEdit) rename(request *orrerypb.RenameJobRequest) (*orrerypb.Command_R
 		next, err = e.next(renamed, settled)
 		command.MovesDue = true
 		command.Skip = e.movedSkip(renamed)
-		command.Settle = e.encode(settled)
+		command.Settle = e.encodeOwing(settled, renamed)
 		command.NextNs = wire.Nanos(next)
 	}
 	return &orrerypb.Command_RenameJob{RenameJob: command}, err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
@@ -85,9 +86,6 @@ func (e jobEdit) keepsDue(job orrery.Job, settled orrery.Decision) bool {
 	return heldBy != "" || (e.Paused && feature.Has(e.Version, feature.PausedEdits))
 }
 
-// maxCompared is how many undecided due times an edit compares: a day of a job that is due each second.
-const maxCompared = 24 * 60 * 60
-
 // keepsPastDueTimes reports whether a job has the stored job's undecided due times, each for the same date.
 func (e jobEdit) keepsPastDueTimes(job orrery.Job) bool {
 	same := job
@@ -100,16 +98,5 @@ func (e jobEdit) keepsPastDueTimes(job orrery.Job) bool {
 	}
 	former, due := e.timeline()
 	next, err := orrery.ParseSchedule(job.ScheduleSpec(e.Config, wire.Time(e.Definition.Record.GetCreatedNs())))
-	if err != nil || !feature.Has(e.Version, feature.PausedEdits) {
-		return false
-	}
-	before := due.Add(-1)
-	for n := 0; !due.IsZero() && !due.After(e.at); n++ {
-		if n == maxCompared || !next.Next(before).Equal(due) || next.DateOf(due) != former.DateOf(due) {
-			return false
-		}
-		before, due = due, former.Next(due)
-	}
-	following := next.Next(before)
-	return following.IsZero() || following.After(e.at)
+	return err == nil && feature.Has(e.Version, feature.PausedEdits) && schedule.Agree(former, next, due, e.at)
 }

@@ -31,8 +31,20 @@ func (g *Gateway) waitsForSettings(r *clientRequest) bool {
 	if s := g.settings; !s.awaited && len(s.pending) == 0 && s.ended == r.write.settings {
 		return false
 	}
+	g.awaitSettings(r)
+	return true
+}
+
+// readsSettingsEarly reports whether a client asks the leader for settings that it has yet to write. The agent itself
+// reads them together with the servers' configurations.
+func (g *Gateway) readsSettingsEarly(r *clientRequest) bool {
+	status := r.body.GetStatus()
+	return g.settings.awaited && status.GetConsistent() && !status.GetConfigured()
+}
+
+// awaitSettings routes a request again a little later.
+func (g *Gateway) awaitSettings(r *clientRequest) {
 	g.env.Emit(probeSettingsAwaited)
 	r.refusal = refusal(orrery.Unavailable, "the cluster's settings are being written")
 	g.retryAfter(r, settingsDelay)
-	return true
 }

@@ -130,11 +130,8 @@ func (s *Story) killedByLease(r Record) {
 		return
 	}
 	job, attempt, _ := strings.Cut(process, " ")
-	how := fmt.Sprintf("killed on %s, whose lease has run out", r.Member)
-	text := fmt.Sprintf("%s (attempt %s)", job, attempt)
-	s.addToLine(storyEvent{r.At, "killed by a lease", how, text}, mergeWindow, func(texts []string) string {
-		return fmt.Sprintf("! %s: %s", how, shorten(texts))
-	})
+	what := fmt.Sprintf("! killed on %s, whose lease has run out", r.Member)
+	s.addAttempt(storyEvent{r.At, "killed by a lease", what, attemptOf(job, attempt)})
 }
 
 // repairVerbs are the verbs that end faults.
@@ -190,7 +187,9 @@ func (s *Story) event(r Record, e *orrerypb.Event) {
 	case store.EventExecutionClosed:
 		s.count[orrery.Outcome(e.GetOutcome()).String()]++
 	case store.EventAttemptLost:
-		s.lost(r, e)
+		s.attempt(r, e, "attempt lost", fmt.Sprintf("! lost on %s (%s)", e.GetMember(), e.GetReason()))
+	case store.EventAttemptResumed:
+		s.attempt(r, e, "attempt resumed", "  no longer lost, as "+e.GetMember()+" has come back with it")
 	case store.EventSkipped:
 		s.skipped(r, e)
 	case store.EventPaused:
@@ -219,14 +218,17 @@ func (s *Story) event(r Record, e *orrerypb.Event) {
 	}
 }
 
-// lost prints a lost attempt.
-func (s *Story) lost(r Record, e *orrerypb.Event) {
-	how := fmt.Sprintf("lost on %s (%s)", e.GetMember(), e.GetReason())
-	text := fmt.Sprintf("%s (attempt %s)", e.GetJob(), attemptText(e.GetAttempt()))
-	s.addToLine(storyEvent{r.At, "attempt lost", how, text}, mergeWindow, func(texts []string) string {
-		return fmt.Sprintf("! %s: %s", how, shorten(texts))
-	})
+// attempt prints what has happened to an attempt. label is for its count, if that happens too often.
+func (s *Story) attempt(r Record, e *orrerypb.Event, label, what string) {
+	s.addAttempt(storyEvent{r.At, label, what, attemptOf(e.GetJob(), attemptText(e.GetAttempt()))})
 }
+
+// addAttempt adds an attempt to the line of those to which the same has happened.
+func (s *Story) addAttempt(x storyEvent) {
+	s.addToLine(x, mergeWindow, func(texts []string) string { return x.kind + ": " + shorten(texts) })
+}
+
+func attemptOf(job, attempt string) string { return fmt.Sprintf("%s (attempt %s)", job, attempt) }
 
 // skipped prints due times that no leader could fire. Skips required by a policy are only counted.
 func (s *Story) skipped(r Record, e *orrerypb.Event) {

@@ -343,3 +343,17 @@ func TestTheStorySaysWhenALeaseKillsAProcess(t *testing.T) {
 		t.Errorf("the story does not tell of the kill, and then of the loss:\n%s", got)
 	}
 }
+
+func TestTheStorySaysWhenALossIsTakenBack(t *testing.T) {
+	s := load(t, `members 3 servers, 1 agent
+		lasts 90s
+		tag m4 far=yes
+		job backup at 5s takes 100s on far=yes
+		at 10s partition m4 | m1, m2, m3 for 70s`)
+	var lines []string
+	story := NewStory(s.Starts, func(line string) { lines = append(lines, line) })
+	story.End(run(t, s, 1, Options{Watch: story.Add}).Virtual)
+	if got := strings.Join(lines, "\n"); !strings.Contains(got, "no longer lost, as m4 has come back with it: backup") {
+		t.Errorf("the story leaves the attempt lost:\n%s", got)
+	}
+}

@@ -79,8 +79,9 @@ func (p *textPrinter) printVerdicts(o *outcome) {
 	}
 	writeVerdicts(p.w, o.result.Verdicts, o.scenario.Waivers, p.allPromises)
 	for _, probe := range o.tally.unreached() {
-		fmt.Fprintf(p.w, "  ! probe %s was not reached; at least one seed must reach it, not necessarily this one\n",
-			probe)
+		if !o.tally.guards { // then it is a failure, which the summary has
+			fmt.Fprintf(p.w, "  ! probe %s was not reached; at least one seed must reach it, not necessarily this one\n", probe)
+		}
 	}
 	r := o.result
 	faults := printer.Plural(r.Faults, "fault")
@@ -395,10 +396,10 @@ func (p *junitPrinter) add(s junitSuite) {
 
 func (p *junitPrinter) end(tallies []*tally) {
 	for _, t := range tallies {
-		if t.seeds == 1 || len(t.scenario.MustBreaks)+len(t.scenario.Expects) == 0 || !t.complete() {
+		if (t.seeds == 1 && !t.guards) || len(t.scenario.MustBreaks)+len(t.scenario.Expects) == 0 || !t.complete() {
 			continue
 		}
-		s := junitSuite{Name: fmt.Sprintf("%s over %d seeds", title(t.scenario), t.seeds), Time: "0"}
+		s := junitSuite{Name: title(t.scenario) + " over " + printer.Plural(t.seeds, "seed"), Time: "0"}
 		unmet := t.unmet()
 		s.add("over all seeds", len(unmet) == 0, unmet...)
 		p.add(s)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -77,7 +78,7 @@ func loadSet(args []string, set string, in io.Reader) ([]*scenario.Scenario, err
 	}
 	if len(chosen) == 0 {
 		return nil, fmt.Errorf("--set %s: none of %s is in this set; known sets: %s",
-			set, printer.Plural(len(all), "scenario"), names(there))
+			set, printer.Plural(len(all), "scenario"), cmp.Or(names(there), "none"))
 	}
 	return chosen, nil
 }

@@ -6037,6 +6037,9 @@ func sizeJobState(m *orrerypb.JobState) int {
 	if m.ReportedByNs != 0 {
 		n += 2 + protowire.SizeVarint(uint64(m.ReportedByNs))
 	}
+	if m.PromisedDueNs != 0 {
+		n += 2 + protowire.SizeVarint(uint64(m.PromisedDueNs))
+	}
 	return n
 }
 
@@ -6046,6 +6049,9 @@ func putJobState(w field.Writer, m *orrerypb.JobState) field.Writer {
 	}
 	if b := *unknownJobState.In(m); len(b) > 0 {
 		w = w.Raw(b)
+	}
+	if m.PromisedDueNs != 0 {
+		w = w.Varint(3768, uint64(m.PromisedDueNs))
 	}
 	if m.ReportedByNs != 0 {
 		w = w.Varint(3760, uint64(m.ReportedByNs))
@@ -6539,6 +6545,8 @@ func mergeJobState(m *orrerypb.JobState, b []byte, depth int) bool {
 			m.LastMemoryBytes = int64(r.Varint())
 		case 3760:
 			m.ReportedByNs = int64(r.Varint())
+		case 3768:
+			m.PromisedDueNs = int64(r.Varint())
 		default:
 			return false
 		}
@@ -6673,6 +6681,7 @@ func cloneJobState(m *orrerypb.JobState) *orrerypb.JobState {
 	c.CpuUs = m.CpuUs
 	c.LastMemoryBytes = m.LastMemoryBytes
 	c.ReportedByNs = m.ReportedByNs
+	c.PromisedDueNs = m.PromisedDueNs
 	if b := *unknownJobState.In(m); len(b) > 0 {
 		*unknownJobState.In(c) = append([]byte{}, b...)
 	}

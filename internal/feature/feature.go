@@ -220,4 +220,5 @@ const (
 	StaleStamps     // a command that was stamped before a step forward of the time is computed again
 	NamedWaits      // the report that an execution has no member names the wait that it is about
 	CalendarSpans   // the edit of a calendar ends a span of fired due times
+	KeptPromises    // a job that is enabled again before its finish_by keeps the promise that it had
 )

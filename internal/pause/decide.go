@@ -224,6 +224,12 @@ func (ps Pauses) catchUpsLeft(s *schedule.Schedule, p schedule.MisfirePolicy, st
 	return left
 }
 
+// MakesUp reports whether a due time that the pauses hold is caught up afterwards, itself or by a later one. p is the
+// policy of its job.
+func MakesUp(ps Pauses, p schedule.MisfirePolicy, due time.Time) bool {
+	return ps.stretchAt(due).policy(p).Policy != schedule.MisfireSkip
+}
+
 // maxOwed bounds the counts of Owed: three hours of a job that is due every second.
 const maxOwed = 10_000
 

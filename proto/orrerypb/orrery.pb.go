@@ -10874,6 +10874,7 @@ type JobState struct {
 	CpuUs            uint64                 `protobuf:"varint,430,opt,name=cpu_us,json=cpuUs,proto3" json:"cpu_us,omitempty"`                                   // version 8: CPU time of its attempts, since counts_since
 	LastMemoryBytes  int64                  `protobuf:"varint,431,opt,name=last_memory_bytes,json=lastMemoryBytes,proto3" json:"last_memory_bytes,omitempty"`   // version 8: the largest process of its latest measured execution; 0: there is none
 	ReportedByNs     int64                  `protobuf:"varint,470,opt,name=reported_by_ns,json=reportedByNs,proto3" json:"reported_by_ns,omitempty"`            // version 9: the finish_by that was last reported as late, even if late is absent; 0: none
+	PromisedDueNs    int64                  `protobuf:"varint,471,opt,name=promised_due_ns,json=promisedDueNs,proto3" json:"promised_due_ns,omitempty"`         // version 9: the past due time of the promise that was open when the job was disabled; 0: none
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -11499,6 +11500,13 @@ func (x *JobState) GetLastMemoryBytes() int64 {
 func (x *JobState) GetReportedByNs() int64 {
 	if x != nil {
 		return x.ReportedByNs
+	}
+	return 0
+}
+
+func (x *JobState) GetPromisedDueNs() int64 {
+	if x != nil {
+		return x.PromisedDueNs
 	}
 	return 0
 }
@@ -28700,7 +28708,7 @@ const file_orrery_proto_rawDesc = "" +
 	"\x05rules\x18\x98\x02 \x01(\rR\x05rules\x12 \n" +
 	"\vdates_moved\x18\x99\x02 \x01(\bR\n" +
 	"datesMoved\x12*\n" +
-	"\x06editor\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x06editor\"\xcf\x16\n" +
+	"\x06editor\x18\xe8\x02 \x01(\v2\x11.orrery.v1.AuthorR\x06editor\"\xf8\x16\n" +
 	"\bJobState\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -28800,7 +28808,8 @@ const file_orrery_proto_rawDesc = "" +
 	"unapproved\x12\x16\n" +
 	"\x06cpu_us\x18\xae\x03 \x01(\x04R\x05cpuUs\x12+\n" +
 	"\x11last_memory_bytes\x18\xaf\x03 \x01(\x03R\x0flastMemoryBytes\x12%\n" +
-	"\x0ereported_by_ns\x18\xd6\x03 \x01(\x03R\freportedByNs\";\n" +
+	"\x0ereported_by_ns\x18\xd6\x03 \x01(\x03R\freportedByNs\x12'\n" +
+	"\x0fpromised_due_ns\x18\xd7\x03 \x01(\x03R\rpromisedDueNs\";\n" +
 	"\n" +
 	"UsualItems\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x17\n" +

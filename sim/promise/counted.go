@@ -161,7 +161,7 @@ func (t *checker) keptForRepair(uid orrery.UID, index uint64) int {
 	if j == nil {
 		return 0
 	}
-	return j.backlog.owedAt(index) + int(j.initial.GetUndone()+uint64(j.initial.GetOpen()))
+	return j.backlog.owedAt(index) + j.backlog.uncertain + int(j.initial.GetUndone()+uint64(j.initial.GetOpen()))
 }
 
 // at returns the expected history of a job at an index. It is unknown for executions from

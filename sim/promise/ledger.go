@@ -193,8 +193,9 @@ type element struct {
 // execution is one firing of a job.
 type execution struct {
 	work
-	settled    bool // its success has ended undone work or lateness
-	mayRecover bool // whether its success is a recovery depends on what came before the history
+	settled      bool // its success has ended undone work or lateness
+	leftDateOwed bool // it has succeeded with values of its own, while the regular work for its date was undone
+	mayRecover   bool // whether its success is a recovery depends on what came before the history
 
 	undone point // when a person, or a state before version 7, made its due time due again
 

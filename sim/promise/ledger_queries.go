@@ -74,7 +74,7 @@ func (l *ledger) named(name string, p point) *version {
 func (j *job) endOn(date orrery.Date, p point, b *backfill) (last *execution) {
 	for _, x := range j.withFormerEnds() {
 		if x.date == date && x.closed.before(p) && x.outcome != orrery.OutcomeSkipped && x.reason != "over" &&
-			x.standsForDate() && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
+			x.standsForDate() && (b != nil || !x.leftDateOwed) && (b == nil || x.backfill == b) && (last == nil || last.closed.before(x.closed)) {
 			last = x
 		}
 	}

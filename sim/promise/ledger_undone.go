@@ -20,6 +20,7 @@ type backlog struct {
 	late      orrery.Date          // that it was last reported as late for, until that has ended; 0: none
 	succeeded map[orrery.Date]bool // the latest run for a date has
 	done      orrery.Date          // the latest of a success without values of its own
+	uncertain int                  // how many owed pieces of work are no longer tracked, but may be undone
 	partial   bool                 // there may be more, from before the history
 }
 
@@ -146,8 +147,8 @@ func (r *reader) trackWork(x *execution, end *orrerypb.Event) {
 		b.leave(left)
 	}
 	b.count(r.commit.Index)
-	lacksOthers := r.raised >= fineWorkFrom && x.outcome == orrery.OutcomeSucceeded && x.subject != "" && b.owes(x.day)
-	if ran && x.standsForDate() && x.reason != orrery.ReasonOver && !lacksOthers {
+	x.leftDateOwed = r.raised >= fineWorkFrom && x.outcome == orrery.OutcomeSucceeded && x.subject != "" && b.owes(x.day)
+	if ran && x.standsForDate() && x.reason != orrery.ReasonOver && !x.leftDateOwed {
 		b.noteEnd(orrery.Date(end.GetDate()), x.outcome)
 	}
 }
@@ -175,6 +176,9 @@ func (b *backlog) forgetUncertain(x *execution, byHand bool) {
 			x.version == u.x.version && x.version.def.Each.From == ""
 		isUncertain := u.mayEndByInput(x, byHand) && !isReplaced
 		b.partial = b.partial || isUncertain
+		if isUncertain && u.x.owed {
+			b.uncertain++
+		}
 		u.x.dealtWith = u.x.dealtWith || isUncertain
 		return isUncertain
 	})
@@ -267,8 +271,8 @@ func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
 	if n := len(r.gaps); n > 0 && r.gaps[n-1].id == gap.id {
 		j.backlog.leave(&undone{x: gap, at: r.at, missed: true, former: r.raised < owedFrom})
 	}
-	inPause := skip.GetName() != ""
-	if r.raised < owedFrom || inPause || j.current() == nil || j.current().def.Elsewhere() {
+	isLetGo := skip.GetName() != "" && !r.commit.editOwesDates(skip) // by a pause
+	if r.raised < owedFrom || isLetGo || j.current() == nil || j.current().def.Elsewhere() {
 		return
 	}
 	if !r.isDated(j) && !r.dateRead[j.current().def.Name] {
@@ -284,6 +288,22 @@ func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
 			j.backlog.leave(&undone{task: task{day: date}, x: gap, at: r.at, owed: true, missed: true})
 		}
 	}
+}
+
+// editOwesDates reports whether an edit makes a skip of held due times, and says that the pause would have caught them up.
+func (c *Commit) editOwesDates(skip *orrerypb.Event) bool {
+	var settled []*orrerypb.Decision
+	for _, command := range c.Entry.GetCommands() {
+		for _, put := range append([]*orrerypb.PutJob{command.GetPutJob()}, command.GetWriteJobs().GetPuts()...) {
+			if put.GetJob().GetName() == skip.GetJob() {
+				settled = append(settled, put.GetSettle())
+			}
+		}
+		settled = append(settled, command.GetRenameJob().GetSettle())
+	}
+	return slices.ContainsFunc(settled, func(d *orrerypb.Decision) bool {
+		return d.GetSkippedToNs() == skip.GetSkippedToNs() && len(d.GetSkippedDates()) > 0
+	})
 }
 
 // datesOf returns the dates of the due times from one to another, as far as they are owed: for 62 days.

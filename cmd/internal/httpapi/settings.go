@@ -114,7 +114,7 @@ var settingsRoutes = []operation{{
 // showSettings responds with a part of the settings.
 func showSettings(c *call, part func(gateway.Settings) any) error {
 	client := c.client()
-	s, err := client.Settings()
+	s, err := client.ConfiguredSettings()
 	if err == nil {
 		client.ReportIndex()
 	}

@@ -137,3 +137,18 @@ func TestRemovingAHolidaySkipsNoRunOfANewJob(t *testing.T) {
 	s.apply(`{calendar: closed, dates: [2020-01-01]}`, "invoices .* "+day(3).Format(time.DateOnly))
 	s.do("pause list -o json", `^\[\]`)
 }
+
+func TestAnEditThatMovesAHeldDueTimeSaysSoAndLeavesItsDateOwed(t *testing.T) {
+	s := newMemorySession(t)
+	const job = `{name: billing, schedule: %q, for_date: previous, command: "true"}`
+	s.do("pause set hold --for 1h --jobs billing --missed all")
+	s.apply(fmt.Sprintf(job, "* * * * * *"))
+	yearly := fmt.Sprintf(job, "0 0 8 1 1 *")
+	s.poll(func() error {
+		_, err := s.try(yearly, "job plan -f -", exit.Failed, "skips the due times that the pause hold holds")
+		return err
+	})
+	s.apply(yearly, "skips the due times that the pause hold holds")
+	s.do("resume hold")
+	s.pipe("", "job attention", exit.Failed, `orrery job run billing --date \d{4}-`)
+}

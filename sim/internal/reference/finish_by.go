@@ -13,7 +13,8 @@ type promises struct {
 	since time.Duration // due times after this count
 	next  promise       // the zero value until it is computed
 
-	doubted time.Duration // when it was last seen that next may not be kept
+	suspended time.Duration // the finish_by that was promised for a past due time when the job was last disabled
+	doubted   time.Duration // when it was last seen that next may not be kept
 }
 
 // promise says by when a job must have succeeded for a date.

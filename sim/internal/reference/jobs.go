@@ -55,7 +55,14 @@ func (s *Scheduler) Together(write func()) {
 func (s *Scheduler) Enable(j *Job, enabled bool) {
 	v := *j.Version
 	v.Disabled = !enabled
+	if p := s.promise(j); p.by != Never && p.due <= s.Now && !p.triggered && !s.CoarseWork {
+		j.promises.suspended = p.by
+	}
+	before := j.promises
 	s.edit(j, &v)
+	if before.suspended > s.Now { // a job that is enabled again in time keeps its promise
+		j.promises = before
+	}
 }
 
 // edit decides what was due under the old version, and then begins the new one. Due times that a pause holds stay
@@ -66,7 +73,7 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 		soFar.Expires = j.Expires
 	}
 	s.Fire(j, s.Now)
-	s.decideAll(j, !v.Disabled && ((sameTimes(j.Job, soFar) && sameCount(j.Version, v)) || s.hasOverdue(j, v)))
+	s.decideAll(j, !v.Disabled && ((sameTimes(j.Job, soFar) && sameCount(j.Version, v)) || s.hasOverdue(j, v)), !v.Disabled)
 	if v.Scope != j.Scope {
 		s.deletePause(j.failurePause())
 	}
@@ -165,7 +172,7 @@ func sameTask(a, b scenario.Job) bool {
 
 // Delete removes a job. What waits is cancelled. Running attempts finish, and nothing follows them.
 func (s *Scheduler) Delete(j *Job) {
-	s.decideAll(j, false)
+	s.decideAll(j, false, false)
 	s.remove(j)
 	s.settle(j)
 	s.removeSpent()

@@ -312,6 +312,7 @@ func (s *Scheduler) ResumeSchedule(j *Job, next time.Duration, how Restore, sinc
 		last = Never // a single due time that has passed is skipped
 	}
 	if first == Never && next > s.End+day { // the reference looks no further
+		j.next = Never
 		return nil
 	}
 	if next < first || next > last {

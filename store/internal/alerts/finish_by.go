@@ -4,6 +4,7 @@ import (
 	"github.com/orrery-scheduler/orrery"
 	"github.com/orrery-scheduler/orrery/internal/attention"
 	"github.com/orrery-scheduler/orrery/internal/feature"
+	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/event"
 	"github.com/orrery-scheduler/orrery/store/internal/index"
@@ -17,11 +18,25 @@ import (
 func RenewFinishCheck(tx *txn.Tx, j *txn.Job) {
 	switch wanted := !j.Deleted && !j.Disabled && j.Def.Job.FinishBy != ""; {
 	case wanted && j.Finish == nil:
-		tx.SetFinishCheck(j, &orrerypb.FinishCheck{AfterNs: tx.At})
+		after := promisesAfter(tx, j)
+		j.PromisedDueNs = 0
+		tx.SetFinishCheck(j, &orrerypb.FinishCheck{AfterNs: after})
 	case !wanted && j.Finish != nil:
+		if j.Disabled && j.Finish.DueNs <= tx.At && tx.Has(feature.KeptPromises) {
+			j.PromisedDueNs = j.Finish.DueNs
+		}
 		tx.SetFinishCheck(j, nil)
 	}
 	tx.RecheckFinishBy(j, 0)
+}
+
+// promisesAfter returns the time after which the due times of a job count for its finish_by, once it has one and is
+// enabled. That is now, unless the job was disabled between a due time and a finish_by that is still ahead.
+func promisesAfter(tx *txn.Tx, j *txn.Job) int64 {
+	if due := j.PromisedDueNs; due != 0 && j.Def.Job.FinishAfter(wire.Time(due), tx.State.Config()).UnixNano() > tx.At {
+		return due - 1
+	}
+	return tx.At
 }
 
 // ScheduleFinishChecks asks the leader to check the finish_by deadlines of all jobs at the given time, in Unix

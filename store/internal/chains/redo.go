@@ -142,6 +142,8 @@ func NewRedo(tx *txn.Tx, old *txn.Execution, tree *orrerypb.TreeRecord) *txn.Exe
 		for _, slot := range old.Slots {
 			x.Members = append(x.Members, slot.Member)
 		}
+	case facts.BookingKeyOf(old.ExecutionRecord) != "": // only that member has the file, if it is pinned to one
+		x.Members = old.Members
 	}
 	replaceInTree(tx, x, old, tree)
 	return x

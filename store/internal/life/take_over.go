@@ -54,10 +54,16 @@ type parts map[string]bool
 
 // partsOf returns the items that an execution without attempts would run, or the members to which it is limited.
 func partsOf(tx *txn.Tx, x *txn.Execution) parts {
+	all := parts{}
+	if x.Def.Job.Each.IsZero() && x.PartOfList && facts.HasSlots(x.ExecutionRecord) { // a roll has its slots at once
+		for _, slot := range tx.Slots(x) {
+			all[slot.Member] = true
+		}
+		return all
+	}
 	if x.Def.Job.Each.IsZero() && len(x.Members) == 0 {
 		return nil
 	}
-	all := parts{}
 	for _, name := range plannedNames(tx, x) {
 		all[name] = true
 	}

@@ -79,6 +79,21 @@ func statusRequest() *orrerypb.Request {
 // Settings returns the current settings.
 func (c *Client) Settings() (Settings, error) { return settingsOf(c.read(statusRequest())) }
 
+// ConfiguredSettings is Settings for a client that computes with them, for example a time in the cluster's zone. In a new
+// cluster it asks the leader, which answers once it has written the settings of its configuration.
+func (c *Client) ConfiguredSettings() (Settings, error) {
+	const newUntil = 32 // entries of the log; the settings are among the first ten
+	local, err := c.Settings()
+	if err != nil || local.Index >= newUntil {
+		return local, err
+	}
+	latest, err := c.LatestSettings()
+	if err != nil && local.Index > 0 { // it has had a leader, and has lost it
+		return local, nil
+	}
+	return latest, err
+}
+
 // LatestSettings returns the leader's settings. Later reads of the request are at least as new.
 func (c *Client) LatestSettings() (Settings, error) {
 	return settingsOf(c.readFromLeader(statusRequest()))

@@ -120,8 +120,9 @@ type existingJob struct {
 	waits        int32
 	uid, version uint64
 	createdNs    int64
-	legacyKnown  bool // as in its record
-	legacy       bool // the job's definition has legacy: true
+	nextNs       int64 // its first undecided due time
+	legacyKnown  bool  // as in its record
+	legacy       bool  // the job's definition has legacy: true
 	job          []byte
 	withFormer   *orrerypb.JobView // the job with its former versions; nil until they are needed
 
@@ -149,6 +150,7 @@ func newExistingJob(v *orrerypb.JobView) *existingJob {
 		uid:       state.GetUid(),
 		version:   state.GetVersion(),
 		createdNs: v.GetRecord().GetCreatedNs(),
+		nextNs:    state.GetNextNs(),
 	}
 	for _, need := range slices.Concat(job.GetNeeds(), job.GetWaitFor()) {
 		e.needs = append(e.needs, need.GetJob())
@@ -166,7 +168,7 @@ func newExistingJob(v *orrerypb.JobView) *existingJob {
 	return e
 }
 
-// view returns the definition, version and creation time of the job, or nil if e is nil.
+// view returns the definition, version, creation time and next due time of the job, or nil if e is nil.
 func (e *existingJob) view() *orrerypb.JobView {
 	if e == nil {
 		return nil
@@ -174,7 +176,7 @@ func (e *existingJob) view() *orrerypb.JobView {
 	job := new(orrerypb.Job)
 	_ = proto.Unmarshal(e.job, job) // encoded by newExistingJob
 	return &orrerypb.JobView{
-		State:  &orrerypb.JobState{Name: e.name, Version: e.version},
+		State:  &orrerypb.JobState{Name: e.name, Version: e.version, NextNs: e.nextNs},
 		Record: &orrerypb.JobRecord{Job: job, CreatedNs: e.createdNs, LegacyKnown: e.legacyKnown},
 	}
 }

@@ -1,0 +1,20 @@
+package schedule
+
+import "time"
+
+// maxCompared is how many due times [Agree] compares: a day of a job that is due each second.
+const maxCompared = 24 * 60 * 60
+
+// Agree reports whether two schedules have the same due times for the same dates, from first through last. first is a
+// due time of a. The result is false if there are too many to compare.
+func Agree(a, b *Schedule, first, last time.Time) bool {
+	before := first.Add(-1)
+	for due, n := first, 0; !due.IsZero() && !due.After(last); n++ {
+		if n == maxCompared || !b.Next(before).Equal(due) || b.DateOf(due) != a.DateOf(due) {
+			return false
+		}
+		before, due = due, a.Next(due)
+	}
+	following := b.Next(before)
+	return following.IsZero() || following.After(last)
+}
