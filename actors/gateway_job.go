@@ -2,6 +2,7 @@ package actors
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
@@ -55,7 +56,7 @@ func (e jobEdit) put(request *orrerypb.PutJobRequest) (*orrerypb.Command_PutJob,
 	}
 	return &orrerypb.Command_PutJob{PutJob: &orrerypb.PutJob{
 		Job: written, CheckVersion: e.checkVersion(request.GetCheckVersion()), Base: e.Base(),
-		Settle: e.encodeOwing(settled, job),
+		Settle: e.encodeOwing(settled, e.dateOf(job, next)),
 		NextNs: wire.Nanos(next), Tally: tally, Secrets: secrets, Skip: e.movedSkip(job),
 		KeepsDue: keepsDue, WhilePaused: keepsDue && e.Paused,
 	}}, nil
@@ -83,19 +84,28 @@ func (e jobEdit) encode(d orrery.Decision) *orrerypb.Decision {
 	return encoded
 }
 
-// encodeOwing is encode for an edit that replaces the stored job. If it skips due times that a pause holds, and that would
-// have run at its end, their dates stay owed. Disabling a job lets them go.
-func (e jobEdit) encodeOwing(d orrery.Decision, job orrery.Job) *orrerypb.Decision {
+// encodeOwing is encode for an edit after which the job stays. If the edit skips due times that a pause holds, and that
+// would have run at its end, their dates stay owed. The exception is next, the date of the job's next due time, or 0.
+func (e jobEdit) encodeOwing(d orrery.Decision, next orrery.Date) *orrerypb.Decision {
 	encoded := e.encode(d)
-	if d.Skipped.Pause == "" || job.Disabled || !feature.Has(e.Version, feature.Work) {
+	if d.Skipped.Pause == "" || !feature.Has(e.Version, feature.Work) {
 		return encoded
 	}
 	times, head := e.timeline()
 	pauses := e.Catalog.JobPauses(head, e.at).OfJob(e.Job.Name, e.Job.Scope())
 	if pause.MakesUp(pauses, e.Job.MisfirePolicy(e.Config), d.Skipped.To) {
-		encoded.SkippedDates = datesOf(times, d.Skipped)
+		comesAgain := func(date int32) bool { return orrery.Date(date) == next }
+		encoded.SkippedDates = slices.DeleteFunc(datesOf(times, d.Skipped), comesAgain)
 	}
 	return encoded
+}
+
+// dateOf returns the date that a due time of a job is for, or 0 for the zero time.
+func (e jobEdit) dateOf(job orrery.Job, due time.Time) orrery.Date {
+	if due.IsZero() {
+		return 0
+	}
+	return job.DateAt(e.Config, due)
 }
 
 // steppedBack reports whether the stored job was written or decided at a time that is ahead again.
@@ -174,7 +184,7 @@ func (e jobEdit) rename(request *orrerypb.RenameJobRequest) (*orrerypb.Command_R
 		next, err = e.next(renamed, settled)
 		command.MovesDue = true
 		command.Skip = e.movedSkip(renamed)
-		command.Settle = e.encodeOwing(settled, renamed)
+		command.Settle = e.encodeOwing(settled, e.dateOf(renamed, next))
 		command.NextNs = wire.Nanos(next)
 	}
 	return &orrerypb.Command_RenameJob{RenameJob: command}, err
@@ -193,7 +203,7 @@ func (e jobEdit) toggle(request *orrerypb.ToggleRequest) (*orrerypb.Command_SetE
 		command.Enabled = e.State.GetDisabled()
 	}
 	settled := e.settle()
-	command.Settle = e.encode(settled)
+	command.Settle = e.encodeOwing(settled, 0)
 	if command.Enabled && e.State.GetDisabled() {
 		if e.Schedule == nil {
 			return nil, e.Unreadable

@@ -79,7 +79,9 @@ func (p *textPrinter) printVerdicts(o *outcome) {
 	}
 	writeVerdicts(p.w, o.result.Verdicts, o.scenario.Waivers, p.allPromises)
 	for _, probe := range o.tally.unreached() {
-		if !o.tally.guards { // then it is a failure, which the summary has
+		if o.tally.guards {
+			fmt.Fprintf(p.w, "  ✗ probe %s was not reached, which --guards demands\n", probe)
+		} else {
 			fmt.Fprintf(p.w, "  ! probe %s was not reached; at least one seed must reach it, not necessarily this one\n", probe)
 		}
 	}

@@ -154,6 +154,9 @@ func (w *chainWalk) closed(x *execution) {
 	if x.taker != nil {
 		dependents = nil // they follow the taker
 	}
+	if x.standsIn() {
+		dependents = nil // it only lists a booking that a restore holds
+	}
 	tr := w.trees[x.root]
 	if tr == nil {
 		if len(dependents) == 0 {

@@ -1,6 +1,10 @@
 package promise
 
-import "github.com/orrery-scheduler/orrery"
+import (
+	"slices"
+
+	"github.com/orrery-scheduler/orrery"
+)
 
 // editsCheckedFrom is the first version of the state in which an edit keeps the due times that any pause holds.
 const editsCheckedFrom = 9
@@ -16,8 +20,11 @@ func editsDoNoHarm(t *checker) {
 			}
 			t.checks++
 			t.checkHeldKept(former, edit)
+			mayReplace := slices.ContainsFunc(j.executions, func(x *execution) bool { // a due time that had come
+				return sameCommand(x.created, edit.point)
+			})
 			for _, x := range j.executions {
-				if len(x.attempts) > 0 && sameCommand(x.cancelled, edit.point) && x.reason != orrery.ReasonReplaced {
+				if len(x.attempts) > 0 && sameCommand(x.cancelled, edit.point) && x.reason != orrery.ReasonReplaced && !mayReplace {
 					t.violation(edit.at, "the edit of %s at %s has stopped its execution %d", j.name, moment(edit.at), x.id)
 				}
 			}

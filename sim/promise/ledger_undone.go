@@ -271,8 +271,7 @@ func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
 	if n := len(r.gaps); n > 0 && r.gaps[n-1].id == gap.id {
 		j.backlog.leave(&undone{x: gap, at: r.at, missed: true, former: r.raised < owedFrom})
 	}
-	isLetGo := skip.GetName() != "" && !r.commit.editOwesDates(skip) // by a pause
-	if r.raised < owedFrom || isLetGo || j.current() == nil || j.current().def.Elsewhere() {
+	if r.raised < owedFrom || j.current() == nil || j.current().def.Elsewhere() {
 		return
 	}
 	if !r.isDated(j) && !r.dateRead[j.current().def.Name] {
@@ -283,27 +282,36 @@ func (r *reader) trackGap(j *job, skip *orrerypb.Event) {
 		j.backlog.partial = true
 		return
 	}
-	for _, date := range o.datesOf(skip.GetDueNs(), skip.GetSkippedToNs()) {
+	dates := o.datesOf(skip.GetDueNs(), skip.GetSkippedToNs())
+	if skip.GetName() != "" { // a pause lets them go, but an edit in it does not
+		dates = r.commit.datesOwedByEdit(skip)
+	}
+	for _, date := range dates {
 		if (r.isDated(j) || r.owesReadDate(j, date)) && !j.succeededOn(date) && !j.backlog.owes(date) {
 			j.backlog.leave(&undone{task: task{day: date}, x: gap, at: r.at, owed: true, missed: true})
 		}
 	}
 }
 
-// editOwesDates reports whether an edit makes a skip of held due times, and says that the pause would have caught them up.
-func (c *Commit) editOwesDates(skip *orrerypb.Event) bool {
-	var settled []*orrerypb.Decision
-	for _, command := range c.Entry.GetCommands() {
-		for _, put := range append([]*orrerypb.PutJob{command.GetPutJob()}, command.GetWriteJobs().GetPuts()...) {
-			if put.GetJob().GetName() == skip.GetJob() {
-				settled = append(settled, put.GetSettle())
+// datesOwedByEdit returns the dates that an edit leaves owed, if it has made a skip of held due times. The reference
+// decides which those must be.
+func (c *Commit) datesOwedByEdit(skip *orrerypb.Event) (dates []orrery.Date) {
+	add := func(job string, d *orrerypb.Decision) {
+		for _, date := range d.GetSkippedDates() {
+			if job == skip.GetJob() && d.GetSkippedToNs() == skip.GetSkippedToNs() {
+				dates = append(dates, orrery.Date(date))
 			}
 		}
-		settled = append(settled, command.GetRenameJob().GetSettle())
 	}
-	return slices.ContainsFunc(settled, func(d *orrerypb.Decision) bool {
-		return d.GetSkippedToNs() == skip.GetSkippedToNs() && len(d.GetSkippedDates()) > 0
-	})
+	for _, command := range c.Entry.GetCommands() {
+		for _, put := range append([]*orrerypb.PutJob{command.GetPutJob()}, command.GetWriteJobs().GetPuts()...) {
+			add(put.GetJob().GetName(), put.GetSettle())
+		}
+		add(command.GetRenameJob().GetJob(), command.GetRenameJob().GetSettle())
+		add(command.GetRenameJob().GetTo(), command.GetRenameJob().GetSettle())
+		add(command.GetSetEnabled().GetName(), command.GetSetEnabled().GetSettle())
+	}
+	return dates
 }
 
 // datesOf returns the dates of the due times from one to another, as far as they are owed: for 62 days.

@@ -150,5 +150,13 @@ func TestAnEditThatMovesAHeldDueTimeSaysSoAndLeavesItsDateOwed(t *testing.T) {
 	})
 	s.apply(yearly, "skips the due times that the pause hold holds")
 	s.do("resume hold")
-	s.pipe("", "job attention", exit.Failed, `orrery job run billing --date \d{4}-`)
+	s.do("job attention", `orrery job run billing --date \d{4}-`)
+}
+
+func TestAnEditThatMovesTodaysDueTimeIntoThePastSaysSo(t *testing.T) {
+	s := newMemorySession(t)
+	const job = `{name: report, schedule: "0 0 %d * * *", timezone: "Etc/GMT%+d", command: "true"}`
+	offset := time.Now().UTC().Hour() - 12 // of a zone in which it is noon
+	s.apply(fmt.Sprintf(job, 20, offset))
+	s.apply(fmt.Sprintf(job, 4, offset), `has passed, so that date does not run; to run it: orrery job run report --date \d`)
 }

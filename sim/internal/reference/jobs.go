@@ -73,7 +73,7 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 		soFar.Expires = j.Expires
 	}
 	s.Fire(j, s.Now)
-	s.decideAll(j, !v.Disabled && ((sameTimes(j.Job, soFar) && sameCount(j.Version, v)) || s.hasOverdue(j, v)), !v.Disabled)
+	s.decideAll(j, !v.Disabled && ((sameTimes(j.Job, soFar) && sameCount(j.Version, v)) || s.hasOverdue(j, v)), v)
 	if v.Scope != j.Scope {
 		s.deletePause(j.failurePause())
 	}
@@ -167,12 +167,12 @@ func sameDuty(a, b scenario.Job) bool {
 
 // sameTask reports whether an ephemeral job is still the same task.
 func sameTask(a, b scenario.Job) bool {
-	return a.Su == b.Su && slices.Equal(a.Secrets, b.Secrets) && a.Elsewhere == b.Elsewhere
+	return a.Su == b.Su && slices.Equal(a.Secrets, b.Secrets) && a.Elsewhere == b.Elsewhere && a.ReadsDate == b.ReadsDate
 }
 
 // Delete removes a job. What waits is cancelled. Running attempts finish, and nothing follows them.
 func (s *Scheduler) Delete(j *Job) {
-	s.decideAll(j, false, false)
+	s.decideAll(j, false, nil)
 	s.remove(j)
 	s.settle(j)
 	s.removeSpent()

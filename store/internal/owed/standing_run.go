@@ -32,6 +32,9 @@ func (all Standings) OfRun(uid uint64, command *orrerypb.Manual) *orrerypb.Stand
 	isAtIt := func(x *orrerypb.ExecutionRecord) bool { return l.isRetrying(x, run) }
 	if open := l.firstOpen(run.Date, isAtIt); open != nil {
 		takesOver := mayRetry(l.withDefinition(open)) && (hasFailedSlot(open) || !facts.HasSlots(open))
+		if len(command.Items) > 0 && open.Progress == nil && facts.HasSlots(open) {
+			takesOver = false // a run for some members takes over only from a roll
+		}
 		return &orrerypb.Standing{State: string(work.UnderWay), By: open.Id, TakesOver: takesOver}
 	}
 	old := l.undoneFor(run)

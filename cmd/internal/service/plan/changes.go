@@ -98,7 +98,7 @@ func (l *List) describe(j *listedJob) api.Change {
 		stored := gateway.DefinitionOf(view)
 		leftBehind = slices.Concat(triggerWarnings(stored, ch.job), l.chainWarnings(stored, ch.job),
 			skipWarnings(l.catalog, l.existing[job.Name].view, ch.job, l.now),
-			heldWarnings(l.catalog, l.existing[job.Name].view, ch.job, l.now))
+			lostDateWarnings(l.catalog, l.existing[job.Name].view, ch.job, l.now))
 		if read.Job.MayNeedCaution() {
 			shown.Cautions = append(read.Job.Cautions(stored, job, cfg), movedDates(view, job, cfg, l.now)...)
 		}

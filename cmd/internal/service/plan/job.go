@@ -72,7 +72,7 @@ func (p *Planner) ReadJob(c *gateway.Client, k gateway.Catalog, t Text, name str
 	}
 	c.Warn(j.Name, read.RespellAll(cautions(stored, &read.Job, j.Job, k.Config))...)
 	c.Warn(j.Name, skipWarnings(k, stored.view, j.Job, time.Now())...)
-	c.Warn(j.Name, heldWarnings(k, stored.view, j.Job, time.Now())...)
+	c.Warn(j.Name, lostDateWarnings(k, stored.view, j.Job, time.Now())...)
 	c.Warn(j.Name, fitWarnings(members, k, j.Job)...)
 	c.Warn(j.Name, slices.Concat(scopeWarnings(members, k, j.Job), workerWarnings(members, k, j.Job))...)
 	c.Warn(j.Name, p.opts.Withheld.Check(c.Context(), k, members.alive).Warnings(c, j.Job)...)

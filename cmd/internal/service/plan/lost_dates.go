@@ -1,0 +1,74 @@
+package plan
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/cmd/internal/service/gateway"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
+	wire "github.com/orrery-scheduler/orrery/proto"
+	"github.com/orrery-scheduler/orrery/proto/orrerypb"
+)
+
+// lostDateWarnings returns a warning if an edit takes a due time away that would have run: one that a pause holds, or the
+// only one for a date. The callback returns the job before the edit, or nil for a new job.
+func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job orrery.Job, now time.Time) []string {
+	pauses := k.Pauses.OfJob(job.Name, job.Scope())
+	window, isPaused := pauses.At(now)
+	if !isPaused && !isDoneForToday(job, k.Config, now) { // most writes need no look at the stored job
+		return nil
+	}
+	view := stored()
+	head := wire.Time(view.GetState().GetNextNs())
+	if head.IsZero() {
+		return nil
+	}
+	former, before, err := k.Schedule(view)
+	job.Former = jobs.Replacing(job, former, k.Config, now)
+	if err != nil || former.Disabled || (!job.Disabled && former.SameSchedule(job)) {
+		return nil
+	}
+	after, err := orrery.ParseSchedule(job.ScheduleSpec(k.Config, wire.Time(view.GetRecord().GetCreatedNs())))
+	if err != nil {
+		return nil
+	}
+	if isPaused && !head.After(now) {
+		isKept := !job.Disabled && schedule.Agree(before, after, head, now)
+		if isKept || !pause.MakesUp(pauses, former.MisfirePolicy(k.Config), before.Prev(now)) {
+			return nil
+		}
+		return []string{fmt.Sprintf(
+			"schedule: this edit skips the due times that the pause %s holds, from %s on; to run them, resume the pause first",
+			window.Pause, head.In(before.Zone()).Format(dueLayout))}
+	}
+	if date := before.DateOf(head); !job.Disabled && isAhead(before, date, now) && hasPassed(after, date, now) {
+		return []string{fmt.Sprintf(
+			"schedule: the new due time for %[1]s has passed, so that date does not run; to run it: orrery job run %[2]s --date %[1]s",
+			date, job.Name)}
+	}
+	return nil
+}
+
+// isDoneForToday reports whether a job has had a due time for today's date, and has no more for it.
+func isDoneForToday(job orrery.Job, cfg orrery.ClusterConfig, now time.Time) bool {
+	s, err := orrery.ParseSchedule(job.ScheduleSpec(cfg, now))
+	return err == nil && s != nil && hasPassed(s, s.DateOf(now), now)
+}
+
+// isAhead reports whether no due time of a schedule has been for a date so far.
+func isAhead(s *orrery.Schedule, date orrery.Date, now time.Time) bool {
+	last := s.Prev(now)
+	return last.IsZero() || s.DateOf(last) < date
+}
+
+// hasPassed reports whether a schedule has due times for a date, and all of them are past.
+func hasPassed(s *orrery.Schedule, date orrery.Date, now time.Time) bool {
+	if next := s.Next(now); !next.IsZero() && s.DateOf(next) == date {
+		return false
+	}
+	last := s.Reaching(now.AddDate(0, 0, -2)).Prev(now)
+	return !last.IsZero() && s.DateOf(last) == date
+}
