@@ -6,7 +6,7 @@ import (
 )
 
 // SourceOf classifies what has started an execution, which determines the conditions that may keep it waiting.
-// An execution for a boot or a ping counts as started by a person, so nothing holds it.
+// An execution for a boot or a ping counts as started by a person, so no pause, disabled job or wait_for delays it.
 func SourceOf(x *orrerypb.ExecutionRecord) Source {
 	switch cause := execution.CauseKind(x.Cause); {
 	case x.Backfill != 0, cause == execution.CauseBackfill:

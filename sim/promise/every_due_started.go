@@ -267,13 +267,12 @@ func (t *checker) checkBoot(j *job, v *version, m Member, from, to time.Duration
 	}
 }
 
-// awaitsResources reports whether a boot within a period has a run that uses resources, and is still open or has
-// met its deadline. Whether it could have had them is for timely.
+// awaitsResources reports whether a boot within a period has a run that uses resources, and has not got them. Whether it
+// could have had them is for timely.
 func awaitsResources(j *job, from, to time.Duration) bool {
 	return slices.ContainsFunc(j.executions, func(x *execution) bool {
 		isOfBoot := x.cause == orrery.CauseBoot && from <= x.created.at && x.created.at < to
-		return isOfBoot && x.version != nil && len(x.version.def.Uses) > 0 &&
-			(!x.closed.happened() || x.reason == orrery.ReasonDeadline)
+		return isOfBoot && x.version != nil && len(x.version.def.Uses) > 0 && len(x.attempts) == 0
 	})
 }
 

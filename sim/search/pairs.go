@@ -30,7 +30,7 @@ var kindsOfSchedules = map[string]string{"at": "once", "manually": "manual", "af
 
 var jobOfCell = regexp.MustCompile(`\bj\b`)
 
-// addPair adds a job whose run is in some state, and up to three events meanwhile.
+// addPair adds a job whose run is in some state, and one to three events meanwhile.
 func (w *workload) addPair() {
 	var sources []gate.Source
 	for source := range gate.Sources {

@@ -233,6 +233,9 @@ func toggle(c *call, r *orrerypb.ToggleRequest) error {
 		return err
 	}
 	r.CheckVersion = cond.version
+	if !r.Enabled {
+		plan.WarnOfDisabling(c.client(), r.Name)
+	}
 	done, err := c.client().Toggle(r)
 	if err != nil {
 		return cond.explainConflict(err)

@@ -160,3 +160,31 @@ func TestAnEditThatMovesTodaysDueTimeIntoThePastSaysSo(t *testing.T) {
 	s.apply(fmt.Sprintf(job, 20, offset))
 	s.apply(fmt.Sprintf(job, 4, offset), `has passed, so that date does not run; to run it: orrery job run report --date \d`)
 }
+
+func TestAnEditSaysThatItRepeatsADateThatWasRunByHand(t *testing.T) {
+	s := newMemorySession(t)
+	const job = `{name: report, schedule: "0 0 %d * * *", timezone: "Etc/GMT%+d", command: "true"}`
+	offset := time.Now().UTC().Hour() - 12 // of a zone in which it is noon
+	s.apply(fmt.Sprintf(job, 4, offset))
+	s.do("job run report")
+	s.until("execution list report", "succeeded")
+	s.apply(fmt.Sprintf(job, 20, offset), "the new due time .* repeats that of")
+}
+
+func TestTheRunForAnOwedDateSkipsItsNewDueTime(t *testing.T) {
+	s := newMemorySession(t)
+	const job = `{name: report, schedule: %q, timezone: "Etc/GMT%+d", finish_by: "23:00", disabled: %v, command: "true"}`
+	now := time.Now().UTC()
+	offset := now.Hour() - 12
+	s.do("pause set hold --for 1h --jobs report --missed all")
+	s.apply(fmt.Sprintf(job, "* * * * * *", offset, false))
+	disabled := fmt.Sprintf(job, "* * * * * *", offset, true)
+	s.poll(func() error {
+		_, err := s.try(disabled, "job plan -f -", exit.Failed, "skips the due times")
+		return err
+	})
+	s.do("job disable report", "skips the due times that the pause hold holds")
+	s.do("resume hold")
+	s.apply(fmt.Sprintf(job, "0 0 20 * * *", offset, false))
+	s.do("job run report --date "+now.Format(time.DateOnly), "20:00:00 is for .* too, so it is skipped")
+}

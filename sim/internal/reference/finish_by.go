@@ -97,12 +97,12 @@ func (s *Scheduler) finishAfter(j *Job, after time.Duration) time.Duration {
 
 // rootOf returns the first job of a chain, or nil if the chain is not expected to run.
 func (s *Scheduler) rootOf(j *Job) *Job {
-	for len(j.Schedule.Needs) > 0 {
-		need := j.Schedule.Needs[0]
-		if awaitsTrouble(need.On) {
+	for j != nil && len(j.Schedule.Needs) > 0 {
+		i := slices.IndexFunc(j.Schedule.Needs, func(n scenario.Need) bool { return !awaitsTrouble(n.On) })
+		if i < 0 || (i > 0 && j.Schedule.Join != scenario.JoinAny) {
 			return nil
 		}
-		j = s.named[need.Job]
+		j = s.named[j.Schedule.Needs[i].Job]
 	}
 	return j
 }
@@ -135,6 +135,9 @@ func (s *Scheduler) unsettled(j *Job, p promise) bool {
 		slices.ContainsFunc(s.follows, func(f *Follow) bool { return f.Job == j }) ||
 		slices.ContainsFunc(j.Schedule.Needs, func(n scenario.Need) bool {
 			parent := s.named[n.Job]
+			if parent == nil { // it was deleted after its ephemeral child was over
+				return false
+			}
 			end := parent.ends[p.date]
 			failed := end != nil && !end.endedAs(n.On) && j.Schedule.Join != scenario.JoinAny
 			return !awaitsTrouble(n.On) && (failed || s.unsettled(parent, p))

@@ -91,7 +91,8 @@ func (s *Scheduler) edit(j *Job, v *Version) {
 		if other.promises.next.by == Never { // it has promised nothing, and no edit changes the past
 			other.promises.since = max(other.promises.since, s.Now)
 		}
-		if !s.isFinal(other, other.promises.next) {
+		disablesParent := other != j && v.Disabled // that lets no later job off its promise
+		if !disablesParent && !s.isFinal(other, other.promises.next) {
 			other.promises.next = promise{}
 		}
 	}

@@ -52,6 +52,6 @@ func (t *trouble) surelySlow() time.Duration { return 3 * t.longest }
 const (
 	// verdictSlack is how early the leader's timer may say that a finish_by cannot hold.
 	verdictSlack = 50 * time.Millisecond
-	// verdictAge is how old the state may be from which the leader has computed that.
+	// verdictAge is how old the leader's state may be when it reports that a finish_by cannot hold.
 	verdictAge = time.Second
 )

@@ -28,7 +28,7 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 	}
 	former, before, err := k.Schedule(view)
 	job.Former = jobs.Replacing(job, former, k.Config, now)
-	if err != nil || former.Disabled || (!job.Disabled && former.SameSchedule(job)) {
+	if err != nil || former.Disabled || view.GetState().GetDisabled() || (!job.Disabled && former.SameSchedule(job)) {
 		return nil
 	}
 	after, err := orrery.ParseSchedule(job.ScheduleSpec(k.Config, wire.Time(view.GetRecord().GetCreatedNs())))
@@ -41,7 +41,8 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 			return nil
 		}
 		return []string{fmt.Sprintf(
-			"schedule: this edit skips the due times that the pause %s holds, from %s on; to run them, resume the pause first",
+			"schedule: this change skips the due times that the pause %s holds, from %s on; "+
+				"dates that count stay listed in orrery job attention",
 			window.Pause, head.In(before.Zone()).Format(dueLayout))}
 	}
 	if date := before.DateOf(head); !job.Disabled && isAhead(before, date, now) && hasPassed(after, date, now) {
@@ -50,6 +51,21 @@ func lostDateWarnings(k gateway.Catalog, stored func() *orrerypb.JobView, job or
 			date, job.Name)}
 	}
 	return nil
+}
+
+// WarnOfDisabling warns the caller if disabling a job skips due times that a pause holds. Call it before the change.
+func WarnOfDisabling(c *gateway.Client, name string) {
+	k, err := c.RecentCatalog()
+	if err != nil || len(k.Pauses) == 0 {
+		return
+	}
+	view, err := c.PeekJob(name)
+	if err != nil {
+		return // the change reports that
+	}
+	job := gateway.DefinitionOf(view)
+	job.Disabled = true
+	c.Warn(name, lostDateWarnings(k, func() *orrerypb.JobView { return view }, job, time.Now())...)
 }
 
 // isDoneForToday reports whether a job has had a due time for today's date, and has no more for it.

@@ -13,6 +13,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/service/pauses"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/pause"
+	"github.com/orrery-scheduler/orrery/internal/schedule"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store"
@@ -89,18 +90,27 @@ func (r *repeats) addCalendar(
 func (r *repeats) examine(stored *orrerypb.JobView, edited orrery.Job, cfg orrery.ClusterConfig) {
 	r.cautions[edited.Name] = nil
 	former, before, err := r.catalog.Schedule(stored)
-	last := wire.Time(stored.GetState().GetLastDecidedNs())
-	if err != nil || last.IsZero() || last.After(r.now) || edited.Elsewhere() {
+	if err != nil || edited.Elsewhere() {
 		return
 	}
 	edited.Former = jobs.Replacing(edited, former, cfg, r.now)
 	created := wire.Time(stored.GetRecord().GetCreatedNs())
 	spec := edited.ScheduleSpec(cfg, created)
-	due := agenda.Repeat(former.ScheduleSpec(r.catalog.Config, created), spec, last, r.now)
-	if due.IsZero() || !r.isSettled(stored, last, before.DateOf(last)) {
+	after, err := orrery.ParseSchedule(spec)
+	if err != nil {
 		return
 	}
-	after, _ := orrery.ParseSchedule(spec) // it has a due time
+	var due time.Time
+	last := wire.Time(stored.GetState().GetLastDecidedNs())
+	if !last.IsZero() && !last.After(r.now) && r.isSettled(stored, last, before.DateOf(last)) {
+		due = agenda.Repeat(former.ScheduleSpec(r.catalog.Config, created), spec, last, r.now)
+	}
+	if due.IsZero() {
+		due, last = r.repeatOfManualRun(stored, before, after)
+	}
+	if due.IsZero() {
+		return
+	}
 	joinsSkip := true
 	if skip := pause.PendingSkip(r.catalog.Pauses, former.Name, former.Scope(), r.now); skip != nil {
 		from, to, _ := pause.MoveSkip(skip, before, after, r.now)
@@ -118,6 +128,18 @@ func (r *repeats) examine(stored *orrerypb.JobView, edited orrery.Job, cfg orrer
 	}
 	r.cautions[edited.Name] = []string{fmt.Sprintf("the new due time %s repeats that of %s, %s",
 		due.In(after.Zone()).Format(dueLayout), last.In(before.Zone()).Format(dueLayout), fate)}
+}
+
+// repeatOfManualRun returns the new due time for today's date and the time of the latest success, if only a manual run
+// has done that date, and the stored schedule would not have done it again. Otherwise due is zero.
+func (r *repeats) repeatOfManualRun(job *orrerypb.JobView, before, after *orrery.Schedule) (due, succeeded time.Time) {
+	state, date := job.GetState(), after.DateOf(r.now)
+	last := wire.Time(state.GetLastDecidedNs())
+	wasDue := !last.IsZero() && before.DateOf(last) == date && store.HasFired(state, wire.Nanos(last))
+	if wasDue || store.EndOn(state.GetEnds(), date) != orrery.OutcomeSucceeded || !hasPassed(before, date, r.now) {
+		return time.Time{}, time.Time{}
+	}
+	return schedule.OnlyDueAhead(after, date, r.now), wire.Time(state.GetLastSuccessNs())
 }
 
 // isSettled reports whether a past due time, which is for the given date, needs no second one: it has fired, its date has

@@ -18,3 +18,17 @@ func Agree(a, b *Schedule, first, last time.Time) bool {
 	following := b.Next(before)
 	return following.IsZero() || following.After(last)
 }
+
+// OnlyDueAhead returns the due time for a date if a schedule has exactly one, and that is among its next three after
+// now. Otherwise it returns zero.
+func OnlyDueAhead(s *Schedule, date Date, now time.Time) time.Time {
+	isFor := func(due time.Time) bool { return !due.IsZero() && s.DateOf(due) == date }
+	due := s.Next(now)
+	for n := 1; n < 3 && !due.IsZero() && !isFor(due); n++ {
+		due = s.Next(due)
+	}
+	if !isFor(due) || isFor(s.Next(due)) || isFor(s.Prev(now)) {
+		return time.Time{}
+	}
+	return due
+}
