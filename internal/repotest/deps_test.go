@@ -109,7 +109,7 @@ var mayImport = map[string][]string{
 		"internal/message"),
 	"actors": {
 		"actors/internal/actor", "actors/internal/delivery", "actors/internal/dispatch", "internal/health",
-		"internal/codec", "internal/execution", "internal/gate",
+		"internal/codec", "internal/execution", "internal/gate", "internal/pause",
 		".", "internal/attention", "internal/feature", "internal/job", "internal/message", "internal/placement",
 		"internal/queue", "internal/schedule", "proto", "proto/orrerypb", "store",
 	},
