@@ -88,9 +88,9 @@ func TestPausesHoldBookingsBack(t *testing.T) {
 		bookAt("global", "2 15:30"),
 	)
 	w.until("2 15:00")
-	w.do(resumePause("p", orrery.MissedDefault), pause(true))
+	w.do(resumePause("p", orrery.MissedDefault), pauseCluster(true))
 	w.until("2 16:00")
-	w.do(pause(false))
+	w.do(pauseCluster(false))
 	w.wantBooked("resumed 2 15:00, global 2 16:00")
 }
 

@@ -512,7 +512,7 @@ func TestCommandsOfWritesWithoutAJob(t *testing.T) {
 		request *orrerypb.Request
 		right   func(*orrerypb.Command) bool
 	}{
-		"pause": {pause(true), func(c *orrerypb.Command) bool { return c.GetSetPaused().GetPaused() }},
+		"pause": {pauseCluster(true), func(c *orrerypb.Command) bool { return c.GetSetPaused().GetPaused() }},
 		"cancel": {cancelRun(), func(c *orrerypb.Command) bool {
 			return c.GetCancel().GetExecution() == 5 && c.GetCancel().GetReason() == "user"
 		}},

@@ -191,11 +191,11 @@ func TestNothingPastRunsBecauseOfAnEdit(t *testing.T) {
 // A job that is days behind gets each version of the calendar for the time in which that was current.
 func TestDueTimesBeforeAnEditStay(t *testing.T) {
 	w := newWeekHarness(t)
-	w.do(putHolidays(4), putJob(workdays("a", "0 8 * * *")), pause(true))
+	w.do(putHolidays(4), putJob(workdays("a", "0 8 * * *")), pauseCluster(true))
 	w.until("5 12:00")
 	w.do(putHolidays(3, 5, 6))
 	w.until("7 12:00")
-	w.do(putHolidays(7), pause(false))
+	w.do(putHolidays(7), pauseCluster(false))
 	w.want("a 3 08:00 at 7 12:00", "a 5 08:00 at 7 12:00", "a 7 08:00 at 7 12:00")
 }
 

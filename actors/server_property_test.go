@@ -42,7 +42,7 @@ func runJob(name string) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_Run{Run: &orrerypb.RunRequest{Name: name}}}
 }
 
-func pause(paused bool) *orrerypb.Request {
+func pauseCluster(paused bool) *orrerypb.Request {
 	return &orrerypb.Request{Body: &orrerypb.Request_Pause{Pause: &orrerypb.PauseRequest{Paused: paused}}}
 }
 
@@ -80,13 +80,13 @@ func dueRun(draw func(int) int, n int, knobs ...string) error {
 	for range n {
 		switch c.draw(20) {
 		case 0:
-			c.ask("m1", pause(c.draw(2) == 0))
+			c.ask("m1", pauseCluster(c.draw(2) == 0))
 		default:
 			c.act()
 		}
 	}
 	c.settle(20 * time.Second)
-	c.must(pause(false))
+	c.must(pauseCluster(false))
 	c.settle(3 * time.Second)
 	for _, name := range []string{"often", "all", "seldom"} {
 		c.checkDecided(name)
