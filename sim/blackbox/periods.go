@@ -20,7 +20,13 @@ type period struct {
 type change struct {
 	at     time.Duration
 	worker string // the only member that it affects, if that is no server
+
+	budget time.Duration // how long it may disturb the cluster; 0: the bound of the scenario
 }
+
+// handOverBudget is how long the cluster may be disturbed when a leader that is still faulty gives up. It allows for an
+// election.
+const handOverBudget = 5 * time.Second
 
 // steadyPeriods returns the periods in which a majority of the servers is healthy, and no fault has begun or ended for
 // a fixed bound, except on one worker. The first begins once the first leader has heard of all members.
@@ -39,14 +45,14 @@ func steadyPeriods(s *scenario.Scenario, h *promise.History) (all []period) {
 	}
 	first := edges[0]
 	for _, c := range changes {
-		edges = append(edges, c.at, c.at+bound)
+		edges = append(edges, c.at, c.at+cmp.Or(c.budget, bound))
 	}
 	slices.Sort(edges)
 	edges = slices.DeleteFunc(slices.Compact(edges), func(at time.Duration) bool { return at < first || at > h.End })
 	for i := 1; i < len(edges); i++ {
 		p, calm := period{from: edges[i-1], to: edges[i]}, true
 		for _, c := range changes {
-			if c.at <= p.from && p.from < c.at+bound {
+			if c.at <= p.from && p.from < c.at+cmp.Or(c.budget, bound) {
 				calm = calm && c.worker != "" && cmp.Or(p.changing, c.worker) == c.worker
 				p.changing = c.worker
 			}
@@ -81,14 +87,14 @@ func changesOf(h *promise.History, faults []promise.Fault) (all []change) {
 		if hitsClock(f) {
 			only = "" // each clock has a say in the cluster's time
 		}
-		all = append(all, change{f.From, only}, change{max(f.To, f.From), only})
+		all = append(all, change{at: f.From, worker: only}, change{at: max(f.To, f.From), worker: only})
 	}
 	for _, c := range h.Crashes {
-		all = append(all, change{c.At, worker(c.Member)})
+		all = append(all, change{at: c.At, worker: worker(c.Member)})
 	}
 	for _, l := range h.Leaders {
 		if l.To > h.Healed && !h.InCore(l.Member) { // its faults have not ended, and it has noticed them
-			all = append(all, change{at: l.To})
+			all = append(all, change{at: l.To, budget: handOverBudget})
 			break
 		}
 	}
