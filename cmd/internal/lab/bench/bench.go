@@ -36,6 +36,8 @@ type Options struct {
 	Sink string
 	Call Call // optional; a secure one not with Addr, nor for Chaos
 
+	Response int // bytes in the response to each call; may be 0
+
 	Links bool // make the links between started members breakable, which costs some speed
 
 	Clients  int           // concurrent clients
@@ -106,6 +108,29 @@ var Measurements = []Measurement{
 		About: "executions without and with 1000 others that wait for one resource",
 		Calls: true,
 		run:   (*Bench).lock,
+	},
+	{
+		Name: "hang",
+		About: "a command and calls that are due every second, beside 10000 jobs, or as many as --rate, whose host " +
+			"answers or hangs",
+		Calls: true,
+		run:   (*Bench).hang,
+	},
+	{
+		Name:  "failed",
+		About: "the pages' requests after 10000 jobs, or as many as --rate, have succeeded or failed",
+		run:   (*Bench).failed,
+	},
+	{
+		Name:  "owed",
+		About: "CPU time for 100 and 1000 executions of one job with different values, which succeed or fail",
+		run:   (*Bench).owed,
+	},
+	{
+		Name:  "history",
+		About: "calls with responses of 1 KiB, while the history is below its limit in bytes and at it",
+		Calls: true,
+		run:   (*Bench).history,
 	},
 	{
 		Name:  "recording",
@@ -220,6 +245,9 @@ func (b *Bench) measure(ctx context.Context, m Measurement, r *Result) (err erro
 	r.Call = cmp.Or(b.opts.Call, HTTPGet)
 	if r.Call.Secure() {
 		r.note("calls: %s, with %d bytes of JSON and a verified RSA-%d certificate", r.Call, len(postBody), keyBits)
+	}
+	if b.opts.Response > 0 {
+		r.note("responses: %d bytes", b.opts.Response)
 	}
 	own := *b
 	own.receiver, err = b.listen(ctx)

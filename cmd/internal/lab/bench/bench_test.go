@@ -53,6 +53,34 @@ func TestRemoteWorkersAreMeasured_soak(t *testing.T) {
 	}
 }
 
+func TestBadDaysAreMeasured_soak(t *testing.T) {
+	longtest.Only(t)
+	programs, err := live.Build{}.Make(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func(usual time.Duration, reads int) { warmup, timedReads = usual, reads }(warmup, timedReads)
+	warmup, timedReads = time.Second, 1
+	b := New(Options{
+		Program:  programs.Agent,
+		Servers:  1,
+		Dir:      t.TempDir(),
+		Sink:     "127.0.0.1:0",
+		Clients:  4,
+		Duration: 2 * time.Second,
+		Rates:    []int{30},
+		Say:      t.Logf,
+	})
+	for name, figure := range map[string]string{
+		"hang": "command's longest gap", "failed": "overview", "owed": "CPU", "history": "executed",
+	} {
+		r, err := b.Run(t.Context(), measurement(t, name))
+		if err != nil || len(r.Rows) < 2 || slices.ContainsFunc(r.Rows, func(row Row) bool { return row.value(figure) <= 0 }) {
+			t.Errorf("%s: %v: %v", name, err, r)
+		}
+	}
+}
+
 func TestMembersMakeSecureCalls_long(t *testing.T) {
 	longtest.Only(t)
 	programs, err := live.Build{}.Make(t.Context())

@@ -111,3 +111,23 @@ func (c *cluster) book(ctx context.Context, name string, i int, at time.Time) er
 		nil,
 	)
 }
+
+// smallHistory is a limit in bytes that the load of [Bench.history] exceeds within its warmup.
+const smallHistory = 4 << 20
+
+// history measures a load whose executions keep all the output that a record can hold.
+func (b *Bench) history(ctx context.Context, r *Result) error {
+	b.receiver.response = responseOf(max(b.opts.Response, 1<<10))
+	limit := func(bytes int) func(*cluster, context.Context) error {
+		return func(c *cluster, ctx context.Context) error {
+			return poll(ctx, func(ctx context.Context) error {
+				return c.call(ctx, c.url(0), "PUT", "/v1/cluster/config", map[string]int{"history_max_bytes": bytes}, nil)
+			})
+		}
+	}
+	unlimited := periodicLoad{jobs: 2_000, spread: true, prepare: limit(1 << 40)}
+	return b.sideBySide(ctx, r, unlimited, func(t *periodicLoad) {
+		t.label = "the same with a full history"
+		t.prepare = limit(smallHistory)
+	})
+}

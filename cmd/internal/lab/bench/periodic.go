@@ -18,6 +18,7 @@ type periodicLoad struct {
 	cron   bool     // a cron schedule, which days require, instead of @every; only for a period of 1s without spread
 	except []string // the calendars on whose dates the jobs do not run
 	booked bool     // the jobs have no schedule, but a booking for each due time
+	skips  bool     // a due time is skipped while the job's previous execution is open
 	tags   map[string]string
 	anchor time.Time
 	sink   *sink
@@ -47,6 +48,9 @@ func (t periodicLoad) job(i int) job {
 	}
 	if t.booked {
 		j["schedule"] = "@manually"
+	}
+	if t.skips {
+		j["concurrency"] = "forbid"
 	}
 	if t.tags != nil {
 		j["tags"] = t.tags

@@ -29,6 +29,7 @@ import (
 // to the sink that its path begins with.
 type receiver struct {
 	call     Call
+	response []byte
 	scheme   string
 	listener net.Listener
 	server   *http.Server
@@ -51,6 +52,7 @@ func (b *Bench) listen(ctx context.Context) (*receiver, error) {
 		return nil, fmt.Errorf("listen for the calls of jobs: %w", err)
 	}
 	r := &receiver{call: b.opts.Call, scheme: "http", listener: l}
+	r.response = responseOf(b.opts.Response)
 	r.server = &http.Server{
 		Handler:           r,
 		Protocols:         r.call.protocols(),
@@ -149,6 +151,16 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	if s, ok := r.sinks.Load(name); ok {
 		s.(*sink).ServeHTTP(w, request)
 	}
+	_, _ = w.Write(r.response) // the job reports a response that it lacks
+}
+
+// responseOf returns n bytes of text that can be compressed about as well as JSON with ids in it.
+func responseOf(n int) []byte {
+	var text []byte
+	for len(text) < n {
+		text = fmt.Appendf(text, `{"id":%q,"status":"accepted"},`, rand.Text())
+	}
+	return text[:n]
 }
 
 func (r *receiver) countConnection(_ net.Conn, state http.ConnState) {

@@ -78,6 +78,7 @@ func Command() *cobra.Command {
 		"what the jobs send: http-get, https-post (JSON over HTTP/1.1, with a verified certificate), "+
 			"keep-alive-post (the same with keepAlive) or h2-post (JSON over HTTP/2)",
 	)
+	f.IntVar(&o.Response, "response-bytes", 0, "size of the response to each call, up to 1048576")
 	f.BoolVar(&o.Keep, "keep", false, "keep the clusters' data")
 	f.StringVar(
 		&o.Addr, "addr", "", "API URL of a running cluster to measure instead: writes, executions and lateness only",
@@ -183,6 +184,9 @@ func runBench(cmd *cobra.Command, o bench.Options, flags benchFlags, chosen []be
 	}
 	if slices.ContainsFunc(slices.Concat(o.Rates, o.Jobs, []int{o.Bookings}), func(n int) bool { return n < 1 }) {
 		return exit.Usagef("--rate, --jobs and --bookings: expected numbers from 1")
+	}
+	if o.Response < 0 || o.Response > 1<<20 {
+		return exit.Usagef("--response-bytes %d: expected 0 to 1048576", o.Response)
 	}
 	if o.Archive &&
 		(o.Addr != "" ||
