@@ -95,7 +95,7 @@ const MaxLineage = 32
 // Dispatcher respects the capacity, but may briefly know too few attempts after a change of leader.
 // It also uses spare capacity, which is less than the regular one. More than twice is a bug
 // somewhere, which the machine must survive.
-const overload = 2
+const overload = placement.MaxLoad
 
 // fastRetry is the factor by which a member retries faster if it asked for a session before the leader
 // had taken over: its attempts are waiting for that session.

@@ -35,3 +35,8 @@ func Cost(j *Job) int {
 
 // TakesSlot reports whether an attempt of a job is a process on its member, and not a call or a pod.
 func TakesSlot(j *Job) bool { return CostOf(j.Executor, RunsPods(j)) == ProcessCost }
+
+// HolderOf returns whom the attempts of a job are charged to.
+func HolderOf(j *Job) placement.Holder {
+	return placement.Holder{Job: j.Name, Host: option.CalledHost(j.Executor, j.ExecutorConfig)}
+}

@@ -1,6 +1,7 @@
 package option
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -59,6 +60,23 @@ func OfExecutor(name string) (*Set, bool) { return setNamed(executorSets, name) 
 func IsCall(executor string) bool {
 	set, ok := OfExecutor(executor)
 	return ok && set.Call
+}
+
+// CalledHost returns the host and port that a job calls, as written in its options, or "" if its executor makes no
+// call. Of several servers it returns the first. A placeholder or a reference to a secret stands for the host that it
+// hides. The result serves to tell hosts apart, and need not be a valid address.
+func CalledHost(executor string, options map[string]string) string {
+	if !IsCall(executor) {
+		return ""
+	}
+	address := cmp.Or(options["url"], options["brokerAddress"])
+	if _, rest, hasScheme := strings.Cut(address, "://"); hasScheme {
+		address = rest
+	}
+	if end := strings.IndexAny(address, "/?#,"); end >= 0 {
+		address = address[:end]
+	}
+	return strings.ToLower(address[strings.LastIndexByte(address, '@')+1:])
 }
 
 // OfProcessor returns the options of a processor. It does not know plugins.

@@ -22,6 +22,7 @@ type Placement struct {
 	Items  bool             // a member must know items
 
 	Job         string       // its name; see [Shares]
+	Host        string       // that the job calls, or ""; see [Shares]
 	Scope       string       // of the job; see [Remote.Takes]
 	Confinement *Confinement // set by the caller, who knows the job's scope
 }
@@ -243,9 +244,9 @@ func IsSickFor(p *Placement, c *Candidate) bool {
 	return c.Sick || (c.NoEngine && p.Executor == option.ExecutorDocker) || (c.NoPods && p.Executor == option.ExecutorKubernetes)
 }
 
-// slotsFull reports whether a member has no slot for a job, not even a spare one.
-func (c *Candidate) slotsFull(job string) bool {
-	return c.regularSlotsFull() && c.Running >= c.Slots+c.shares.spare(job)
+// slotsFull reports whether a member has no slot for an attempt, not even a spare one.
+func (c *Candidate) slotsFull(h Holder) bool {
+	return c.regularSlotsFull() && c.Running >= c.Slots+c.shares.spare(h)
 }
 
 func (c *Candidate) regularSlotsFull() bool { return c.Slots > 0 && c.Running >= c.Slots }

@@ -126,13 +126,13 @@ func (p Placement) Lacks(c Candidate) (resources []string) {
 	for resource, n := range p.Uses {
 		has, used := c.amounts(resource)
 		if resource == ResourceSlots {
-			has += int64(c.shares.spare(p.Job))
+			has += int64(c.shares.spare(HolderOf(&p)))
 		}
 		if n > has-used {
 			resources = append(resources, resource)
 		}
 	}
-	if p.Uses[ResourceSlots] == 0 && c.slotsFull(p.Job) {
+	if p.Uses[ResourceSlots] == 0 && c.slotsFull(HolderOf(&p)) {
 		resources = append(resources, ResourceSlots)
 	}
 	slices.Sort(resources)
@@ -141,5 +141,5 @@ func (p Placement) Lacks(c Candidate) (resources []string) {
 
 // full reports whether the work lacks anything on a member.
 func (p Placement) full(c *Candidate) bool {
-	return c.slotsFull(p.Job) || (len(p.Uses) > 0 && p.Lacks(*c) != nil)
+	return c.slotsFull(HolderOf(&p)) || (len(p.Uses) > 0 && p.Lacks(*c) != nil)
 }

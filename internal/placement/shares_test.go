@@ -1,6 +1,9 @@
 package placement
 
-import "testing"
+import (
+	"strconv"
+	"testing"
+)
 
 func TestOneJobKeepsNoOtherFromDefaultSlots(t *testing.T) {
 	type held map[string][]int // the slots of each attempt, by job
@@ -26,7 +29,7 @@ func TestOneJobKeepsNoOtherFromDefaultSlots(t *testing.T) {
 		for job, attempts := range c.held {
 			for _, slots := range attempts {
 				m.Running += slots * SlotCost
-				m.shares.Add(job, slots*SlotCost)
+				m.shares.Add(Holder{Job: job}, slots*SlotCost)
 			}
 		}
 		if c.isStrict {
@@ -42,17 +45,43 @@ func TestOneJobKeepsNoOtherFromDefaultSlots(t *testing.T) {
 	}
 }
 
+func TestOneHostKeepsNoOtherWorkFromDefaultSlots(t *testing.T) {
+	manyJobs := func(i int) Holder { return Holder{strconv.Itoa(i), "hangs"} }
+	oneJob := func(int) Holder { return Holder{"list", "hangs"} }
+	manyHosts := func(i int) Holder { return Holder{strconv.Itoa(i), strconv.Itoa(i)} }
+	for name, c := range map[string]struct {
+		holder func(call int) Holder
+		next   Placement
+		starts bool
+	}{
+		"a command":                         {manyJobs, Placement{Job: "dump"}, true},
+		"a call to another host":            {manyJobs, Placement{Job: "ping", Host: "other"}, true},
+		"one more call to the host":         {manyJobs, Placement{Job: "ping", Host: "hangs"}, false},
+		"only one job of the host hangs":    {oneJob, Placement{Job: "ping", Host: "hangs"}, true},
+		"a job that is named like the host": {manyJobs, Placement{Job: "hangs"}, true},
+		"the member is simply busy":         {manyHosts, Placement{Job: "dump"}, false},
+	} {
+		m := Candidate{Member: "m1", Slots: 4 * SlotCost, Running: 4 * SlotCost, shares: &Shares{}}
+		for call := range m.Running {
+			m.shares.Add(c.holder(call), 1)
+		}
+		if starts := c.next.Choose([]Candidate{m}, 1) != nil; starts != c.starts {
+			t.Errorf("%s: starts is %t", name, starts)
+		}
+	}
+}
+
 func TestARegularSlotGoesBeforeASpareOne(t *testing.T) {
 	small := Candidate{Member: "small", Slots: 2 * SlotCost, Running: 2 * SlotCost, shares: &Shares{}}
-	small.shares.Add("hangs", SlotCost)
-	small.shares.Add("hangs", SlotCost)
+	small.shares.Add(Holder{Job: "hangs"}, SlotCost)
+	small.shares.Add(Holder{Job: "hangs"}, SlotCost)
 	large := Candidate{Member: "large", Slots: 64 * SlotCost, Running: 20 * SlotCost}
 	if chosen := (Placement{Job: "dump"}).Choose([]Candidate{small, large}, 1); chosen[0] != "large" {
 		t.Errorf("it goes to %v", chosen)
 	}
-	small.shares.Remove("hangs", SlotCost)
-	small.shares.Remove("hangs", SlotCost)
-	if len(small.shares.byJob) > 0 || small.shares.surplus != 0 {
+	small.shares.Remove(Holder{Job: "hangs"}, SlotCost)
+	small.shares.Remove(Holder{Job: "hangs"}, SlotCost)
+	if len(small.shares.byJob.shares)+len(small.shares.byHost.shares) > 0 || small.shares.spare(Holder{}) != 0 {
 		t.Errorf("after both have ended: %+v", small.shares)
 	}
 }

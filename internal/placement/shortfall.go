@@ -172,7 +172,7 @@ func ObstacleOf(p Placement, c Candidate) Obstacle {
 		}
 	case c.Drains:
 		return Obstacle{Draining, "is draining"}
-	case c.slotsFull(p.Job):
+	case c.slotsFull(HolderOf(&p)):
 		return Obstacle{Full, "is full"}
 	case p.full(&c):
 		return Obstacle{Full, "has too little free " + check.AndList(p.Lacks(c))}

@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"slices"
+
 	"github.com/orrery-scheduler/orrery/internal/execution"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 )
@@ -24,6 +26,7 @@ type Backlog struct {
 	sweep    sweep
 	next     Turn // where the next sweep starts; none: it is not needed
 	proposed map[execution.ID]bool
+	arrivals []Turn // the new runs that no sweep has come to yet, in order; see [Backlog.SkipToArrival]
 }
 
 type sweep struct {
@@ -55,6 +58,31 @@ func (b *Backlog) Sweeping() bool { return !b.sweep.from.isNone() }
 
 // Add notes that runs may wait from a turn on.
 func (b *Backlog) Add(from Turn) { b.first = earlier(b.first, from) }
+
+// Arrive notes a new run, for [Backlog.SkipToArrival].
+func (b *Backlog) Arrive(turn Turn) {
+	b.arrivals = slices.Insert(b.arrivals, b.arrivalsBefore(turn), turn)
+}
+
+func (b *Backlog) arrivalsBefore(turn Turn) int {
+	i, _ := slices.BinarySearchFunc(b.arrivals, turn, func(x, y Turn) int { return x.position().compare(y.position()) })
+	return i
+}
+
+// SkipToArrival follows the visits to a page of some length, if only spare capacity is left. Most of the backlog cannot
+// use that, but a new run may. So the sweep passes over the older runs, and continues at the first new one. The result
+// reports whether there is one. It is false after the last page.
+func (b *Backlog) SkipToArrival(length int) bool {
+	s := &b.sweep
+	i := b.arrivalsBefore(s.after.following())
+	if length < s.limit || i == len(b.arrivals) {
+		return false
+	}
+	s.unplaced = earlier(s.unplaced, s.after.following())
+	s.blocked = true
+	s.after = Turn{b.arrivals[i].Rank, b.arrivals[i].Execution - 1}
+	return true
+}
 
 // Sweep begins a sweep at a turn. If one is in progress, it follows that.
 func (b *Backlog) Sweep(from Turn) {
@@ -133,12 +161,13 @@ func (b *Backlog) KeepFull(members []placement.Candidate) {
 // the sweep has ended, and if so, whether it has left runs waiting. The next sweep may have begun.
 func (b *Backlog) EndPage(length int, room bool) (ended, left bool) {
 	s := b.sweep
+	b.dropVisitedArrivals()
 	if length == s.limit && room {
 		b.sweep.limit = min(2*s.limit, maxPage)
 		return false, false
 	}
 	if length == s.limit {
-		s.unplaced = earlier(s.unplaced, Turn{s.after.Rank, s.after.Execution + 1})
+		s.unplaced = earlier(s.unplaced, s.after.following())
 		s.blocked = true
 	}
 	if !b.first.before(s.from) { // it has seen all
@@ -147,10 +176,22 @@ func (b *Backlog) EndPage(length int, room bool) (ended, left bool) {
 	}
 	b.blocked = b.blocked || s.blocked
 	b.sweep = sweep{}
-	if !b.next.isNone() {
+	if b.next.isNone() {
+		b.arrivals = nil // each has had a sweep, which has found no room
+	} else {
 		b.Sweep(b.next)
 	}
 	return true, !s.unplaced.isNone()
+}
+
+// dropVisitedArrivals forgets the new runs that the sweep has come to. If no run waits before the sweep, those that
+// arrived there have stopped waiting.
+func (b *Backlog) dropVisitedArrivals() {
+	from := 0
+	if b.first.before(b.sweep.from) {
+		from = b.arrivalsBefore(b.sweep.from)
+	}
+	b.arrivals = slices.Delete(b.arrivals, from, b.arrivalsBefore(b.sweep.after.following()))
 }
 
 // Proposed reports whether a run was placed, and its proposal is pending.

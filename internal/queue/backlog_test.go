@@ -79,6 +79,25 @@ func TestASweepDoesNotOvertakeARunThatCameMeanwhile(t *testing.T) {
 	}
 }
 
+func TestASweepFromTheFrontSkipsToANewRun(t *testing.T) {
+	b := New[spec]().Backlog
+	b.Sweep(Turn{1, 1})
+	b.Arrive(Turn{1, 5})
+	b.Arrive(Turn{1, 10_000})
+	for id := range execution.ID(firstPage) {
+		b.Visit(Turn{1, id + 1}, func() Outcome { return MembersFull })
+	}
+	b.EndPage(firstPage, b.SkipToArrival(firstPage))
+	if after, _ := b.Page(); !b.Sweeping() || after != (Turn{1, 9_999}) {
+		t.Fatalf("the sweep does not continue at the new run: %+v", b)
+	}
+	b.Visit(Turn{1, 10_000}, func() Outcome { return Placed })
+	b.EndPage(1, b.SkipToArrival(1))
+	if first, _ := b.First(); b.Sweeping() || !b.Blocked() || first != (Turn{1, 1}) || len(b.arrivals) > 0 {
+		t.Errorf("after the sweep: %+v", b)
+	}
+}
+
 func TestTheBacklogForgetsNoRun(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := pagedState{Backlog: New[spec]().Backlog}

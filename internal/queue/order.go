@@ -54,3 +54,6 @@ func (p position) compare(other position) int {
 		cmp.Compare(p.rejoined, other.rejoined),
 	)
 }
+
+// following returns the turn right after t.
+func (t Turn) following() Turn { return Turn{t.Rank, t.Execution + 1} }

@@ -1,10 +1,12 @@
 package dispatch_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/orrery-scheduler/orrery"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 )
 
 // harnessWithHangingJob returns a member with two slots, which "job" holds while some more of its executions wait.
@@ -57,4 +59,23 @@ func TestASweepFindsARunBehindThoseOfAHangingJob(t *testing.T) {
 	k.finishes("m1", first, orrery.Result{Succeeded: true})
 	k.passing(time.Second, "m1")
 	k.wantSlot(second, 0, orrery.StateRunning, 1, "m1")
+}
+
+func TestAHostThatHangsKeepsNoCommandOut(t *testing.T) {
+	k := harnessWithSessions(t, orrery.Job{}, "m1")
+	k.raiseToLatest()
+	k.defaultSlots = true
+	k.beat("m1")
+	call := func(name, url string) orrery.ExecutionID {
+		k.put(orrery.Job{Name: name, Executor: orrery.ExecutorHTTP, ExecutorConfig: map[string]string{"url": url}})
+		return k.triggerJob(name)
+	}
+	const capacity = 2 * placement.SlotCost
+	for i := range capacity + 100 {
+		call(fmt.Sprint("call-", i), fmt.Sprint("http://hangs/", i))
+	}
+	if n := len(k.runs("m1")); n != capacity {
+		t.Fatalf("the host has got %d calls, want %d", n, capacity)
+	}
+	k.wantSlot(k.trigger(), 0, orrery.StateRunning, 1, "m1")
 }

@@ -5,6 +5,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
 	jobs "github.com/orrery-scheduler/orrery/internal/job"
+	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
@@ -16,11 +17,11 @@ type Attempt struct {
 	fence  orrery.Fence
 	member *members.Member
 
-	incarnation uint64     // the member's incarnation when the attempt was assigned
-	admission   uint64     // the member's admission at that time; 0 unless the member was a remote worker
-	cost        int        // the capacity that the attempt uses on its member; that of a process until the job is known
-	holder      string     // the job that cost is charged to; "" until the job is known
-	list        queue.List // whether the attempt is for an item of a list; NoList until that is known
+	incarnation uint64           // the member's incarnation when the attempt was assigned
+	admission   uint64           // the member's admission at that time; 0 unless the member was a remote worker
+	cost        int              // the capacity that the attempt uses on its member; that of a process until the job is known
+	holder      placement.Holder // whom cost is charged to; zero until the job is known
+	list        queue.List       // whether the attempt is for an item of a list; NoList until that is known
 
 	// These fields are read from the state after the assignment, and are zero until then. The job has the version under
 	// which the execution was created.

@@ -49,10 +49,14 @@ type Results struct {
 	proposedAt actor.Uptime // when the latest Finish command was proposed
 	stopDelay  func()       // stops the FinishTimer; nil if that timer is not set
 
-	arrived   int // how many results have arrived since countedAt
+	arrived   int // how many results of quick attempts have arrived since countedAt
 	countedAt actor.Uptime
 	perSecond int
 }
+
+// quickAttempt is the run time from which a result does not count toward [Results.PerSecond]. Thousands of calls that
+// time out together show that their host is the limit, and not the servers.
+const quickAttempt = 5 * time.Second
 
 // resultKey identifies a result. It includes the sender, so that a forged result does not displace the true one.
 type resultKey struct {
@@ -107,7 +111,9 @@ func (r *Results) Enqueue(arrival Arrival) {
 		return
 	}
 	r.known[key] = true
-	r.arrived++
+	if took := done.GetResult().GetFinishedNs() - done.GetResult().GetStartedNs(); time.Duration(took) < quickAttempt {
+		r.arrived++
+	}
 	r.queue = append(r.queue, &orrerypb.FinishItem{
 		Attempt: done.GetAttempt(), Result: done.GetResult(), Member: done.GetMember(), Admission: done.GetAdmission(),
 		Refused: refused, Avoidable: avoidable,
@@ -206,5 +212,5 @@ func (r *Results) MeasureRate() {
 	r.countedAt = now
 }
 
-// PerSecond returns the rate at which new results arrived between the last two calls of MeasureRate.
+// PerSecond returns the rate at which new results of quick attempts arrived between the last two calls of MeasureRate.
 func (r *Results) PerSecond() int { return r.perSecond }

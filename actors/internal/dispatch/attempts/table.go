@@ -9,6 +9,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors/internal/actor"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/leadership"
 	"github.com/orrery-scheduler/orrery/actors/internal/dispatch/members"
+	jobs "github.com/orrery-scheduler/orrery/internal/job"
 	"github.com/orrery-scheduler/orrery/internal/placement"
 	"github.com/orrery-scheduler/orrery/internal/queue"
 	wire "github.com/orrery-scheduler/orrery/proto"
@@ -39,7 +40,7 @@ type workload struct {
 	attempts map[orrery.Fence]*Attempt
 	unsent   []orrery.Fence   // the attempts that may wait for capacity, ascending; some may have been sent or have ended
 	busy     int              // the total cost of the attempts that occupy the member
-	shares   placement.Shares // busy, by job
+	shares   placement.Shares // busy, by job and by host
 
 	// inventory lists the attempts that the member held when it asked for its session. While unreconciled is true, the
 	// inventory waits for the table to be complete, and no orders are sent for the member's attempts.
@@ -118,7 +119,7 @@ func (t *Table) SetCost(a *Attempt, cost int) {
 	}
 	a.cost = m.Charge(cost)
 	if a.job != nil {
-		a.holder = a.job.Name
+		a.holder = jobs.HolderOf(a.job)
 	}
 	m.Load += a.cost
 	m.Shares.Add(a.holder, a.cost)
@@ -253,7 +254,11 @@ func (t *Table) isFull(m *members.Member) bool {
 
 // hasRoomFor reports whether the attempts that occupy a member leave capacity, if only spare capacity, to send another.
 func (t *Table) hasRoomFor(a *Attempt) bool {
-	return !t.isFull(a.member) || placement.HasSlotFor(t.asOccupied(a.member), a.holder)
+	if !t.isFull(a.member) {
+		return true
+	}
+	c := t.asOccupied(a.member)
+	return c.Running < placement.MaxLoad*c.Slots && placement.HasSlotFor(c, a.holder)
 }
 
 // asOccupied describes a member with only the attempts that occupy it.

@@ -25,7 +25,7 @@ type Member struct {
 	Load     int // the total cost of the attempts that are assigned to the member; written by package attempts
 	Reserved int // the total cost that pending proposals reserve on the member; written by package placing
 
-	Shares placement.Shares // Load and Reserved by job; written by the same packages
+	Shares placement.Shares // Load and Reserved by job and by host; written by the same packages
 
 	// FailedStartAt is when the member's machine last refused a start, or 0. Package attempts writes it.
 	FailedStartAt actor.Uptime
@@ -149,7 +149,9 @@ func HaveCapacity(candidates []orrery.Candidate) bool {
 
 // HaveSpare reports whether at least one of the candidates could take a job that holds nothing there.
 func HaveSpare(candidates []orrery.Candidate) bool {
-	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool { return placement.HasSlotFor(c, "") })
+	return slices.ContainsFunc(candidates, func(c orrery.Candidate) bool {
+		return placement.HasSlotFor(c, placement.Holder{})
+	})
 }
 
 // FromRemote reports whether a message comes from a remote worker. The link filter stamps each such message with the

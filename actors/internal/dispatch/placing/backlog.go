@@ -28,6 +28,14 @@ func (b *Backlog) sweepFrom(from queue.Turn) {
 	}
 }
 
+// add has a new run placed.
+func (b *Backlog) add(turn queue.Turn) {
+	if b.lead.Placing {
+		b.queue.Backlog.Arrive(turn)
+	}
+	b.sweepFrom(turn)
+}
+
 // SweepAll sweeps the backlog from its front, whether or not any run is known to wait.
 func (b *Backlog) SweepAll() { b.sweepFrom(queue.Front()) }
 

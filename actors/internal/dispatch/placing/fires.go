@@ -217,12 +217,13 @@ func (s *Fires) chooseMembers(due actor.DueItem, in *round) []reservation {
 }
 
 // holdsBack reports whether a call stays out of the log for now, because its members are full or it would queue behind
-// many other calls. A call that would find no member even among the idle candidates gains nothing by waiting.
+// many other calls. While only spare capacity is left, a call that can use it queues behind nothing. A call that would
+// find no member even among the idle candidates gains nothing by waiting.
 func (s *Fires) holdsBack(due actor.DueItem, candidates, idle []orrery.Candidate) bool {
 	if !due.Start || !store.Yields(due.Placement.Executor, due.Priority) {
 		return false
 	}
-	queues := s.queue.Backlog.Blocked() && s.unplaced.waitingCalls() >= manyCalls
+	queues := s.queue.Backlog.Blocked() && s.unplaced.waitingCalls() >= manyCalls && members.HaveCapacity(candidates)
 	return (queues || due.Placement.Choose(candidates, due.Key) == nil) && due.Placement.Choose(idle, due.Key) != nil
 }
 

@@ -36,9 +36,9 @@ type Reservations struct {
 
 // reservation is the capacity that a pending command claims on a member for one attempt.
 type reservation struct {
-	place *orrerypb.Place
-	job   string
-	cost  int
+	place  *orrerypb.Place
+	holder placement.Holder
+	cost   int
 }
 
 // doubtKey identifies a Fire command, or one item of an Assign command, in terms that the event of an assignment also
@@ -58,12 +58,15 @@ func (r *Reservations) choose(in *round, p orrery.Placement, among []orrery.Cand
 	if r.lead.Env.Knob(actor.KnobIgnoreScope) {
 		p.Confinement = nil
 	}
-	return r.reserve(in.Candidates, p.Choose(among, key), p.Job, jobs.CostOf(p.Executor, p.Needs&placement.Pods != 0))
+	cost := jobs.CostOf(p.Executor, p.Needs&placement.Pods != 0)
+	return r.reserve(in.Candidates, p.Choose(among, key), placement.HolderOf(&p), cost)
 }
 
 // reserve claims capacity for one attempt of a job on each named member, and has an offer sent to each. It also adds the
 // cost to candidates, so that the rest of the round sees it.
-func (r *Reservations) reserve(candidates []orrery.Candidate, names []string, job string, cost int) []reservation {
+func (r *Reservations) reserve(
+	candidates []orrery.Candidate, names []string, holder placement.Holder, cost int,
+) []reservation {
 	var reserved []reservation
 	for _, name := range names {
 		i := slices.IndexFunc(candidates, func(c orrery.Candidate) bool { return c.Member == name })
@@ -71,13 +74,13 @@ func (r *Reservations) reserve(candidates []orrery.Candidate, names []string, jo
 		charged := m.Charge(cost)
 		candidates[i].Running += charged
 		m.Reserved += charged
-		m.Shares.Add(job, charged)
+		m.Shares.Add(holder, charged)
 		r.offers.Queue(m)
 		place := m.Place()
 		if r.lead.Env.Knob(actor.KnobAssignWithoutSession) {
 			place.Incarnation = m.Roster.Incarnation
 		}
-		reserved = append(reserved, reservation{place, job, charged})
+		reserved = append(reserved, reservation{place, holder, charged})
 	}
 	return reserved
 }
@@ -123,7 +126,7 @@ func (r *Reservations) release(reserved []reservation) {
 	for _, one := range reserved {
 		if m := r.members.Find(one.place.GetMember()); m != nil {
 			m.Reserved = max(0, m.Reserved-one.cost)
-			m.Shares.Remove(one.job, one.cost)
+			m.Shares.Remove(one.holder, one.cost)
 		}
 	}
 }

@@ -31,8 +31,8 @@ type Rounds struct {
 	attendance   *Attendance
 	affinity     *Affinity
 
-	// The job that has filled a member cannot use its spare capacity, and most of the backlog may be that job's. Reading the
-	// whole backlog for the few runs that can is costly, so not every sweep does it.
+	// The job or host that has filled a member cannot use its spare capacity, and most of the backlog may be its runs.
+	// Reading the whole backlog for the few runs that can is costly, so most sweeps only look at the new ones.
 	seeksSpare    bool         // this sweep reads on although only spare capacity is left
 	seekSpareFrom actor.Uptime // when a tick may set seeksSpare again
 }
@@ -85,8 +85,10 @@ func (r *Rounds) ServePage(page []store.JobExecution) {
 		round.Serve(turn)
 		backlog.Visit(turn, func() queue.Outcome { return r.placeRun(je, round) })
 	}
+	left := round.Members(turn.Rank)
+	readsOn := r.hasRoom(left) || (members.HaveSpare(left) && backlog.SkipToArrival(len(page)))
 	backlog.NoteFull(round.Candidates)
-	ended, leftWaiting := backlog.EndPage(len(page), r.hasRoom(round.Members(turn.Rank)))
+	ended, leftWaiting := backlog.EndPage(len(page), readsOn)
 	if ended {
 		r.seeksSpare = false
 		round.Finish()
@@ -206,7 +208,7 @@ func (c cluster) Choose(w *waiter, candidates []orrery.Candidate) []string {
 
 func (c cluster) Start(w *waiter, chosen []string, candidates []orrery.Candidate) {
 	r := c.rounds
-	reserved := r.reservations.reserve(candidates, chosen, w.Work.job().Name, jobs.Cost(w.Work.job()))
+	reserved := r.reservations.reserve(candidates, chosen, jobs.HolderOf(w.Work.job()), jobs.Cost(w.Work.job()))
 	if w.Kind == queue.Run {
 		r.attendance.listAwayForJob(w.Work.job(), w.Work.home, reserved)
 	}

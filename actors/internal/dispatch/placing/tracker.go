@@ -51,7 +51,7 @@ func (t *Tracker) Ready(e *orrerypb.Event) {
 	if e.GetCall() {
 		t.unplaced.noteCall(id)
 	}
-	t.backlog.sweepFrom(queue.Turn{Rank: e.GetRank(), Execution: id})
+	t.backlog.add(queue.Turn{Rank: e.GetRank(), Execution: id})
 }
 
 // Remove drops the timeout, the waiting slots and the place in line of an execution that no longer waits for members,
