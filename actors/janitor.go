@@ -13,6 +13,13 @@ const (
 	// old, so a minute more does not matter.
 	janitorEvery = time.Minute
 
+	// janitorEveryWhenFilling replaces janitorEvery while the history is near its limit in bytes. A busy cluster can
+	// add the default limit within a minute.
+	janitorEveryWhenFilling = time.Second
+
+	// janitorPause is the time between two batches, in which the entries that start jobs have the log to themselves.
+	janitorPause = 5 * time.Millisecond
+
 	// janitorFirst is the delay on a new leader, which is busy at first.
 	janitorFirst = 10 * time.Second
 )
@@ -24,8 +31,8 @@ type janitorWake struct{ turn uint64 }
 //
 //	idle ──LeadershipGained──▶ waiting ──wake──▶ reading ──Forget──▶ proposing
 //	                              ▲                 │  ▲                │  │
-//	                              ├──nothing to do──┘  └────progress────┘  │
-//	                              └─────────refused, unknown, no progress──┘
+//	                              ├──nothing to do──┘  └───last batch───┘  │
+//	                              └───more to do, or refused, or unknown───┘
 type Janitor struct {
 	env Env
 
@@ -33,6 +40,8 @@ type Janitor struct {
 	clock actor.LeaderClock
 	ref   uint64 // grows with each step; other answers and timers are stale
 	stop  func() // the timer; only while waiting
+
+	filling bool // as last read; see [RetentionRead]
 }
 
 // NewJanitor returns the Janitor of a server.
@@ -56,6 +65,7 @@ func (j *Janitor) Receive(msg any) {
 	case janitorWake:
 		j.read()
 	case RetentionRead:
+		j.filling = m.Filling
 		j.propose(m.Forget)
 	case Proposed:
 		j.proposed(m)
@@ -93,6 +103,15 @@ func (j *Janitor) wait(d time.Duration) {
 	j.stop = j.env.After(d, janitorWake{j.ref})
 }
 
+// rest waits for the next regular check.
+func (j *Janitor) rest() {
+	if j.filling {
+		j.wait(janitorEveryWhenFilling)
+		return
+	}
+	j.wait(janitorEvery)
+}
+
 func (j *Janitor) read() {
 	j.nextStep()
 	j.env.Send(Address{Actor: StoreName}, ReadRetention{ReplyTo: JanitorName, Ref: j.ref, Now: j.clock.Now()})
@@ -100,7 +119,7 @@ func (j *Janitor) read() {
 
 func (j *Janitor) propose(forget *orrerypb.Forget) {
 	if forget == nil || j.env.Knob(KnobNeverForget) {
-		j.wait(janitorEvery)
+		j.rest()
 		return
 	}
 	if len(forget.GetExpired()) > 0 {
@@ -122,9 +141,14 @@ func (j *Janitor) proposed(m Proposed) {
 	case m.Answer.GetChanged():
 		j.env.Emit(ProbeForgot)
 	}
-	if m.Fate == FateApplied && m.Answer.GetChanged() {
+	switch {
+	case m.Fate != FateApplied || !m.Answer.GetChanged():
+		j.rest()
+	case m.Answer.GetMore() > 0:
+		j.wait(janitorPause)
+	case j.filling: // new executions have ended meanwhile, and are not worth an entry yet
+		j.rest()
+	default:
 		j.read()
-		return
 	}
-	j.wait(janitorEvery)
 }

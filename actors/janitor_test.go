@@ -47,6 +47,23 @@ func TestJanitorForgetsUntilNothingIsLeft(t *testing.T) {
 	asked[ReadRetention](t, env)
 }
 
+func TestJanitorTrimsAFullHistoryEverySecondWithPauses(t *testing.T) {
+	env := newTestJanitor()
+	env.Pass(janitorFirst)
+	for _, step := range []struct {
+		more  uint32
+		waits time.Duration
+	}{{1, janitorPause}, {1, janitorPause}, {0, janitorEveryWhenFilling}} {
+		env.Give(RetentionRead{Ref: asked[ReadRetention](t, env).Ref, Forget: &orrerypb.Forget{}, Filling: true})
+		answer := &orrerypb.Answer{Changed: true, More: step.more}
+		env.Give(Proposed{Ref: asked[Propose](t, env).Ref, Fate: FateApplied, Answer: answer})
+		if sent, waits := env.Taken(), env.NextTimer().At-env.Uptime; len(sent) != 0 || waits != step.waits {
+			t.Fatalf("it has sent %v and waits %v, want a pause of %v", sent, waits, step.waits)
+		}
+		env.Pass(step.waits)
+	}
+}
+
 // A Forget without effect must not cause a busy loop.
 func TestJanitorWaitsAfterAForgetThatDidNothing(t *testing.T) {
 	for name, outcome := range map[string]Proposed{

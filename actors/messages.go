@@ -264,6 +264,9 @@ type ReadRetention struct {
 type RetentionRead struct {
 	Ref    uint64
 	Forget *orrerypb.Forget // nil: nothing to do
+
+	// Filling says that the history has a quarter of its limit in bytes, so that a busy minute could exceed the limit.
+	Filling bool
 }
 
 // ReadJob requests the current version of a job. The answer is JobRead.

@@ -485,7 +485,8 @@ func (s *Store) read(msg any) (replyTo string, answer any) {
 		update, jobs, noted := s.state.NewStarts(m.Starts)
 		return m.ReplyTo, StartsRead{Ref: m.Ref, News: update, Jobs: jobs, Noted: noted, Paused: s.state.Paused()}
 	case ReadRetention:
-		return m.ReplyTo, RetentionRead{Ref: m.Ref, Forget: s.state.Retention(m.Now)}
+		filling := s.state.Meta().GetHistoryBytes() > s.state.Config().HistoryMaxBytes/4
+		return m.ReplyTo, RetentionRead{Ref: m.Ref, Forget: s.state.Retention(m.Now), Filling: filling}
 	case ReadSecrets:
 		return m.ReplyTo, SecretsRead{Ref: m.Ref, Sealed: s.state.SecretsIn(m.Scope, m.Names, m.Admin)}
 	case ReadJob:

@@ -20,9 +20,14 @@ import (
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
-// forgetBatch is how many records one Forget command drops. That is about a millisecond's work, so the command does
-// not delay other log entries.
-const forgetBatch = 1000
+const (
+	// forgetBatch is how many records one Forget command drops. That takes about two milliseconds, so the command
+	// hardly delays the log entries behind it.
+	forgetBatch = 200
+
+	// defaultBatch applies to a command without a limit. It must not change, since logs have such commands.
+	defaultBatch = 1000
+)
 
 // Plan returns the Forget command that enforces the current retention settings at now, or nil if there is nothing to
 // drop. One command drops a limited batch, so call Plan again after it is applied. Plan changes no record.
@@ -69,7 +74,7 @@ var ForgetCommand = apply.Declare(apply.Command[*txn.Tx, *orrerypb.Forget]{
 func forget(tx *txn.Tx, command *orrerypb.Forget) *orrerypb.Answer {
 	limit := command.Limit
 	if limit == 0 {
-		limit = forgetBatch
+		limit = defaultBatch
 	}
 	var jobs, rows, more uint32
 	for _, job := range command.Expired[:min(len(command.Expired), int(limit))] {
