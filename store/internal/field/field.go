@@ -23,6 +23,26 @@ var (
 	StateScope       = peek.FieldOf((*orrerypb.JobState)(nil), "scope")
 	StatePartly      = peek.FieldOf((*orrerypb.JobState)(nil), "partly")
 	StateCut         = peek.FieldOf((*orrerypb.JobState)(nil), "cut")
+
+	StateLate            = peek.FieldOf((*orrerypb.JobState)(nil), "late")
+	StatePausedAfter     = peek.FieldOf((*orrerypb.JobState)(nil), "paused_after")
+	StateBookingsFailed  = peek.FieldOf((*orrerypb.JobState)(nil), "bookings_failed")
+	StateAcknowledgement = peek.FieldOf((*orrerypb.JobState)(nil), "acknowledgement")
+	StateUndone          = peek.FieldOf((*orrerypb.JobState)(nil), "undone")
+	StateUndoneDropped   = peek.FieldOf((*orrerypb.JobState)(nil), "undone_dropped")
+)
+
+// Fields of Undone, the record of work that a job has not done.
+var (
+	UndoneMissed  = peek.FieldOf((*orrerypb.Undone)(nil), "missed")
+	UndoneSubject = peek.FieldOf((*orrerypb.Undone)(nil), "subject")
+	UndoneBooking = peek.FieldOf((*orrerypb.Undone)(nil), "booking")
+	UndoneChained = peek.FieldOf((*orrerypb.Undone)(nil), "chained")
+	UndoneSince   = peek.FieldOf((*orrerypb.Undone)(nil), "since_ns")
+	UndoneFormer  = peek.FieldOf((*orrerypb.Undone)(nil), "former")
+	UndoneReason  = peek.FieldOf((*orrerypb.Undone)(nil), "reason")
+	UndoneBehind  = peek.FieldOf((*orrerypb.Undone)(nil), "behind")
+	UndoneInput   = peek.FieldOf((*orrerypb.Undone)(nil), "input")
 )
 
 // Fields of JobRecord, one stored version of a job.
@@ -65,6 +85,7 @@ var (
 	ExecutionSkips          = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "skips")
 	ExecutionScope          = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "scope")
 	ExecutionProgress       = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "progress")
+	ExecutionRepairs        = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "repairs")
 	ExecutionRerun          = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "rerun")
 	ExecutionCarried        = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "carried")
 	ExecutionOthers         = peek.FieldOf((*orrerypb.ExecutionRecord)(nil), "others")

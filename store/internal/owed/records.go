@@ -6,8 +6,10 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/kv"
 	"github.com/orrery-scheduler/orrery/store/internal/load"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
 	"github.com/orrery-scheduler/orrery/store/internal/pick"
 	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
@@ -41,6 +43,23 @@ func undoneWithPrefix(t *kv.Tx, j *orrerypb.JobState, prefix string) (all []*orr
 		records.Decode(r.Value, u)
 		all = append(all, u)
 	}
+	return all
+}
+
+// undoneLike returns a job's owed records for the date of x that have its subject or the given input, in the order of
+// their names. It decodes no others, since a job can owe a thousand customers for one date.
+func undoneLike(t *kv.Tx, j *orrerypb.JobState, x *txn.Execution, input uint64) (all []*orrerypb.Undone) {
+	if j.Undone == 0 {
+		return nil
+	}
+	t.Scan(records.Undone.Key(j.Uid, datePrefix(x.Date)), "", func(_, value string) bool {
+		if peek.Number(value, field.UndoneSubject) == x.Subject || peek.Number(value, field.UndoneInput) == input {
+			u := &orrerypb.Undone{}
+			records.Decode(value, u)
+			all = append(all, u)
+		}
+		return true
+	})
 	return all
 }
 

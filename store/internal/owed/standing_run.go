@@ -154,14 +154,23 @@ func hasFailedSlot(x *orrerypb.ExecutionRecord) bool {
 
 // undoneFor returns the latest execution that has left work undone which a new run is probably meant to do, or nil. That
 // work has the run's date. It was also given the same values as the run, or its command would see the same values.
-func (l *lookup) undoneFor(run *txn.Execution) (old *orrerypb.ExecutionRecord) {
+func (l *lookup) undoneFor(run *txn.Execution) *orrerypb.ExecutionRecord {
 	input := inputOf(run)
-	load.ScanUndone(l.KV, l.job.Uid, func(u *orrerypb.Undone) bool {
-		isMeant := u.Date == run.Date && u.Occurrence == 0 && (u.Subject == run.Subject || hasSameInput(run, input, u))
-		if isMeant && u.Reason != work.ReasonOutdated && l.Sees(u.Scope) {
-			old = load.Execution(l.KV, u.Execution)
+	near := undoneLike(l.KV, l.job, run, input)
+	for _, name := range []string{sharedFailure, SharedMiss} {
+		if u := load.Undone(l.KV, l.job.Uid, name); u != nil {
+			near = append(near, u)
 		}
-		return old == nil
-	})
-	return old
+	}
+	slices.SortStableFunc(near, func(a, b *orrerypb.Undone) int { return cmp.Compare(a.AtNs, b.AtNs) })
+	for _, u := range slices.Backward(near) {
+		isMeant := u.Date == run.Date && u.Occurrence == 0 && (u.Subject == run.Subject || hasSameInput(run, input, u))
+		if !isMeant || u.Reason == work.ReasonOutdated || !l.Sees(u.Scope) {
+			continue
+		}
+		if old := load.Execution(l.KV, u.Execution); old != nil {
+			return old
+		}
+	}
+	return nil
 }

@@ -80,7 +80,7 @@ func recordByInput(tx *txn.Tx, j *txn.Job, x *txn.Execution) *orrerypb.Undone {
 // oldestWithInput returns the job's oldest record for which [hasSameInput] is true, or nil.
 func oldestWithInput(t *kv.Tx, j *orrerypb.JobState, x *txn.Execution) (oldest *orrerypb.Undone) {
 	input := inputOf(x)
-	for _, u := range undoneWithPrefix(t, j, datePrefix(x.Date)) {
+	for _, u := range undoneLike(t, j, x, input) {
 		if hasSameInput(x, input, u) && (oldest == nil || u.SinceNs < oldest.SinceNs) {
 			oldest = u
 		}

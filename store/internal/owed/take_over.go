@@ -7,7 +7,10 @@ import (
 	"github.com/orrery-scheduler/orrery/internal/work"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 	"github.com/orrery-scheduler/orrery/store/internal/facts"
+	"github.com/orrery-scheduler/orrery/store/internal/field"
 	"github.com/orrery-scheduler/orrery/store/internal/history"
+	"github.com/orrery-scheduler/orrery/store/internal/peek"
+	"github.com/orrery-scheduler/orrery/store/internal/records"
 	"github.com/orrery-scheduler/orrery/store/internal/txn"
 )
 
@@ -22,7 +25,7 @@ func RetryingSameWork(tx *txn.Tx, x *txn.Execution) (all []*txn.Execution) {
 		return nil
 	}
 	for _, id := range firstOpenIDs(tx.KV, x.Uid) {
-		if id >= x.Root {
+		if id >= x.Root || onlyWaits(tx, id) {
 			continue
 		}
 		if old := tx.Execution(id); mayRetry(old) && doesSameWork(tx, x, old) {
@@ -30,6 +33,16 @@ func RetryingSameWork(tx *txn.Tx, x *txn.Execution) (all []*txn.Execution) {
 		}
 	}
 	return all
+}
+
+// onlyWaits reports, without decoding it, that an open execution has no slots and is no repair, so that [mayRetry] is
+// false. A job's long line of waiting executions then costs each new one little.
+func onlyWaits(tx *txn.Tx, id uint64) bool {
+	if _, isLoaded := tx.Executions[id]; isLoaded {
+		return false
+	}
+	record, _ := tx.KV.Get(records.Executions.Key(id))
+	return !peek.HasAny(record, field.ExecutionSlots, field.ExecutionProgress, field.ExecutionRepairs)
 }
 
 // mayRetry reports whether an open execution has automatic retries, or is a person's retry that has not started. The

@@ -53,6 +53,7 @@ func Next(record string) (f Field, rest string) {
 	case protowire.Fixed32Type: // unused today, but a later version may write it
 		record = record[4:]
 	case protowire.Fixed64Type:
+		f.Number = binary.LittleEndian.Uint64([]byte(record[:8]))
 		record = record[8:]
 	default:
 		panic("store: record has a field of a deprecated wire type")
@@ -85,6 +86,16 @@ func Number(record string, at protowire.Number) uint64 { return find(record, at)
 
 // Bytes returns a string or message in a stored record, or "".
 func Bytes(record string, at protowire.Number) string { return find(record, at).Bytes }
+
+// HasAny reports whether a stored record has one of some fields. A number or text that is zero is not stored.
+func HasAny(record string, fields ...protowire.Number) bool {
+	for f := (Field{}); record != ""; {
+		if f, record = Next(record); slices.Contains(fields, f.At) {
+			return true
+		}
+	}
+	return false
+}
 
 // Greatest returns the greatest of the numbers from one field to another, or 0. It stops at the first later field,
 // so the record must have its fields in order, as one without a oneof has.
