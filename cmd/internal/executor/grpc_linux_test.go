@@ -221,6 +221,24 @@ func TestGRPCResults(t *testing.T) {
 }
 
 // Each response of a streaming method can be read as soon as it arrives.
+func TestGRPCResumesItsTLSSession(t *testing.T) {
+	t.Parallel()
+	m := newMember(t)
+	certified := httptest.NewTLSServer(nil) // for its certificate
+	certified.Close()
+	resumed := make(chan bool, 2)
+	address := serving(t, reflects, grpc.Creds(credentials.NewTLS(&tls.Config{
+		Certificates:     certified.TLS.Certificates,
+		VerifyConnection: func(state tls.ConnectionState) error { resumed <- state.DidResume; return nil },
+	})))
+	options := map[string]string{"url": address + "/grpc.health.v1.Health/Check", "tlsNoVerifyPeer": "true"}
+	for i, want := range []bool{false, true} {
+		if r := m.run(order(uint64(i+1), "grpc", options)); !r.Succeeded || <-resumed != want {
+			t.Errorf("call %d, whose resumption should be %t: %+v", i+1, want, r)
+		}
+	}
+}
+
 func TestGRPCStream(t *testing.T) {
 	t.Parallel()
 	m := newMember(t)

@@ -10,6 +10,7 @@ package notify
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ import (
 	"github.com/orrery-scheduler/orrery/actors"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/network"
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/tlssession"
 	"github.com/orrery-scheduler/orrery/internal/check"
 	"github.com/orrery-scheduler/orrery/internal/clusterid"
 	"github.com/orrery-scheduler/orrery/internal/gate"
@@ -183,6 +185,7 @@ func New(cfg Config) *Sender {
 		},
 		ForceAttemptHTTP2: true, MaxIdleConns: maxInFlight, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute,
 		MaxResponseHeaderBytes: 64 << 10,
+		TLSClientConfig:        &tls.Config{ClientSessionCache: new(tlssession.Cache)},
 	})
 	s.client = &http.Client{CheckRedirect: checkRedirect, Transport: loggingTransport{s.transport, cfg.Log}}
 	return s

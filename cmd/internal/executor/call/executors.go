@@ -10,7 +10,7 @@ import (
 // Executors returns the executors of this package, by name.
 func Executors() map[string]task.Planner {
 	return map[string]task.Planner{
-		orrery.ExecutorGRPC:     planGRPC,
+		orrery.ExecutorGRPC:     new(grpcExecutor).plan,
 		orrery.ExecutorHTTP:     new(httpExecutor).plan,
 		orrery.ExecutorKafka:    planKafka,
 		orrery.ExecutorNATS:     planNATS,

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -40,6 +41,7 @@ import (
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/spool"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/supervisorpb"
 	"github.com/orrery-scheduler/orrery/cmd/internal/executor/task"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/tlssession"
 	"github.com/orrery-scheduler/orrery/proto/orrerypb"
 )
 
@@ -61,13 +63,19 @@ type grpcCall struct {
 
 var grpcOptions, _ = orrery.ExecutorOptions(orrery.ExecutorGRPC)
 
-// planGRPC parses the options of a call.
-func planGRPC(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
+// grpcExecutor is the grpc executor. Its calls share TLS sessions. The zero value is ready for use.
+type grpcExecutor struct {
+	security shared[credentials.TransportCredentials]
+}
+
+// plan parses the options of a call.
+func (e *grpcExecutor) plan(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, error) {
 	o := grpcOptions.Read(run.GetExecutorConfig())
 	c := &grpcCall{
 		body:       cmp.Or(o.Text("body"), "{}"),
 		expect:     o.Statuses("expectCode"),
 		expectText: o.Text("expectCode"),
+		security:   insecure.NewCredentials(),
 	}
 	timeout := timeoutOf(run, o)
 	headers := o.Headers("headers")
@@ -87,8 +95,8 @@ func planGRPC(run *orrerypb.RunAttempt, s *supervisorpb.Settings) (task.Plan, er
 		c.protoset, err = readProtoset(o.Text("protoset"), s.GetRunAs())
 		err = optionError("protoset", err)
 	}
-	if err == nil {
-		c.security, err = securityOf(secure, files)
+	if err == nil && secure {
+		c.security, err = e.security.of(poolKey{TLS: files, scope: run.GetConfinement().GetScope()}, resumingTLS)
 	}
 	if err != nil {
 		return task.Plan{}, err
@@ -105,15 +113,9 @@ func optionError(option string, err error) error {
 	return orrery.Invalidf("%s: %v", option, err)
 }
 
-func securityOf(secure bool, files task.TLS) (credentials.TransportCredentials, error) {
-	if !secure {
-		return insecure.NewCredentials(), nil
-	}
-	config, err := files.Load()
-	if err != nil {
-		return nil, err
-	}
-	return credentials.NewTLS(config), nil
+func resumingTLS(config *tls.Config) credentials.TransportCredentials {
+	config.ClientSessionCache = new(tlssession.Cache)
+	return credentials.NewTLS(config)
 }
 
 // metadataOf decodes the values of names that end in -bin, as gRPC requires.

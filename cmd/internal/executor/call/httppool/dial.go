@@ -12,11 +12,9 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/idna"
-)
 
-// maxSessionAge is how long TLS sessions are resumed. Each one leads to the next, so without a limit neither side would
-// notice that the other's certificate was replaced or revoked.
-const maxSessionAge = 10 * time.Minute
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/tlssession"
+)
 
 // dialer opens the connections to one server.
 type dialer struct {
@@ -71,7 +69,7 @@ func (d *dialer) withSessions(now time.Time) *http.Transport {
 	if now.After(d.renewAt) {
 		d.resuming = d.full.Clone()
 		d.resuming.TLSClientConfig.ClientSessionCache = tls.NewLRUClientSessionCache(2) // the server and a proxy
-		d.renewAt = now.Add(maxSessionAge)
+		d.renewAt = now.Add(tlssession.MaxAge)
 	}
 	return d.resuming
 }

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/orrery-scheduler/orrery/cmd/internal/machine/resend"
+	"github.com/orrery-scheduler/orrery/cmd/internal/machine/tlssession"
 )
 
 func TestWhenAPostReusesAConnection(t *testing.T) {
@@ -54,7 +55,7 @@ func TestPostsResumeSessionsOnTheirOwnConnections(t *testing.T) {
 			t.Fatalf("call %d: %+v", i, got)
 		}
 	}
-	s.pass(maxSessionAge + 1)
+	s.pass(tlssession.MaxAge + 1)
 	if s.call().resumed {
 		t.Error("the certificates are never checked again")
 	}
